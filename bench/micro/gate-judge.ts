@@ -1,62 +1,57 @@
 /**
- * Whether what is timed by itself became slower: its processor time as a ratio to the calibration loop beside it,
- * against a baseline that is kept.
- * Runs on: a process of its own. Touches: nothing.
+ * Decides whether a case became slower, by timing it in turns with the same case of an earlier version.
+ * Runs on: the gate's process. Touches: nothing.
  */
+import { median } from '../../src/bench/statistics.js'
+import type { Timer } from './timer.js'
 
-/** Ratios by case. */
-export type Ratios = Readonly<Record<string, number>>
-
-export interface Baseline {
-  /** Ratios depend on it: memory and arithmetic are not equally fast everywhere. */
-  readonly processor: string
-  /** By the major version of Node.js. */
-  readonly nodes: Readonly<Record<string, Ratios>>
-}
-
-export interface GateLine {
+export interface Comparison {
   readonly name: string
+  /** Processor time now, divided by that of the earlier version: the median of all rounds. */
   readonly ratio: number
-  /** Undefined: it is new. */
-  readonly before?: number
-  /** How much slower in percent; negative: faster. */
-  readonly slowerPercent?: number
-  readonly verdict: 'same' | 'slower' | 'faster' | 'new'
+  /** Operations a second now, in the fastest round. */
+  readonly rate: number
 }
 
-/** A case that is gone is no line: taking one away is a change of this folder, which people see. */
-export function gateLines(before: Ratios, now: Ratios, tolerancePercent: number): GateLine[] {
-  return Object.entries(now).map(([name, ratio]) => {
-    const known = Object.hasOwn(before, name) ? before[name] : undefined
-    if (known === undefined) return { name, ratio, verdict: 'new' }
-    const slowerPercent = (ratio / known - 1) * 100
-    const isFaster = (known / ratio - 1) * 100 > tolerancePercent
-    const verdict = slowerPercent > tolerancePercent ? 'slower' : isFaster ? 'faster' : 'same'
-    return { name, ratio, before: known, slowerPercent, verdict }
-  })
-}
+/** Some cases are still being compiled in their second run. */
+const warmUpRounds = 2
 
-/** What seems slower is measured once more, and must be so again. */
-export async function measureForGate(
-  before: Ratios,
-  tolerancePercent: number,
+/** The two versions take turns in going first, so that a machine that changes its speed affects both alike. */
+export async function compare(
+  earlier: Timer,
+  now: Timer,
   names: readonly string[],
-  measure: (names: readonly string[]) => Promise<Ratios>,
-): Promise<GateLine[]> {
-  const first = gateLines(before, await measure(names), tolerancePercent)
-  const suspects = first.filter(({ verdict }) => verdict === 'slower').map(({ name }) => name)
-  if (suspects.length === 0) return first
-  const again = await measure(suspects)
-  const lower = first.map(({ name, ratio }) => [name, Math.min(ratio, again[name] ?? ratio)] as const)
-  return gateLines(before, Object.fromEntries(lower), tolerancePercent)
+  rounds: number,
+): Promise<Comparison[]> {
+  const cases = names.map((name) => ({ name, ratios: [] as number[], rate: 0 }))
+  for (let round = -warmUpRounds; round < rounds; round++) {
+    for (const one of cases) {
+      const before = round % 2 === 0 ? await earlier.seconds(one.name) : undefined
+      const seconds = await now.seconds(one.name)
+      const ratio = seconds / (before ?? (await earlier.seconds(one.name)))
+      if (round < 0) continue
+      one.ratios.push(ratio)
+      one.rate = Math.max(one.rate, 1 / seconds)
+    }
+  }
+  return cases.map(({ name, ratios, rate }) => ({ name, ratio: median(ratios)!, rate }))
 }
 
-export function lineText({ name, ratio, before, slowerPercent, verdict }: GateLine): string {
-  const was = before === undefined ? 'no baseline' : `baseline ${before.toFixed(3)}`
-  const by =
-    slowerPercent === undefined
-      ? ''
-      : `, ${Math.abs(slowerPercent).toFixed(1)} % ${slowerPercent >= 0 ? 'slower' : 'faster'}`
-  const mark = verdict === 'same' ? '' : `  ${verdict.toUpperCase()}`
-  return `${name.padEnd(54)} ${ratio.toFixed(3).padStart(8)}  (${was}${by})${mark}`
+export function verdictOf(ratio: number, tolerancePercent: number): 'same' | 'slower' | 'faster' {
+  const most = 1 + tolerancePercent / 100
+  if (ratio > most) return 'slower'
+  return 1 / ratio > most ? 'faster' : 'same'
+}
+
+/** A case that seems slower is measured once more, and counts as slower only if it is so again. */
+export async function measureForGate(
+  names: readonly string[],
+  tolerancePercent: number,
+  measure: (names: readonly string[]) => Promise<Comparison[]>,
+): Promise<Comparison[]> {
+  const first = await measure(names)
+  const suspects = first.filter(({ ratio }) => verdictOf(ratio, tolerancePercent) === 'slower')
+  if (suspects.length === 0) return first
+  const again = await measure(suspects.map(({ name }) => name))
+  return first.map((one) => again.find(({ name, ratio }) => name === one.name && ratio < one.ratio) ?? one)
 }

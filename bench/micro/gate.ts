@@ -1,25 +1,25 @@
 /**
- * `npm run bench:gate`: times single functions, and fails when one became slower than its baseline allows.
- * `--only TEXT` times those whose names contain the text.
- * Runs on: a process of its own. Touches: the baseline, when --update is given.
+ * `npm run bench:gate`: times single functions beside those of earlier versions, and fails when one became slower.
+ * Runs on: a process of its own. Touches: a temporary folder.
  *
- * Processor time by itself says little on a shared machine, whose speed moves by half within minutes. Each run of a
- * case is therefore divided by the calibration loop just before it.
+ * Stored figures can't do this job, even as ratios to a fixed loop. On another machine with the same processor name,
+ * the very code that they were taken from was 8 to 106 % above them.
  */
-import { cpus } from 'node:os'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { clientCases } from './client-cases.js'
-import { median } from '../../src/bench/statistics.js'
-import { type Baseline, lineText, measureForGate, type Ratios } from './gate-judge.js'
-import { calibration, type MicroCase, processorSeconds } from './micro-case.js'
-import { groupCases } from './group-cases.js'
-import { batchCases } from './record-batch-cases.js'
-import { shardCases } from './shard-cases.js'
+import { buildCases, findCommit } from './earlier-version.js'
+import { compare, type Comparison, measureForGate, verdictOf } from './gate-judge.js'
+import { startTimer } from './timer.js'
+
+/** Each case is compared with the first of these that has it, so small losses can't add up unseen. */
+const baselines = ['0.3.0', '0.6.0']
 
 const { values } = parseArgs({
   options: {
-    update: { type: 'boolean', default: false },
+    against: { type: 'string' },
     rounds: { type: 'string', default: '15' },
     tolerance: { type: 'string', default: '20' },
     only: { type: 'string', default: '' },
@@ -27,63 +27,66 @@ const { values } = parseArgs({
 })
 const rounds = wholeNumber('--rounds', values.rounds)
 const tolerancePercent = wholeNumber('--tolerance', values.tolerance)
-/** From build/bench/micro. */
-const baselineFile = new URL('../../../bench/micro/baseline.json', import.meta.url)
-const node = process.versions.node.split('.')[0]!
-const processor = cpus()[0]?.model ?? 'unknown'
+const ownFolder = fileURLToPath(new URL('.', import.meta.url))
 
-function wholeNumber(option: string, text: string): number {
-  if (/^[1-9]\d{0,4}$/.test(text)) return Number(text)
-  console.error(`error: ${option} is "${text}"; expected a whole number of at least 1`)
+function refuse(message: string): never {
+  console.error(`error: ${message}`)
   process.exit(2)
 }
 
-/** Millions a second in the fastest round, by processor time. */
-const speeds = new Map<string, number>()
-
-/** In turns, so that what the machine does at a time meets all of them. */
-async function measure(cases: readonly MicroCase[]): Promise<Ratios> {
-  const ratios = new Map<string, number[]>(cases.map(({ name }) => [name, []]))
-  // The first round warms up.
-  for (let round = 0; round <= rounds; round++) {
-    for (const one of cases) {
-      const beside = await processorSeconds(calibration)
-      const seconds = await processorSeconds(one)
-      if (round === 0) continue
-      ratios.get(one.name)!.push(seconds / beside)
-      speeds.set(one.name, Math.max(speeds.get(one.name) ?? 0, one.count / seconds / 1e6))
-    }
-  }
-  return Object.fromEntries([...ratios].map(([name, found]) => [name, median(found)!]))
+function wholeNumber(option: string, text: string): number {
+  return /^[1-9]\d{0,4}$/.test(text) ? Number(text) : refuse(`${option} is "${text}"; use a whole number of at least 1`)
 }
 
-function rounded(ratios: Ratios): Ratios {
-  return Object.fromEntries(Object.entries(ratios).map(([name, ratio]) => [name, Number(ratio.toPrecision(4))]))
+async function chosenNames(): Promise<Set<string>> {
+  const timer = await startTimer(ownFolder)
+  timer.close()
+  const names = timer.names.filter((name) => name.includes(values.only))
+  if (names.length === 0) refuse(`no case contains "${values.only}"; there are:\n${timer.names.join('\n')}`)
+  return new Set(names)
+}
+
+/** Leaves out the cases that the version in `folder` doesn't have. */
+async function measure(folder: string, names: readonly string[]): Promise<Comparison[]> {
+  const [earlier, now] = await Promise.all([startTimer(folder), startTimer(ownFolder)])
+  try {
+    const common = names.filter((name) => earlier.names.includes(name))
+    return await compare(earlier, now, common, rounds)
+  } finally {
+    earlier.close()
+    now.close()
+  }
+}
+
+function print({ name, rate }: Comparison, remark: string): void {
+  console.log(`${name.padEnd(50)} ${Number(rate.toPrecision(3)).toLocaleString('en-US').padStart(11)}/s  ${remark}`)
 }
 
 const startMs = performance.now()
-const all = [...batchCases, ...(await clientCases()), ...shardCases(), ...groupCases()]
-const cases = all.filter(({ name }) => name.includes(values.only))
-if (cases.length === 0) {
-  console.error(`error: nothing contains "${values.only}"; there are:\n${all.map(({ name }) => name).join('\n')}`)
-  process.exit(2)
+const left = await chosenNames()
+const slower: string[] = []
+const scratch = mkdtempSync(join(tmpdir(), 'streambus-gate-'))
+process.on('exit', () => rmSync(scratch, { recursive: true, force: true }))
+for (const version of values.against === undefined ? baselines : [values.against]) {
+  if (left.size === 0) break
+  const commit = findCommit(version)
+  if (commit === undefined) {
+    if (version === values.against) refuse(`--against is "${version}"; use a release, such as 0.6.0, or a commit`)
+    console.log(`This clone lacks ${version}, so nothing is compared with it. Run: git fetch --unshallow`)
+    continue
+  }
+  const folder = await buildCases(commit, join(scratch, commit))
+  for (const one of await measureForGate([...left], tolerancePercent, (names) => measure(folder, names))) {
+    const verdict = verdictOf(one.ratio, tolerancePercent)
+    print(
+      one,
+      `${one.ratio.toFixed(2)} x the time of ${version}${verdict === 'same' ? '' : `  ${verdict.toUpperCase()}`}`,
+    )
+    if (verdict === 'slower') slower.push(one.name)
+    left.delete(one.name)
+  }
 }
-const baseline = JSON.parse(readFileSync(baselineFile, 'utf8')) as Baseline
-const before = baseline.nodes[node] ?? {}
-if (values.update) {
-  const nodes = { ...(baseline.processor === processor ? baseline.nodes : {}), [node]: rounded(await measure(cases)) }
-  writeFileSync(baselineFile, `${JSON.stringify({ processor, nodes }, undefined, 2)}\n`)
-  console.log(`wrote the baseline of Node.js ${node}`)
-} else {
-  const names = cases.map(({ name }) => name)
-  const lines = await measureForGate(before, tolerancePercent, names, (wanted) =>
-    measure(cases.filter(({ name }) => wanted.includes(name))),
-  )
-  for (const line of lines) console.log(`${lineText(line)}  ${speeds.get(line.name)!.toPrecision(3)} M/s`)
-  const slower = lines.filter(({ verdict }) => verdict === 'slower').map(({ name }) => name)
-  if (baseline.nodes[node] === undefined) console.log(`there is no baseline of Node.js ${node}: nothing was compared`)
-  if (processor !== baseline.processor) console.log(`the baseline is of another processor (${baseline.processor})`)
-  if (slower.length > 0) console.error(`bench:gate: slower by more than ${tolerancePercent} %: ${slower.join('; ')}`)
-  process.exitCode = slower.length > 0 ? 1 : 0
-}
+if (left.size > 0) for (const one of await measure(ownFolder, [...left])) print(one, 'NOT COMPARED: no baseline has it')
 console.log(`${rounds} rounds in ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
+if (slower.length > 0) console.error(`bench:gate: slower by more than ${tolerancePercent} %: ${slower.join('; ')}`)
+process.exitCode = slower.length > 0 ? 1 : 0

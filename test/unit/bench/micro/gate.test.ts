@@ -3,43 +3,52 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { gateLines, measureForGate, type Ratios } from '../../../../bench/micro/gate-judge.js'
-import { calibration, processorSeconds } from '../../../../bench/micro/micro-case.js'
+import { findCommit } from '../../../../bench/micro/earlier-version.js'
+import { compare, measureForGate, verdictOf } from '../../../../bench/micro/gate-judge.js'
+import { processorSeconds } from '../../../../bench/micro/micro-case.js'
+import type { Timer } from '../../../../bench/micro/timer.js'
 
 describe('the gate of micro-benchmarks', () => {
-  it('calls slower, faster, and new what is beyond its tolerance', () => {
-    const lines = gateLines({ a: 1, b: 1, c: 1, gone: 1 }, { a: 1.19, b: 1.21, c: 0.8, d: 5 }, 20)
-    expect(lines.map(({ name, verdict }) => `${name} ${verdict}`)).to.deep.equal([
-      'a same',
-      'b slower',
-      'c faster',
-      'd new',
-    ])
-    expect(gateLines({}, { constructor: 1 }, 20)[0]!.verdict).to.equal('new')
+  it('calls slower or faster what is beyond its tolerance', () => {
+    expect([1.19, 1.21, 0.8].map((ratio) => verdictOf(ratio, 20))).to.deep.equal(['same', 'slower', 'faster'])
+  })
+
+  it('tells slower code from a machine that becomes slower', async () => {
+    let slowness = 1
+    const timerOf = (costs: Record<string, number>): Timer => ({
+      names: Object.keys(costs),
+      seconds: (name) => Promise.resolve(costs[name]! * (slowness *= 1.05)),
+      close: () => undefined,
+    })
+    const found = await compare(timerOf({ a: 1, b: 1 }), timerOf({ a: 1, b: 1.5 }), ['a', 'b'], 7)
+    expect(slowness).to.be.above(5)
+    expect(found.map(({ ratio }) => verdictOf(ratio, 20))).to.deep.equal(['same', 'slower'])
   })
 
   it('measures what seems slower once more, and calls it slower only if it is so again', async () => {
     const measured: (readonly string[])[] = []
-    const answers: Ratios[] = [
+    const answers: Record<string, number>[] = [
       { steady: 1, once: 2, twice: 2 },
       { once: 1.1, twice: 3 },
     ]
-    const lines = await measureForGate({ steady: 1, once: 1, twice: 1 }, 20, ['steady', 'once', 'twice'], (names) => {
+    const found = await measureForGate(['steady', 'once', 'twice'], 20, (names) => {
       measured.push(names)
-      return Promise.resolve(answers.shift()!)
+      const ratios = answers.shift()!
+      return Promise.resolve(names.map((name) => ({ name, ratio: ratios[name]!, rate: 1 })))
     })
     expect(measured).to.deep.equal([
       ['steady', 'once', 'twice'],
       ['once', 'twice'],
     ])
-    expect(lines.map(({ verdict, ratio }) => [verdict, ratio])).to.deep.equal([
-      ['same', 1],
-      ['same', 1.1],
-      ['slower', 2],
-    ])
+    expect(found.map(({ ratio }) => ratio)).to.deep.equal([1, 1.1, 2])
+  })
+
+  it('finds no commit for a version that never existed', () => {
+    for (const version of ['0.0.99', 'no-such-branch', '--all']) expect(findCommit(version)).to.equal(undefined)
   })
 
   it('times by processor time', async () => {
-    expect(await processorSeconds(calibration)).to.be.greaterThan(0)
+    const run = () => Array.from({ length: 200_000 }, (_, index) => String(index)).sort()
+    expect(await processorSeconds({ name: 'sort', count: 1, run })).to.be.greaterThan(0)
   })
 })
