@@ -76,6 +76,10 @@ export class ProducerState {
     return this.producers.size
   }
 
+  has(producerId: number): boolean {
+    return this.producers.has(producerId)
+  }
+
   /** The remembered batches of a producer, oldest first. */
   batchesOf(producerId: number): readonly RememberedBatch[] {
     return this.producers.get(producerId)?.batches ?? []
@@ -210,11 +214,21 @@ export class ProducerState {
   /** Becomes equal to another state; nothing is shared. */
   copyFrom(other: ProducerState): this {
     this.producers.clear()
-    for (const [producerId, producer] of other.producers) {
-      const batches = producer.batches.map((batch) => ({ ...batch }))
-      this.producers.set(producerId, { ...producer, batches })
-    }
+    for (const producerId of other.producers.keys()) this.copyProducer(producerId, other)
     return this
+  }
+
+  /** Takes over what `other` knows of one producer, if anything. */
+  copyProducer(producerId: number, other: ProducerState): void {
+    const producer = other.producers.get(producerId)
+    if (producer === undefined) return
+    this.producers.set(producerId, { ...producer, batches: producer.batches.map((batch) => ({ ...batch })) })
+  }
+
+  /** Forgets the producer if all of its batches lie below `endOffset`. */
+  deleteIfBelow(producerId: number, endOffset: number): void {
+    const producer = this.producers.get(producerId)
+    if (producer !== undefined && lastOffsetOf(producer) < endOffset) this.producers.delete(producerId)
   }
 
   /** The content of a snapshot file. */

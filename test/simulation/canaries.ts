@@ -9,7 +9,7 @@ import { ringFilePosition } from '../../native-free-core/journal/superblock.js'
 import { ProducerState } from '../../native-free-core/log/producer-state.js'
 import { Subscription } from '../../native-free-core/frontend/subscriptions.js'
 import type { Machine } from '../../native-free-core/coordinator/machine.js'
-import type { Completion } from '../../workers/shard/completions.js'
+import type { Completion } from '../../native-free-core/replica/completions.js'
 import { CoordinatorHost } from '../../workers/shard/coordinator-host.js'
 import { OpenCommit } from '../../workers/shard/open-commit.js'
 import { Partition } from '../../workers/shard/partition.js'
@@ -103,7 +103,7 @@ export const canaries: readonly Canary[] = [
       patch(Partition.prototype, 'append', (real) => {
         return function (this: Partition, ...args: never[]): unknown {
           const result = Reflect.apply(real, this, args)
-          this.highWatermark = this.logEndOffset
+          this.replica.highWatermark = this.logEndOffset
           this.reads.serve()
           return result
         }
@@ -118,7 +118,7 @@ export const canaries: readonly Canary[] = [
       patch(Partition.prototype, 'repeat', () => {
         return function (this: Partition, ...args: unknown[]): void {
           const [, baseOffset, , completion, ticket] = args as [number, number, number, Completion | undefined, number]
-          completion?.agreed(ticket, this, baseOffset)
+          completion?.agreed(ticket, this.replica, baseOffset)
         }
       }),
     hints: { with: ['crashes', 'power'], crashesInCommits: true, batchesPerProducer: 200, consumers: 3 },
@@ -201,7 +201,7 @@ export const canaries: readonly Canary[] = [
     apply: () =>
       patch(Partition.prototype, 'moveLogStart', () => {
         return function (this: Partition, offset: number): boolean {
-          this.logStartOffset = this.nextLogStartOffset = offset
+          this.replica.logStartOffset = this.replica.nextLogStartOffset = offset
           return true
         }
       }),

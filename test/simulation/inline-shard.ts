@@ -36,7 +36,7 @@ import { createDoorbell } from '../../native-free-core/ring/doorbell.js'
 import { createRing, RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
 import { ReadLoop } from '../../workers/read/read-loop.js'
 import type { MachineMakers } from '../../workers/shard/coordinators.js'
-import type { Completion } from '../../workers/shard/completions.js'
+import type { Completion } from '../../native-free-core/replica/completions.js'
 import { IncomingBatch } from '../../workers/shard/incoming-batch.js'
 import { type OpenedShard, openShard } from '../../workers/shard/open-shard.js'
 import { noRoom, Origin } from '../../workers/shard/partition.js'
@@ -255,8 +255,8 @@ export class InlineBroker {
   append(partitionId: number, batch: Uint8Array, done: (answer: Answer) => void): boolean {
     const { shard } = this.shards[shardOf(partitionId, this.options.shardCount)]!
     const completion: Completion = {
-      agreed: (_ticket, _partition, offset) => done({ code: 0, offset }),
-      takenBack: (_ticket, _partition, code) => done({ code, offset: -1 }),
+      agreed: (_ticket, _replica, offset) => done({ code: 0, offset }),
+      takenBack: (_ticket, _replica, code) => done({ code, offset: -1 }),
     }
     const view = new DataView(batch.buffer, batch.byteOffset)
     const incoming = new IncomingBatch().set(batch, view, 0, batch.length)

@@ -2,8 +2,8 @@
  * Completions that answer the requests of one front end: a ticket is the id of its request.
  * Runs on: shard worker. Touches: the front end's reply port.
  */
-import type { Completion } from './completions.js'
-import type { Partition } from './partition.js'
+import type { Completion } from '../../native-free-core/replica/completions.js'
+import type { Replica } from '../../native-free-core/replica/replica.js'
 import type { ReplyPort } from './reply-port.js'
 import type { ShardMetrics } from './shard-metrics.js'
 
@@ -18,11 +18,11 @@ export class ProduceAnswer implements Completion {
     this.metrics = metrics
   }
 
-  agreed(requestId: number, { logStartOffset }: Partition, baseOffset: number): void {
+  agreed(requestId: number, { logStartOffset }: Replica, baseOffset: number): void {
     this.port.produce(requestId, 0, baseOffset, logStartOffset, this.metrics?.committedMs ?? 0)
   }
 
-  takenBack(requestId: number, { logStartOffset }: Partition, code: number): void {
+  takenBack(requestId: number, { logStartOffset }: Replica, code: number): void {
     this.port.produce(requestId, code, -1, logStartOffset, 0)
   }
 }
@@ -34,11 +34,11 @@ export class DeleteRecordsAnswer implements Completion {
     this.port = port
   }
 
-  agreed(requestId: number, _partition: Partition, logStartOffset: number): void {
+  agreed(requestId: number, _replica: Replica, logStartOffset: number): void {
     this.port.offsets(requestId, 0, logStartOffset, -1)
   }
 
-  takenBack(requestId: number, _partition: Partition, code: number): void {
+  takenBack(requestId: number, _replica: Replica, code: number): void {
     this.port.offsets(requestId, code, -1, -1)
   }
 }

@@ -18,9 +18,10 @@ import type { ErrorName } from '../../native-free-core/errors/error-table.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import { entryBytes } from '../../native-free-core/journal/entry-format.js'
 import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
+import type { Replica } from '../../native-free-core/replica/replica.js'
 import type { Asker } from './askers.js'
 import { Checkpoint } from './checkpoint.js'
-import type { Completion } from './completions.js'
+import type { Completion } from '../../native-free-core/replica/completions.js'
 import { IncomingBatch } from './incoming-batch.js'
 import { LogReplay } from './log-replay.js'
 import { noRoom, Origin, type Partition, type PartitionHost } from './partition.js'
@@ -302,7 +303,7 @@ export class CoordinatorHost implements Completion {
         this.held = { replies: [], events: [] }
         return this.answer(held)
       }
-      commit.completions.push(this, ticket, partition, logEndOffset)
+      commit.completions.push(this, ticket, partition.replica, logEndOffset)
     } else {
       const bytes = builder.finish()
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -327,7 +328,7 @@ export class CoordinatorHost implements Completion {
   }
 
   /** The shard writes nothing any more. */
-  takenBack(_ticket: number, _partition: Partition, code: number): void {
+  takenBack(_ticket: number, _replica: Replica, code: number): void {
     this.giveUp(code)
   }
 

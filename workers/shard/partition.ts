@@ -1,6 +1,6 @@
 /**
- * One partition on its shard: what is appended to it, where its batches are, and how far they are safe. The only writer
- * of its fields: others ask it.
+ * One partition on its shard: what is appended to it, and where its batches are. Its Replica knows how far they are
+ * safe. The partition is the only writer of its fields and of its replica: others ask it.
  * Runs on: shard worker. Touches: its segmented log, and the open commit of its shard.
  *
  *   log start      settled end                high watermark          log end
@@ -22,8 +22,9 @@ import {
 import type { Journal } from '../shared/journal.js'
 import type { PartitionFigures } from '../../native-free-core/mailbox/partition-board.js'
 import type { SegmentedLog } from '../shared/segmented-log/segmented-log.js'
+import { Replica } from '../../native-free-core/replica/replica.js'
 import { admitBatch } from './batch-admission.js'
-import type { Completion } from './completions.js'
+import type { Completion } from '../../native-free-core/replica/completions.js'
 import type { BoardKeeper } from './board-keeper.js'
 import { ExtentIndex } from './extent-index.js'
 import type { IncomingBatch } from './incoming-batch.js'
@@ -75,8 +76,7 @@ export class Partition {
   readonly topicIdBytes = new Uint8Array(16)
   readonly extents = new ExtentIndex()
   readonly log: SegmentedLog
-  /** Decides on sequences; ahead of the log's own producer state by what is not settled yet. */
-  readonly producers: ProducerState
+  readonly replica: Replica
   readonly reads: PartitionReads
   private readonly shard: PartitionHost
   config: TopicConfig
@@ -84,12 +84,6 @@ export class Partition {
   ring: Journal
   /** The ring is about to change: nothing is appended until all that is in it is settled and synced. */
   isSwitching = false
-  logStartOffset: number
-  /** The log start once the open commit is on disk. */
-  nextLogStartOffset: number
-  /** The offset after the last record that may be read: everything below is agreed. */
-  highWatermark: number
-  logEndOffset: number
   /** The open commit changes it. */
   private isInCommit = false
   /** Its figures on the board are about to be written. */
@@ -104,11 +98,32 @@ export class Partition {
     this.identity = identity
     this.config = config
     this.log = log
-    this.producers = producers
-    this.logStartOffset = this.nextLogStartOffset = log.logStartOffset
-    this.highWatermark = this.logEndOffset = log.endOffset
+    const { logStartOffset, endOffset } = log
+    this.replica = new Replica({ logStartOffset, endOffset, leaderEpoch: identity.leaderEpoch, producers })
     this.reads = new PartitionReads(this, shard)
     uuidToBytes(identity.topicId, this.topicIdBytes)
+  }
+
+  get logStartOffset(): number {
+    return this.replica.logStartOffset
+  }
+
+  get nextLogStartOffset(): number {
+    return this.replica.nextLogStartOffset
+  }
+
+  /** The offset after the last record that may be read: everything below is agreed. */
+  get highWatermark(): number {
+    return this.replica.highWatermark
+  }
+
+  get logEndOffset(): number {
+    return this.replica.logEndOffset
+  }
+
+  /** Ahead of the log's own producer state by what is not settled yet. */
+  get producers(): ProducerState {
+    return this.replica.producers
   }
 
   // ---- appending
@@ -129,20 +144,19 @@ export class Partition {
     if (origin === Origin.client) {
       const problem = this.refusalOfBatch(batch)
       if (problem !== 0) return problem
-      const { producerId, producerEpoch, baseSequence, recordCount } = batch
-      const known = this.producers.check(producerId, producerEpoch, baseSequence, recordCount)
+      const known = this.replica.check(batch)
       if (known.kind === 'error') {
         batch.refusalDetail = known.expected
         return errorTable[known.error].code
       }
       if (known.kind === 'duplicate') {
-        this.repeat(producerId, known.baseOffset, known.lastOffset, completion, ticket)
+        this.repeat(batch.producerId, known.baseOffset, known.lastOffset, completion, ticket)
         return 0
       }
     } else batch.readHeader()
     const baseOffset = this.logEndOffset
     if (!this.place(batch, origin)) return noRoom
-    if (completion !== undefined) commit.completions.push(completion, ticket, this, baseOffset)
+    if (completion !== undefined) commit.completions.push(completion, ticket, this.replica, baseOffset)
     return 0
   }
 
@@ -165,31 +179,27 @@ export class Partition {
     this.producers.hear(producerId)
     this.shard.metrics.duplicate()
     if (completion === undefined) return
-    if (this.isAgreed(lastOffset + 1)) completion.agreed(ticket, this, baseOffset)
-    else this.shard.commit.completions.push(completion, ticket, this, baseOffset)
+    if (this.isAgreed(lastOffset + 1)) completion.agreed(ticket, this.replica, baseOffset)
+    else this.shard.commit.completions.push(completion, ticket, this.replica, baseOffset)
   }
 
   /** False when the ring has no room. */
   private place(batch: IncomingBatch, origin: Origin): boolean {
     if (this.isSwitching) return false
     const { ring, logEndOffset: baseOffset } = this
-    const { lengthBytes, recordCount, producerId, maxTimestamp } = batch
+    const { lengthBytes, recordCount, maxTimestamp } = batch
     const position = this.shard.commit.place(ring, this, EntryType.append, lengthBytes)
     if (position < 0) return false
     const at = ring.indexOf(position)
     ring.bytes.set(batch.bytes.subarray(batch.at, batch.at + lengthBytes), at)
     if (origin === Origin.replication) {
       assert(batchBaseOffset(ring.view, at) === baseOffset, 'a batch of the leader does not follow the last one')
-    } else assignBatch(ring.view, at, baseOffset, this.identity.leaderEpoch)
+    } else assignBatch(ring.view, at, baseOffset, this.replica.leaderEpoch)
     if (batchMaxTimestamp(ring.view, at) !== maxTimestamp) {
       correctMaxTimestamp(ring.bytes, ring.view, at, maxTimestamp)
     }
     this.extents.push(baseOffset, recordCount, position, lengthBytes, maxTimestamp, ring.floorPosition)
-    this.logEndOffset = baseOffset + recordCount
-    if (producerId >= 0) {
-      const { producerEpoch, baseSequence } = batch
-      this.producers.append(producerId, producerEpoch, baseSequence, recordCount, baseOffset, maxTimestamp)
-    }
+    this.replica.append(batch)
     this.joinCommit()
     this.noteAppended(batch, origin)
     return true
@@ -222,7 +232,7 @@ export class Partition {
     const offset = beforeOffset === -1 ? this.highWatermark : beforeOffset
     if (!(offset >= 0 && offset <= this.highWatermark)) return errorTable.OFFSET_OUT_OF_RANGE.code
     if (offset > this.nextLogStartOffset && !this.moveLogStart(offset)) return noRoom
-    commit.completions.push(completion, ticket, this, this.nextLogStartOffset)
+    commit.completions.push(completion, ticket, this.replica, this.nextLogStartOffset)
     return 0
   }
 
@@ -231,22 +241,17 @@ export class Partition {
     const payload = new Uint8Array(8)
     writeUint64LE(new DataView(payload.buffer), 0, offset)
     if (!this.shard.commit.put(this, EntryType.logStart, payload)) return false
-    this.nextLogStartOffset = offset
+    this.replica.moveLogStart(offset)
     this.joinCommit()
     return true
   }
 
-  /**
-   * The open commit is on disk; with one copy, that is agreement. True when the log start moved: nobody sees it before,
-   * because a restart brings the records back if the commit fails.
-   */
+  /** The open commit is on disk; with one copy, that is agreement. True when the log start moved. */
   written(): boolean {
     this.isInCommit = false
-    this.highWatermark = this.logEndOffset
+    const hasStartMoved = this.replica.agreeWithItself()
     this.shard.board.note(this)
-    if (this.logStartOffset === this.nextLogStartOffset) return false
-    this.logStartOffset = this.nextLogStartOffset
-    return true
+    return hasStartMoved
   }
 
   /** The open commit failed, and with it the shard. */

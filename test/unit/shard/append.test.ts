@@ -4,7 +4,8 @@
  */
 import { expect } from 'chai'
 import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import type { Completion } from '../../../workers/shard/completions.js'
+import type { Completion } from '../../../native-free-core/replica/completions.js'
+import type { Replica } from '../../../native-free-core/replica/replica.js'
 import { IncomingBatch } from '../../../workers/shard/incoming-batch.js'
 import { Origin, type Partition } from '../../../workers/shard/partition.js'
 import { makeBatch } from '../../support/log-fixture.js'
@@ -14,15 +15,15 @@ import { OneTopic } from '../../support/one-topic.js'
 class Notes implements Completion {
   readonly lines: string[] = []
 
-  written(ticket: number, _partition: Partition, offset: number): void {
+  written(ticket: number, _replica: Replica, offset: number): void {
     this.lines.push(`${ticket} written at ${offset}`)
   }
 
-  agreed(ticket: number, _partition: Partition, offset: number): void {
+  agreed(ticket: number, _replica: Replica, offset: number): void {
     this.lines.push(`${ticket} agreed at ${offset}`)
   }
 
-  takenBack(ticket: number, _partition: Partition, code: number): void {
+  takenBack(ticket: number, _replica: Replica, code: number): void {
     this.lines.push(`${ticket} taken back with ${code}`)
   }
 }
