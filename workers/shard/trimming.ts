@@ -4,7 +4,8 @@
  *
  *   trim -> the next recovery point names the log start, and is published -> deleteTrimmed -> names are synced
  *
- * So no recovery ever looks for a segment that is gone, whenever the power fails.
+ * So no recovery ever looks for a segment that is gone, whenever the power fails. Segments also wait, for up to two
+ * more rounds, until a synced snapshot holds their producers.
  */
 import type { Partition } from './partition.js'
 
@@ -37,7 +38,9 @@ export class Trimming {
     try {
       for (const [partition, logStartOffset] of this.published) {
         const { log } = partition
-        log.deleteRecordsUpTo(Math.min(logStartOffset, log.endOffset))
+        const offset = Math.min(logStartOffset, log.endOffset)
+        if (log.prepareToDelete(offset)) log.deleteRecordsUpTo(offset)
+        else this.waiting.add(partition)
         if (log.hasSyncWork) changed.push(partition)
       }
     } finally {

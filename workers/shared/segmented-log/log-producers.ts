@@ -3,6 +3,7 @@
  * Runs on: the shard that owns the partition; recovery. Touches: the snapshots and the leader-epoch-checkpoint.
  */
 import { decodeUtf8, encodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
+import type { BatchScanner } from '../../../native-free-core/log/batch-scanner.js'
 import { leaderEpochFileName } from '../../../native-free-core/log/index-format.js'
 import {
   formatLeaderEpochs,
@@ -13,7 +14,7 @@ import { ProducerState } from '../../../native-free-core/log/producer-state.js'
 import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
 import { damagedSegment } from './batch-finder.js'
 import { ProducerSnapshots } from './producer-snapshots.js'
-import { ReplacedFiles, readWhole } from './replaced-files.js'
+import { ReplacedFiles, readWhole, syncFile, temporarySuffix, writeWhole } from './replaced-files.js'
 import type { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'
 import { sharedScanner } from './segment-recovery.js'
@@ -61,7 +62,6 @@ export class LogProducers {
       this.epochs = new LeaderEpochs(parseLeaderEpochs(decodeUtf8(readWhole(disk, path))))
       this.epochs.truncateTo(endOffset)
     }
-    this.snapshots.removeStrays()
   }
 
   /** As of the log's end; read from disk at the first use. */
@@ -89,14 +89,18 @@ export class LogProducers {
     const start = this.segments.indexesOf(segment).positionForOffset(fromOffset - segment.baseOffset)
     segment.withReader((read) => {
       const scan = sharedScanner().over(read, start, segment.sizeBytes, 'headers')
-      while (scan.advance()) {
-        if (scan.batch.baseOffset < fromOffset) continue
-        this.noteIn(producers, scan.batch)
-        if (producers.producerCount > 2 * this.most) producers.keepNewest(this.most)
-      }
+      this.noteHeaders(scan, fromOffset, producers)
       this.bytesSinceSnapshot += scan.soundEnd - start
       if (scan.problem !== 'ok') throw damagedSegment(segment.path, scan.position)
     })
+  }
+
+  private noteHeaders(scan: BatchScanner, fromOffset: number, producers: ProducerState): void {
+    while (scan.advance()) {
+      if (scan.batch.baseOffset < fromOffset) continue
+      this.noteIn(producers, scan.batch)
+      if (producers.producerCount > 2 * this.most) producers.keepNewest(this.most)
+    }
   }
 
   /** Takes in a batch that was appended; returns whether its leader epoch is a new one. */
@@ -139,6 +143,51 @@ export class LogProducers {
   /** Before a clean stop: the next open then replays next to nothing. */
   snapshotForStop(): void {
     if (this.bytesSinceSnapshot >= stopSnapshotBytes) this.snapshot()
+  }
+
+  /**
+   * Whether a synced snapshot knows the producers of all records below `offset`: only then may their segments go. If
+   * not, this adds the sync work after which one does.
+   */
+  cover(offset: number): boolean {
+    const { snapshots, state } = this
+    if (snapshots.syncedOffset >= offset) return true
+    const { syncs, folder, endOffset } = this.segments
+    const { lastOffset } = snapshots
+    if (lastOffset >= offset) syncs.mark(folder, 'folder', () => snapshots.noteSynced(lastOffset))
+    else snapshots.write(state, endOffset)
+    return false
+  }
+
+  /** Like `cover`, at once: for an open, which deletes the segments below the one that begins at `offset`. */
+  coverAtOpen(offset: number, recoveryOffset: number): void {
+    const { disk, folder } = this.segments
+    const { snapshots } = this
+    snapshots.find(disk.list(folder))
+    // Recovery may cut the log at its point, and the snapshots above it go then.
+    const newest = Math.max(-1, ...snapshots.offsets.filter((at) => at <= recoveryOffset))
+    if (newest < offset) {
+      const path = snapshots.pathOf(offset)
+      writeWhole(disk, path + temporarySuffix, this.stateBelow(offset, newest).encodeSnapshot())
+      syncFile(disk, path + temporarySuffix)
+      disk.rename(path + temporarySuffix, path)
+    }
+    disk.syncFolder(folder)
+  }
+
+  /** As far as the segments can be read: their records are deleted, so damage in them must not stop a start. */
+  private stateBelow(offset: number, snapshotOffset: number): ProducerState {
+    const { all } = this.segments
+    const snapshot = snapshotOffset < 0 ? undefined : this.snapshots.parse(snapshotOffset, this.most)
+    const producers = snapshot ?? new ProducerState()
+    const from = snapshot === undefined ? 0 : snapshotOffset
+    for (const [index, segment] of all.entries()) {
+      if (segment.baseOffset >= offset || all[index + 1]!.baseOffset <= from) continue
+      segment.withReader((read) =>
+        this.noteHeaders(sharedScanner().over(read, 0, segment.fileBytes(), 'headers'), from, producers),
+      )
+    }
+    return producers
   }
 
   /** The snapshot at the start of a segment is deleted with it. */

@@ -10,6 +10,7 @@ import {
   segmentFileName,
 } from '../../../native-free-core/log/index-format.js'
 import { type DurablePoint, isSealedAt } from './durable-point.js'
+import type { LogProducers } from './log-producers.js'
 import { temporarySuffix } from './replaced-files.js'
 import { deletedSuffix } from './retention.js'
 import { Segment } from './segment.js'
@@ -39,17 +40,23 @@ interface OpenedLog {
 /** Fills `segments` from the folder. Throws SEGMENT_DAMAGED when bytes below the point are missing or damaged. */
 export function openSegments(
   segments: SegmentList,
+  producers: LogProducers,
   point: DurablePoint | undefined,
   indexIntervalBytes: number,
   nowMs: number,
 ): OpenedLog {
   const { disk, folder } = segments
   const logStartOffset = point?.logStartOffset ?? 0
-  const names = deleteLeftovers(segments)
+  let names = deleteLeftovers(segments)
   const found = names.map(parseSegmentFileName).filter((name) => name?.kind === 'log')
   segments.all = found.map((name) => new Segment(disk, folder, name!.baseOffset, nowMs))
   // Segments below the recorded start are on their way out; a crash may have brought some back, and not others.
-  while (segments.all.length > 1 && segments.all[1]!.baseOffset <= logStartOffset) segments.deleteFirst()
+  if (segments.all.length > 1 && segments.all[1]!.baseOffset <= logStartOffset) {
+    const { baseOffset } = segments.holding(logStartOffset)
+    producers.coverAtOpen(baseOffset, point?.endOffset ?? 0)
+    while (segments.baseOffset < baseOffset) segments.deleteFirst()
+    names = disk.list(folder)
+  }
   const opening = new Opening(segments, point, indexIntervalBytes)
   if (segments.all.length === 0) segments.restartAt(logStartOffset, nowMs)
   else opening.recover()

@@ -13,10 +13,12 @@ export class ProducerSnapshots {
   private readonly folder: string
   private readonly files: ReplacedFiles
   private readonly isSegmentStart: (offset: number) => boolean
-  /** Ascending. */
-  private offsets: number[] = []
+  /** Of those in the folder, ascending. */
+  offsets: number[] = []
   /** The newest that was asked for, whether it is there yet or not. */
   private newestOffset = -1
+  /** The newest that is known to survive a power cut. */
+  syncedOffset = -1
 
   /** A snapshot at a segment's start stays as long as the segment; any other until a newer one is there. */
   constructor(disk: Disk, folder: string, files: ReplacedFiles, isSegmentStart: (offset: number) => boolean) {
@@ -49,7 +51,8 @@ export class ProducerSnapshots {
     return undefined
   }
 
-  private parse(offset: number, most: number): ProducerState | undefined {
+  /** Undefined: it is damaged. */
+  parse(offset: number, most: number): ProducerState | undefined {
     try {
       return ProducerState.parseSnapshot(readWhole(this.disk, this.pathOf(offset)), most)
     } catch (error) {
@@ -65,13 +68,24 @@ export class ProducerSnapshots {
     this.newestOffset = offset
     this.files.replace(segmentFileName(offset, 'snapshot'), state.encodeSnapshot(), () => {
       if (!this.offsets.includes(offset)) this.offsets.push(offset)
-      this.removeStrays()
+      this.noteSynced(offset)
     })
+  }
+
+  /** The newest that is in the folder; -1: there is none. */
+  get lastOffset(): number {
+    return Math.max(-1, ...this.offsets)
+  }
+
+  noteSynced(offset: number): void {
+    this.syncedOffset = Math.max(this.syncedOffset, offset)
+    this.removeStrays()
   }
 
   /** Removes all that lie above `endOffset`, also those still to appear. */
   truncateTo(endOffset: number): void {
     for (const offset of this.offsets.filter((at) => at > endOffset)) this.remove(offset)
+    if (this.syncedOffset > endOffset) this.syncedOffset = -1
     if (this.newestOffset > endOffset) {
       this.files.cancel(segmentFileName(this.newestOffset, 'snapshot'))
       this.newestOffset = this.offsets.at(-1) ?? -1
@@ -79,8 +93,8 @@ export class ProducerSnapshots {
   }
 
   /** Removes those that belong to no segment any more, but for the newest. */
-  removeStrays(): void {
-    const newest = Math.max(...this.offsets)
+  private removeStrays(): void {
+    const newest = this.lastOffset
     for (const offset of this.offsets) if (offset !== newest && !this.isSegmentStart(offset)) this.remove(offset)
   }
 
@@ -95,7 +109,7 @@ export class ProducerSnapshots {
     if (this.disk.exists(path)) this.disk.remove(path)
   }
 
-  private pathOf(offset: number): string {
+  pathOf(offset: number): string {
     return `${this.folder}/${segmentFileName(offset, 'snapshot')}`
   }
 }

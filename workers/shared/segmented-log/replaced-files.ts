@@ -76,3 +76,12 @@ export function writeWhole(disk: Disk, path: string, bytes: Uint8Array): void {
     disk.close(file)
   }
 }
+
+export function syncFile(disk: Disk, path: string): void {
+  const file = disk.open(path, 'read-write')
+  try {
+    disk.sync(file)
+  } finally {
+    disk.close(file)
+  }
+}

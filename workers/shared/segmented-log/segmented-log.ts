@@ -27,7 +27,7 @@ import { timeAtOffset } from './offset-time.js'
 import { LogWriter } from './log-writer.js'
 import { OpenFiles } from './open-files.js'
 import { nothingFound, openSegments } from './open-log.js'
-import { writeWhole } from './replaced-files.js'
+import { syncFile, writeWhole } from './replaced-files.js'
 import { deleteFirstSegment, hasSegmentBelow, isExpired, retentionStart } from './retention.js'
 import type { Segment } from './segment.js'
 import { SegmentList } from './segment-list.js'
@@ -114,7 +114,13 @@ export class SegmentedLog {
     nowMs = 0,
   ): SegmentedLog {
     const log = new SegmentedLog(disk, folder, config)
-    const { names, report, unproven } = openSegments(log.segments, recoveryPoint, config.indexIntervalBytes, nowMs)
+    const { names, report, unproven } = openSegments(
+      log.segments,
+      log.logProducers,
+      recoveryPoint,
+      config.indexIntervalBytes,
+      nowMs,
+    )
     log.recovery = report
     log.unproven = unproven
     log.lacksStart = (recoveryPoint?.logStartOffset ?? Number.POSITIVE_INFINITY) < log.baseOffset
@@ -370,6 +376,11 @@ export class SegmentedLog {
     return hasSegmentBelow(this.segments, offset, this.durable)
   }
 
+  /** False: `deleteRecordsUpTo` would lose what is known of producers. Do the sync work, and ask again. */
+  prepareToDelete(offset: number): boolean {
+    return !this.hasSegmentBelow(offset) || this.logProducers.cover(this.segments.holding(offset).baseOffset)
+  }
+
   /** Moves the log's start up to `offset`; no file is touched. Throws OFFSET_OUT_OF_RANGE above the end. */
   moveStartTo(offset: number): void {
     if (offset > this.endOffset) {
@@ -415,15 +426,6 @@ export class SegmentedLog {
   close(): void {
     this.segments.close()
     this.files.ended(this)
-  }
-}
-
-function syncFile(disk: Disk, path: string): void {
-  const file = disk.open(path, 'read-write')
-  try {
-    disk.sync(file)
-  } finally {
-    disk.close(file)
   }
 }
 
