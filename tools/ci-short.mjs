@@ -19,6 +19,8 @@ const steps = [
   ['chaos:storage', '--histories', '300'],
   ['simulate', '--seeds', '1000', '--seed', '1'],
   ['simulate:groups', '--seeds', '1000', '--seed', '1'],
+  ['simulate:sets', '--seeds', '40', '--seed', '1'],
+  ['simulate:sets', '--canaries', '--seeds', '40'],
   ['chaos:connections', '--idle', '500', '--storm', '300', '--slow-readers', '5', '--flood-seconds', '2'],
   ['chaos:topics', '--topics', '100'],
   ['chaos:groups', '--seconds', '10'],

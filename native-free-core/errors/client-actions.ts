@@ -40,6 +40,8 @@ export const clientActionRows: Readonly<Record<ErrorName, ActionRow>> = {
   OFFSET_OUT_OF_RANGE: act('choose offset'),
   CORRUPT_MESSAGE: act('retry', 'Give up after the third time: then your batches are wrong, not the network.'),
   UNKNOWN_TOPIC_OR_PARTITION: act('refresh metadata'),
+  NOT_LEADER_OR_FOLLOWER: act('refresh metadata', 'The first attempt may have succeeded.'),
+  NOT_ENOUGH_REPLICAS: act('retry'),
   REQUEST_TIMED_OUT: act('retry', 'The first attempt may have succeeded.'),
   MESSAGE_TOO_LARGE: act('split batch'),
   NETWORK_EXCEPTION: act('reconnect', 'The broker never sends this code. Use it for lost connections.'),

@@ -29,6 +29,8 @@ export const errorTable = {
     'Send the batch again. If the error comes back, the program that builds the batches has a bug.'),
   UNKNOWN_TOPIC_OR_PARTITION: row(3, true, 404, 'The topic or partition doesn\'t exist.',
     'Check the name, or create the topic.'),
+  NOT_LEADER_OR_FOLLOWER: row(6, true, 503, 'This broker doesn\'t lead the partition. A single broker always does.',
+    'Request the metadata again, and ask the broker in it.'),
   REQUEST_TIMED_OUT: row(7, true, 504, 'The request took longer than its time limit. It may still have succeeded.',
     'Send it again. An idempotent producer can do this without storing records twice.'),
   MESSAGE_TOO_LARGE: row(10, false, 413, 'The record batch is larger than the topic accepts.',
@@ -44,6 +46,8 @@ export const errorTable = {
   INVALID_TOPIC_EXCEPTION: row(17, false, 400, 'The topic name is not allowed.',
     'Use 1 to 249 characters from a-z, A-Z, 0-9, ".", "_" and "-", but not "." or ".." alone, and no name of the '
     + 'broker\'s own topics.'),
+  NOT_ENOUGH_REPLICAS: row(19, true, 503, 'Too few copies of the partition answer. A single broker never sends this.',
+    'Try again in a moment. If it lasts, look in the broker\'s log.'),
   INVALID_REQUIRED_ACKS: row(21, false, 400, 'acks is not 0, 1 or -1 (all).', 'Set acks to 0, 1 or -1.'),
   INVALID_GROUP_ID: row(24, false, 400, 'The group name is not allowed.',
     'Use 1 to 249 characters, none of them a control character.'),

@@ -22,6 +22,7 @@ import {
   superblockMagic,
   type SuperblockState,
 } from './superblock.js'
+import { readSetRecord, type SetRecord } from '../replica-set/set-record.js'
 
 /** A command is shown up to here. */
 const maxCommandLength = 400
@@ -106,9 +107,16 @@ function describeEntry(entry: JournalEntry): string {
       )
     case EntryType.delete:
       return `delete ${where}: metadata version ${readUint64LE(view, 0)}`
+    case EntryType.set:
+      return describeSetRecord(readSetRecord(entry.payload))
     default:
       return `type ${entry.type} of ${where}, ${entry.payload.length} bytes`
   }
+}
+
+function describeSetRecord({ setId, kind, entry, term, vote, appliedIndex }: SetRecord): string {
+  const what = entry.index === 0 ? kind : `${kind} ${entry.index} of term ${entry.term}`
+  return `set ${setId}: ${what}, ${entry.body.length} bytes; term ${term}, vote ${vote}, applied up to ${appliedIndex}`
 }
 
 function describeRaftRecord({ type, index, term, extra, payload }: RaftRecord): string {

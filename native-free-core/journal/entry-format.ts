@@ -10,7 +10,8 @@
  *   header and payload
  *
  * payload of append: one record batch with its final base offset; truncate and logStart: offset u64;
- * create: metadata version u64, partition id u32, the topic's name in UTF-8; delete: metadata version u64.
+ * create: metadata version u64, partition id u32, the topic's name in UTF-8; delete: metadata version u64;
+ * set: a record of a replica set (replica-set/set-record.ts), with zeros for topic id, partition and leader epoch.
  */
 import { StreamBusError } from '../errors/streambus-error.js'
 import { type Uuid, uuidFromBytes } from '../bytes/uuid.js'
@@ -21,6 +22,7 @@ export const EntryType = {
   logStart: 3,
   create: 4,
   delete: 5,
+  set: 6,
 } as const
 
 export const entryHeaderBytes = 32

@@ -76,6 +76,10 @@ export class ProducerState {
     return this.producers.size
   }
 
+  get ids(): number[] {
+    return [...this.producers.keys()]
+  }
+
   has(producerId: number): boolean {
     return this.producers.has(producerId)
   }

@@ -13,6 +13,19 @@ export interface Completion {
   agreed(ticket: number, replica: Replica, offset: number): void
   /** The write failed, or this broker no longer leads. The change may still survive. `code` is of the error table. */
   takenBack(ticket: number, replica: Replica, code: number): void
+  /** A leader's refusal that had to wait for a majority. `detail` goes with the code. Default: `takenBack`. */
+  refused?(ticket: number, replica: Replica, code: number, detail: number): void
+}
+
+/** Refuses once a write is agreed: that proves that this broker still led when it decided. */
+export function refusalOnceAgreed(completion: Completion, code: number, detail: number): Completion {
+  return {
+    agreed(ticket, replica) {
+      if (completion.refused === undefined) completion.takenBack(ticket, replica, code)
+      else completion.refused(ticket, replica, code, detail)
+    },
+    takenBack: (ticket, replica, reason) => completion.takenBack(ticket, replica, reason),
+  }
 }
 
 export class Completions {

@@ -40,6 +40,7 @@ import type { Completion } from '../../native-free-core/replica/completions.js'
 import { IncomingBatch } from '../../workers/shard/incoming-batch.js'
 import { type OpenedShard, openShard } from '../../workers/shard/open-shard.js'
 import { noRoom, Origin } from '../../workers/shard/partition.js'
+import type { Replication } from '../../workers/shard/sets/replica-sets.js'
 import { recoverDataFolder } from '../../workers/shared/recovery.js'
 import { SyncLoop } from '../../workers/sync/sync-loop.js'
 import type { MemoryDisk } from '../support/memory-disk.js'
@@ -65,6 +66,7 @@ export interface InlineOptions {
   readonly shardHeapBytes?: number | undefined
   /** In place of the real coordinators. */
   readonly machines?: MachineMakers
+  readonly replication?: Replication
   readonly log?: (level: 'info' | 'error', message: string) => void
 }
 
@@ -143,8 +145,9 @@ export class InlineBroker {
   }
 
   private openShard(settings: ShardSettings): void {
-    const { disk, random, image, journalBytes, mostReplayBytes, machines, log } = this.options
+    const { disk, random, image, journalBytes, mostReplayBytes, machines, log, replication } = this.options
     const bounds = {
+      replication,
       journalBytes,
       ...(mostReplayBytes === undefined ? {} : { mostReplayBytes }),
       ...(machines === undefined ? {} : { machines }),
@@ -191,6 +194,15 @@ export class InlineBroker {
     this.drain()
   }
 
+  /** Each thread has a turn, at a time that the caller owns. */
+  turnAt(nowMs: number, syncThread: 'runs' | 'waits' = 'runs'): void {
+    this.nowMs = nowMs
+    for (const { shard } of this.shards) shard.turn(nowMs)
+    if (syncThread === 'runs') this.sync.step()
+    this.read.step()
+    this.drain()
+  }
+
   private turnOne(which: number): void {
     this.nowMs += 1
     const opened = this.shards[which]
@@ -225,6 +237,10 @@ export class InlineBroker {
   /** Of requests that no shard has taken yet. */
   get waitingBytes(): number {
     return Math.max(...this.lanes.map(({ requests }) => requests.usedBytes()))
+  }
+
+  get hasUnansweredRequests(): boolean {
+    return this.pending.size > 0
   }
 
   private laneOf(partitionId: number): Lane {

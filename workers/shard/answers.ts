@@ -25,6 +25,10 @@ export class ProduceAnswer implements Completion {
   takenBack(requestId: number, { logStartOffset }: Replica, code: number): void {
     this.port.produce(requestId, code, -1, logStartOffset, 0)
   }
+
+  refused(requestId: number, { logStartOffset }: Replica, code: number, detail: number): void {
+    this.port.produce(requestId, code, detail, logStartOffset, 0)
+  }
 }
 
 export class DeleteRecordsAnswer implements Completion {

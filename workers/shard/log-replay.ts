@@ -1,6 +1,6 @@
 /**
- * Reads a partition's records from the log start to the end, in slices: what a coordinator loads its state from. Every
- * batch is checked, and none may be missing: a coordinator never goes on from a part of its state.
+ * Reads a partition's batches in slices, for a coordinator that loads its state or a copy that catches up. Every batch
+ * is checked, and none may be missing: neither may go on from a part of the log.
  * Runs on: shard worker. Touches: segment files (reads), the journal's memory.
  */
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
@@ -15,10 +15,10 @@ export class LogReplay {
   /** Of all batches so far. */
   readBytes = 0
 
-  constructor(partition: Partition) {
+  constructor(partition: Partition, startOffset = partition.logStartOffset, endOffset = partition.logEndOffset) {
     this.partition = partition
-    this.offset = partition.logStartOffset
-    this.endOffset = partition.logEndOffset
+    this.offset = startOffset
+    this.endOffset = endOffset
   }
 
   /**

@@ -5,7 +5,12 @@
  */
 import { errorTable } from '../../native-free-core/errors/error-table.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { entryBytes, entryHeaderBytes, writeEntryHeader } from '../../native-free-core/journal/entry-format.js'
+import {
+  entryBytes,
+  entryHeaderBytes,
+  EntryType,
+  writeEntryHeader,
+} from '../../native-free-core/journal/entry-format.js'
 import type { Journal } from '../shared/journal.js'
 import { Completions } from '../../native-free-core/replica/completions.js'
 import type { JournalFiller } from './journal-filler.js'
@@ -28,6 +33,8 @@ interface MetadataEntry {
   readonly type: number
   readonly payload: Uint8Array
 }
+
+const noTopic = new Uint8Array(16)
 
 export class OpenCommit {
   /** Of the wall clock: for times that are compared with those of records. */
@@ -69,6 +76,15 @@ export class OpenCommit {
     const { partition: number, leaderEpoch } = partition.identity
     const at = ring.indexOf(position)
     writeEntryHeader(ring.bytes, ring.view, at, type, partition.topicIdBytes, number, leaderEpoch, payloadBytes)
+    return position + entryHeaderBytes
+  }
+
+  /** Like `place`, for a record of a replica set. */
+  placeSetRecord(payloadBytes: number): number {
+    const { journal, gate } = this.options
+    const position = gate.failure === undefined ? this.reserve(journal, entryBytes(payloadBytes)) : -1
+    if (position < 0) return -1
+    writeEntryHeader(journal.bytes, journal.view, journal.indexOf(position), EntryType.set, noTopic, 0, 0, payloadBytes)
     return position + entryHeaderBytes
   }
 

@@ -10,14 +10,16 @@ import type { MetadataImage } from '../../native-free-core/metadata/metadata-ima
 import type { Disk } from '../shared/disk.js'
 import { Journal } from '../shared/journal.js'
 import { createJournalFile, filledBytes, folderOf, loadSuperblock } from '../shared/journal-file.js'
-import { decodeRecoveryPoints, partitionKey, type RecoveryPoint } from '../shared/recovery-point.js'
+import { decodeRecoveryPoints, partitionKey, type RecoveryPoints } from '../shared/recovery-point.js'
 import { OpenFiles } from '../shared/segmented-log/open-files.js'
+import { readWhole } from '../shared/segmented-log/replaced-files.js'
 import { Clearing } from './clearing.js'
 import { coordinatorMachines } from './coordinator-machines.js'
 import type { MachineMakers } from './coordinators.js'
 import type { Partition } from './partition.js'
 import { Placement } from './placement.js'
 import { ReplyPort } from './reply-port.js'
+import { refuseUnplannedSets, type Replication } from './sets/replica-sets.js'
 import { Settler } from './settler.js'
 import { Shard } from './shard.js'
 import { ShardMetrics } from './shard-metrics.js'
@@ -43,6 +45,8 @@ export interface OpenShardOptions {
   readonly onFirstSync?: () => void
   /** The coordinators that it runs; tests bring their own. */
   readonly machines?: MachineMakers
+  /** Only the simulation has replica sets so far: brokers have no sockets to each other. */
+  readonly replication?: Replication | undefined
   readonly log?: (level: 'info' | 'error', message: string) => void
 }
 
@@ -60,6 +64,8 @@ export function openShard(options: OpenShardOptions): OpenedShard {
   disk.appendsDirectly = settings.config.directSegments
   const journals = `${settings.dataFolder}/journals`
   const path = `${journals}/shard-${settings.shard}.journal`
+  const points = readRecoveryPoints(disk, `${journals}/recovery-point`, crc)
+  refuseUnplannedSets(points.sets, options.replication?.sets ?? [])
   const journal = openJournal(options, path)
   const filled = filledBytes(disk, path)
   const commitLatencyMs = measureCommit(disk, journal, path, filled)
@@ -106,6 +112,8 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     journalFilledBytes: filled,
     heapBytes: settings.config.shardHeapBytes,
     machines: options.machines ?? coordinatorMachines(settings.config.shardHeapBytes),
+    replication: replicationOf(options),
+    setPoints: points.sets,
     log: options.log ?? (() => undefined),
   })
   const placement = new Placement({
@@ -114,7 +122,7 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     shardCount: settings.shardCount,
     topicsFolder: `${settings.dataFolder}/topics`,
     files,
-    recoveryPoints: readRecoveryPoints(disk, `${journals}/recovery-point`, crc),
+    recoveryPoints: new Map(points.partitions.map((point) => [partitionKey(point.topicId, point.partition), point])),
   })
   placement.start(options.image, shard)
   const clearing = new Clearing(shard, settings.clearAfterMs)
@@ -178,17 +186,11 @@ function measureCommit(disk: Disk, journal: Journal, path: string, filled: numbe
   return times.sort((one, other) => one - other)[measuredCommits >> 1]!
 }
 
-function readRecoveryPoints(disk: Disk, path: string, crc: Crc32c): Map<string, RecoveryPoint> {
-  const points = new Map<string, RecoveryPoint>()
-  if (!disk.exists(path)) return points
-  const bytes = new Uint8Array(disk.sizeOf(path))
-  const file = disk.open(path, 'read')
-  try {
-    disk.read(file, bytes, 0)
-  } finally {
-    disk.close(file)
-  }
-  for (const point of decodeRecoveryPoints(bytes, path, crc))
-    points.set(partitionKey(point.topicId, point.partition), point)
-  return points
+function readRecoveryPoints(disk: Disk, path: string, crc: Crc32c): RecoveryPoints {
+  return disk.exists(path) ? decodeRecoveryPoints(readWhole(disk, path), path, crc) : { partitions: [], sets: [] }
+}
+
+/** With this shard's share of the sets. */
+function replicationOf({ replication, settings: { shard, shardCount } }: OpenShardOptions): Replication | undefined {
+  return replication && { ...replication, sets: replication.sets.filter(({ setId }) => setId % shardCount === shard) }
 }

@@ -37,9 +37,11 @@ export class PartitionReads {
     minBytes: number,
     deadlineMs: number,
   ): void {
-    const { highWatermark, logStartOffset } = this.partition
+    const { highWatermark, logStartOffset, set } = this.partition
+    // Another copy may be further: a reader that comes from there waits.
+    const lastOffset = set === undefined ? highWatermark : Number.MAX_SAFE_INTEGER
     // Written so that NaN is refused too.
-    if (!(offset >= logStartOffset && offset <= highWatermark)) {
+    if (!(offset >= logStartOffset && offset <= lastOffset)) {
       port.fetchNothing(requestId, outOfRange, highWatermark, logStartOffset)
     } else if (minBytes > 0 && this.availableBytes(offset, minBytes) < minBytes) {
       this.park({ reads: this, port, requestId, offset, maxBytes, minBytes, deadlineMs, done: false })

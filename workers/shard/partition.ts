@@ -5,6 +5,9 @@
  *
  *   log start      settled end                high watermark          log end
  *      |  segments      |  journal, on disk        |  journal, open commit  |
+ *
+ * In a replica set, what lies beyond the high watermark is in the set's log. The partition learns where a batch is only
+ * when it is agreed, so it can neither show nor settle one that may disappear.
  */
 import { assert } from '../../native-free-core/errors/assert.js'
 import { errorTable } from '../../native-free-core/errors/error-table.js'
@@ -22,9 +25,10 @@ import {
 import type { Journal } from '../shared/journal.js'
 import type { PartitionFigures } from '../../native-free-core/mailbox/partition-board.js'
 import type { SegmentedLog } from '../shared/segmented-log/segmented-log.js'
+import { type Completion, refusalOnceAgreed } from '../../native-free-core/replica/completions.js'
 import { Replica } from '../../native-free-core/replica/replica.js'
+import type { Leadership } from '../../native-free-core/replica-set/leadership.js'
 import { admitBatch } from './batch-admission.js'
-import type { Completion } from '../../native-free-core/replica/completions.js'
 import type { BoardKeeper } from './board-keeper.js'
 import { ExtentIndex } from './extent-index.js'
 import type { IncomingBatch } from './incoming-batch.js'
@@ -63,12 +67,21 @@ export interface PartitionHost extends ShardReads {
   readonly board: BoardKeeper
 }
 
+/** What a partition with several copies uses of its replica set. */
+export interface PartitionSet {
+  /** While this broker leads the set. */
+  readonly leadership: Leadership | undefined
+  /** 0 if the set takes a change of this size now; otherwise an error code, or `noRoom`. */
+  refusalOf(payloadBytes: number): number
+}
+
 export interface PartitionParts {
   readonly identity: PartitionIdentity
   readonly config: TopicConfig
   readonly log: SegmentedLog
   readonly producers: ProducerState
   readonly ring: Journal
+  readonly set?: PartitionSet | undefined
 }
 
 export class Partition {
@@ -77,6 +90,8 @@ export class Partition {
   readonly extents = new ExtentIndex()
   readonly log: SegmentedLog
   readonly replica: Replica
+  /** Undefined: this is the only copy. */
+  readonly set: PartitionSet | undefined
   readonly reads: PartitionReads
   private readonly shard: PartitionHost
   config: TopicConfig
@@ -92,8 +107,9 @@ export class Partition {
   private appendedBytes = 0
   private nextProducerSearchMs = Number.NEGATIVE_INFINITY
 
-  constructor({ identity, config, log, producers, ring }: PartitionParts, shard: PartitionHost) {
+  constructor({ identity, config, log, producers, ring, set }: PartitionParts, shard: PartitionHost) {
     this.shard = shard
+    this.set = set
     this.ring = ring
     this.identity = identity
     this.config = config
@@ -134,12 +150,8 @@ export class Partition {
    * The completion is called from within if the batch is a repeated one that is safe already.
    */
   append(batch: IncomingBatch, origin: Origin, completion: Completion | undefined, ticket: number): number {
-    const { commit, gate } = this.shard
     batch.refusalDetail = -1
-    const refusal =
-      origin === Origin.coordinator
-        ? gate.refusalOfOwnEntry(this, batch.lengthBytes)
-        : gate.refusalOfEntry(this, batch.lengthBytes)
+    const refusal = this.refusalOfChange(batch.lengthBytes, origin)
     if (refusal !== 0) return refusal
     if (origin === Origin.client) {
       const problem = this.refusalOfBatch(batch)
@@ -147,7 +159,7 @@ export class Partition {
       const known = this.replica.check(batch)
       if (known.kind === 'error') {
         batch.refusalDetail = known.expected
-        return errorTable[known.error].code
+        return this.refuseSequence(errorTable[known.error].code, known.expected, completion, ticket)
       }
       if (known.kind === 'duplicate') {
         this.repeat(batch.producerId, known.baseOffset, known.lastOffset, completion, ticket)
@@ -155,9 +167,28 @@ export class Partition {
       }
     } else batch.readHeader()
     const baseOffset = this.logEndOffset
-    if (!this.place(batch, origin)) return noRoom
-    if (completion !== undefined) commit.completions.push(completion, ticket, this.replica, baseOffset)
+    const leadership = this.set?.leadership
+    if (leadership !== undefined) this.propose(batch, origin, leadership)
+    else if (!this.place(batch, origin)) return noRoom
+    this.replica.append(batch)
+    this.noteAppended(batch, origin)
+    if (completion !== undefined) this.awaitAgreement(completion, ticket, baseOffset)
     return 0
+  }
+
+  private refusalOfChange(payloadBytes: number, origin: Origin): number {
+    const { gate } = this.shard
+    const refusal =
+      origin === Origin.coordinator
+        ? gate.refusalOfOwnEntry(this, payloadBytes)
+        : gate.refusalOfEntry(this, payloadBytes)
+    return refusal !== 0 || this.set === undefined ? refusal : this.set.refusalOf(payloadBytes)
+  }
+
+  /** Waits for everything that was accepted so far. */
+  private awaitAgreement(completion: Completion, ticket: number, offset: number): void {
+    const waiting = this.set?.leadership ?? this.shard.commit.completions
+    waiting.push(completion, ticket, this.replica, offset)
   }
 
   private refusalOfBatch(batch: IncomingBatch): number {
@@ -168,7 +199,18 @@ export class Partition {
     return gate.refusalOfProducer(this, batch.producerId, batch.baseSequence, commit.steadyMs)
   }
 
-  /** A repeated batch is acknowledged only when the original is safe. */
+  /**
+   * A leader may have been replaced without knowing it, and then lacks the producer's latest batches. Its refusal would
+   * make the producer start over with a new id and store records twice. So it asks the majority first.
+   */
+  private refuseSequence(code: number, expected: number, completion: Completion | undefined, ticket: number): number {
+    if (this.set === undefined || completion === undefined) return code
+    this.shard.metrics.produceError()
+    this.awaitAgreement(refusalOnceAgreed(completion, code, expected), ticket, -1)
+    return 0
+  }
+
+  /** A repeated batch is acknowledged when the original is safe; in a set, also after all who wait already. */
   private repeat(
     producerId: number,
     baseOffset: number,
@@ -179,8 +221,8 @@ export class Partition {
     this.producers.hear(producerId)
     this.shard.metrics.duplicate()
     if (completion === undefined) return
-    if (this.isAgreed(lastOffset + 1)) completion.agreed(ticket, this.replica, baseOffset)
-    else this.shard.commit.completions.push(completion, ticket, this.replica, baseOffset)
+    if (this.set === undefined && this.isAgreed(lastOffset + 1)) completion.agreed(ticket, this.replica, baseOffset)
+    else this.awaitAgreement(completion, ticket, baseOffset)
   }
 
   /** False when the ring has no room. */
@@ -192,24 +234,31 @@ export class Partition {
     if (position < 0) return false
     const at = ring.indexOf(position)
     ring.bytes.set(batch.bytes.subarray(batch.at, batch.at + lengthBytes), at)
-    if (origin === Origin.replication) {
-      assert(batchBaseOffset(ring.view, at) === baseOffset, 'a batch of the leader does not follow the last one')
-    } else assignBatch(ring.view, at, baseOffset, this.replica.leaderEpoch)
-    if (batchMaxTimestamp(ring.view, at) !== maxTimestamp) {
-      correctMaxTimestamp(ring.bytes, ring.view, at, maxTimestamp)
-    }
+    this.stamp(ring.bytes, ring.view, at, maxTimestamp, origin)
     this.extents.push(baseOffset, recordCount, position, lengthBytes, maxTimestamp, ring.floorPosition)
-    this.replica.append(batch)
     this.joinCommit()
-    this.noteAppended(batch, origin)
     return true
+  }
+
+  private propose({ bytes, at, lengthBytes, maxTimestamp }: IncomingBatch, origin: Origin, { body }: Leadership): void {
+    const copy = body.append(this.identity.partitionId, bytes.subarray(at, at + lengthBytes))
+    this.stamp(copy, new DataView(copy.buffer, copy.byteOffset), 0, maxTimestamp, origin)
+  }
+
+  /** Writes into the copy of a batch what the broker decides. */
+  private stamp(bytes: Uint8Array, view: DataView, at: number, maxTimestamp: number, origin: Origin): void {
+    const { logEndOffset, leaderEpoch } = this.replica
+    if (origin === Origin.replication) {
+      assert(batchBaseOffset(view, at) === logEndOffset, 'a batch of the leader does not follow the last one')
+    } else assignBatch(view, at, logEndOffset, leaderEpoch)
+    if (batchMaxTimestamp(view, at) !== maxTimestamp) correctMaxTimestamp(bytes, view, at, maxTimestamp)
   }
 
   private noteAppended({ recordCount, lengthBytes, enteredMs }: IncomingBatch, origin: Origin): void {
     const { metrics, gate } = this.shard
     this.appendedBytes += lengthBytes
     // Metrics tell what clients produce.
-    const isOfClient = origin !== Origin.coordinator && this.identity.isInternal !== true
+    const isOfClient = origin === Origin.client && this.identity.isInternal !== true
     if (isOfClient) metrics.appended(recordCount, lengthBytes)
     gate.reserve.appended(lengthBytes)
     if (enteredMs > 0) metrics.taken(enteredMs)
@@ -226,22 +275,28 @@ export class Partition {
    * the log start.
    */
   deleteRecords(beforeOffset: number, completion: Completion, ticket: number): number {
-    const { commit, gate } = this.shard
-    const refusal = gate.refusalOfEntry(this, 8)
+    const refusal = this.refusalOfChange(8, Origin.client)
     if (refusal !== 0) return refusal
     const offset = beforeOffset === -1 ? this.highWatermark : beforeOffset
     if (!(offset >= 0 && offset <= this.highWatermark)) return errorTable.OFFSET_OUT_OF_RANGE.code
     if (offset > this.nextLogStartOffset && !this.moveLogStart(offset)) return noRoom
-    commit.completions.push(completion, ticket, this.replica, this.nextLogStartOffset)
+    this.awaitAgreement(completion, ticket, this.nextLogStartOffset)
     return 0
   }
 
-  /** False when the journal has no room. */
+  /** False when there is no room, or another broker leads. */
   moveLogStart(offset: number): boolean {
+    const { set } = this
+    if (set === undefined ? !this.placeLogStart(offset) : set.refusalOf(8) !== 0) return false
+    set?.leadership?.body.logStart(this.identity.partitionId, offset)
+    this.replica.moveLogStart(offset)
+    return true
+  }
+
+  private placeLogStart(offset: number): boolean {
     const payload = new Uint8Array(8)
     writeUint64LE(new DataView(payload.buffer), 0, offset)
     if (!this.shard.commit.put(this, EntryType.logStart, payload)) return false
-    this.replica.moveLogStart(offset)
     this.joinCommit()
     return true
   }
@@ -262,6 +317,33 @@ export class Partition {
   /** Nothing takes back the records below `endOffset` any more: answers may tell of them. */
   isAgreed(endOffset: number): boolean {
     return endOffset <= this.highWatermark
+  }
+
+  // ---- in a replica set
+
+  lead(term: number): void {
+    this.replica.lead(this.identity.leaderEpoch + term)
+  }
+
+  unlead(): void {
+    this.replica.takeBack()
+  }
+
+  /** The set has agreed on a batch that lies in the journal at `position`. One that is here already is skipped. */
+  applyBatch(batch: IncomingBatch, position: number): void {
+    batch.readHeader()
+    const baseOffset = batchBaseOffset(batch.view, batch.at)
+    if (baseOffset >= this.logEndOffset) this.noteAppended(batch, Origin.replication)
+    if (!this.replica.agree(batch, baseOffset)) return
+    const { recordCount, lengthBytes, maxTimestamp } = batch
+    this.extents.push(baseOffset, recordCount, position, lengthBytes, maxTimestamp, this.ring.floorPosition)
+    this.shard.board.note(this)
+  }
+
+  /** The set has agreed on a log start. True when it moved. */
+  applyLogStart(offset: number): boolean {
+    this.shard.board.note(this)
+    return this.replica.agreeLogStart(offset)
   }
 
   // ---- settling

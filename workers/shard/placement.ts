@@ -7,6 +7,7 @@ import type { Uuid } from '../../native-free-core/bytes/uuid.js'
 import { writeUint64LE } from '../../native-free-core/bytes/int64.js'
 import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
 import { type TopicConfig, topicConfigOf } from '../../native-free-core/config/topic-config.js'
+import { assert } from '../../native-free-core/errors/assert.js'
 import { errorTable } from '../../native-free-core/errors/error-table.js'
 import { EntryType } from '../../native-free-core/journal/entry-format.js'
 import { shardOf } from '../../native-free-core/mailbox/control.js'
@@ -54,6 +55,7 @@ export class Placement {
     shard.coordinators.follow(image)
     this.strangers = this.folders.strangersTo(image)
     this.openAll(image, image.topics, shard, Number.POSITIVE_INFINITY, () => true)
+    shard.sets?.endImage(image)
     this.folders.deleted.takeShare(this.folders.root, this.options.shard, this.options.shardCount)
   }
 
@@ -79,6 +81,7 @@ export class Placement {
   private follow(image: MetadataImage, shard: Shard): boolean {
     shard.gate.nextProducerId = image.nextProducerId
     shard.coordinators.follow(image)
+    shard.sets?.beginImage(image)
     const topics = Array.from(this.changed).flatMap((topicId) => image.topicById(topicId) ?? [])
     let left = changesAtOnce
     if (topics.length < this.changed.size) {
@@ -95,6 +98,7 @@ export class Placement {
     if (!isDone) return false
     if (this.changed.size > 0) shard.coordinators.topicsChanged()
     this.changed.clear()
+    shard.sets?.endImage(image)
     return true
   }
 
@@ -147,12 +151,15 @@ export class Placement {
     const { isUnproven, isNew } = log
     log.writeAgain()
     log.mostProducers = shard.gate.producerLimits.perPartition
-    const ring = shard.ringFor(config)
+    const set = shard.sets?.setOf(ids.partitionId)
+    const ring = set === undefined ? shard.ringFor(config) : shard.journal
     const { topicId, name: topicName, isInternal = false } = topic
+    assert(set === undefined || !isInternal, "a coordinator can't follow the leader of a set")
     const identity = { ...ids, topicId, topicName, isInternal }
     const producers = new ProducerState().copyFrom(log.producers)
-    const firstRing = isUnproven ? shard.volatileRing : ring
-    const partition = new Partition({ identity, config, log, producers, ring: firstRing }, shard)
+    const firstRing = isUnproven && set === undefined ? shard.volatileRing : ring
+    const partition = new Partition({ identity, config, log, producers, ring: firstRing, set }, shard)
+    set?.opened(partition)
     shard.partitions.set(ids.partitionId, partition)
     shard.board.note(partition)
     shard.gate.producerLimits.opened(partition)
@@ -171,6 +178,7 @@ export class Placement {
 
   private reconfigure(shard: Shard, partition: Partition, config: TopicConfig): void {
     partition.configure(config)
+    if (partition.set !== undefined) return
     const ring = shard.ringFor(config)
     if (ring !== partition.ring || partition.isSwitching) shard.settler.switchRing(partition, ring)
   }
@@ -179,6 +187,7 @@ export class Placement {
     const { topicId, topicName, partition: number, partitionId } = partition.identity
     partition.reads.close(errorTable.UNKNOWN_TOPIC_ID.code)
     shard.coordinators.closed(partition)
+    shard.sets?.setOf(partitionId)?.deleted(partitionId)
     shard.partitions.delete(partitionId)
     shard.commit.queueMetadataEntry(partition, EntryType.delete, versionPayload(image.version))
     // At once, and not when the sync thread is done with its files: a topic made anew may take the name before that.

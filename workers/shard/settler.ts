@@ -10,6 +10,8 @@
 import { assert } from '../../native-free-core/errors/assert.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { Crc32c } from '../../native-free-core/journal/commit-format.js'
+import type { SetLog } from '../../native-free-core/replica-set/set-log.js'
+import type { SetPoint } from '../../native-free-core/replica-set/set-point.js'
 import type { Disk } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import { encodeRecoveryPoints, type RecoveryPoint } from '../shared/recovery-point.js'
@@ -66,6 +68,9 @@ export class Settler {
   private readonly touched = new Set<Partition>()
   private readonly touchedFolders = new Set<string>()
   private readonly points = new Map<number, RecoveryPoint>()
+  private readonly sets: SetLog[] = []
+  /** As they were when the round began. */
+  private setPoints: SetPoint[] = []
   /** Closes what deleted partitions have open, when the round is over. */
   private readonly closing: (() => void)[] = []
   private failure: StreamBusError | undefined
@@ -127,6 +132,7 @@ export class Settler {
     else if (isDue || !this.ringSwitch.isEmpty || (this.urgent && this.touched.size > 0))
       this.target = journal.headPosition
     else return false
+    this.setPoints = this.sets.map((set) => set.pointAt(this.target))
     this.phase = 'writing'
     return true
   }
@@ -140,10 +146,17 @@ export class Settler {
     const { journal, bytesInFlight } = this.options
     const roundBytes = this.isUnderPressure ? journal.capacityBytes : bytesInFlight
     const wanted = Math.max(journal.nextBoundaryPosition, journal.headPosition + roundBytes)
-    this.target = Math.min(journal.committedPosition, wanted)
+    this.target = this.beforeUnagreed(Math.min(journal.committedPosition, wanted))
     for (const partition of this.options.partitions.values()) {
       if (!partition.isSettled) this.queue.push(partition)
     }
+  }
+
+  /** Entries that a round passes before they are agreed are written twice. It gives up half its way to avoid that. */
+  private beforeUnagreed(target: number): number {
+    const { journal } = this.options
+    const least = Math.max(journal.nextBoundaryPosition, (journal.headPosition + target) / 2)
+    return Math.min(target, ...this.sets.map(({ settleLimit }) => settleLimit).filter((limit) => limit >= least))
   }
 
   private get isUnderPressure(): boolean {
@@ -288,7 +301,11 @@ export class Settler {
         this.trimming.publishing(partition, logStartOffset)
       }
     }
-    writeWhole(disk, `${recoveryPointPath}.new`, encodeRecoveryPoints(points, crc))
+    writeWhole(
+      disk,
+      `${recoveryPointPath}.new`,
+      encodeRecoveryPoints({ partitions: points, sets: this.setPoints }, crc),
+    )
     this.errands.add({ publish: recoveryPointPath })
     this.errands.send(this.nowMs, this.isCalm)
   }
@@ -368,6 +385,11 @@ export class Settler {
   private failOn(error: unknown): void {
     if (!StreamBusError.is(error)) throw error
     this.fail(error)
+  }
+
+  /** Every recovery point from now on keeps what the set needs of the journal below it. */
+  adoptSet(log: SetLog): void {
+    this.sets.push(log)
   }
 
   /** Names in `folder` changed: it is synced before the head passes the entry that says so. */

@@ -9,9 +9,11 @@
  * Settler moves records into segments.
  */
 import { assert } from '../../native-free-core/errors/assert.js'
+import { errorTable } from '../../native-free-core/errors/error-table.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import { AppendCounter } from '../../native-free-core/mailbox/append-counter.js'
 import type { TopicConfig } from '../../native-free-core/config/topic-config.js'
+import type { SetPoint } from '../../native-free-core/replica-set/set-point.js'
 import type { Disk } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import { Coordinators, type MachineMakers } from './coordinators.js'
@@ -23,6 +25,7 @@ import { DeadlineHeap } from './parked-fetches.js'
 import type { Partition, PartitionHost } from './partition.js'
 import { ProducerLimits } from './producer-limits.js'
 import type { ReplyPort } from './reply-port.js'
+import { ReplicaSets, type Replication } from './sets/replica-sets.js'
 import type { Settler } from './settler.js'
 import { ShardAdapter } from './shard-adapter.js'
 import type { ShardGauges, ShardMetrics } from './shard-metrics.js'
@@ -51,6 +54,9 @@ export interface ShardOptions {
   readonly heapBytes: number
   /** The coordinators that it runs, by the topic that holds their state. */
   readonly machines: MachineMakers
+  /** With the sets of this shard; undefined: all its partitions have one copy. */
+  readonly replication: Replication | undefined
+  readonly setPoints: readonly SetPoint[]
   readonly log: (level: 'info' | 'error', message: string) => void
 }
 
@@ -66,6 +72,7 @@ export class Shard implements PartitionHost {
   readonly commit: OpenCommit
   readonly deadlines = new DeadlineHeap()
   readonly coordinators: Coordinators
+  readonly sets: ReplicaSets | undefined
   private readonly syncPort: SyncPort
   readonly adapter: ShardAdapter
 
@@ -91,6 +98,7 @@ export class Shard implements PartitionHost {
     const { gate, filler } = this
     this.commit = new OpenCommit({ journal, volatileRing, filler, settler, metrics, gate })
     this.coordinators = new Coordinators(this, options.machines, options.log)
+    this.sets = options.replication && new ReplicaSets(this, options.replication, options.setPoints)
     this.adapter = new ShardAdapter(this, options.ports)
   }
 
@@ -103,10 +111,12 @@ export class Shard implements PartitionHost {
     this.commit.steadyMs = steadyMs
     this.coordinators.begin(nowMs, steadyMs)
     this.checkReserve(steadyMs)
+    const hadSetWork = this.sets?.hasWork === true
     const synced = this.syncPort.drain((token, result, errno) => this.onSynced(token, result, errno))
     const taken = this.adapter.drain()
     if (this.mayCoordinate) this.coordinators.beforeCommit(this.adapter.isCaughtUp())
-    this.commit.write()
+    if (this.sets === undefined) this.commit.write()
+    else this.writeWithSets(this.sets, steadyMs)
     // Those who wait for answers are woken before time goes into settling.
     this.adapter.flush()
     const settling = this.settle(steadyMs)
@@ -118,7 +128,16 @@ export class Shard implements PartitionHost {
       this.board.step()
       this.metrics.gauges(steadyMs, this.gauges())
     }
-    return synced + taken + expired > 0 || settling
+    return synced + taken + expired > 0 || settling || hadSetWork
+  }
+
+  private writeWithSets(sets: ReplicaSets, steadyMs: number): void {
+    if (this.failure === undefined) sets.beforeWrite(steadyMs)
+    // What a majority has agreed on since the last turn doesn't wait for this turn's write.
+    this.adapter.flush()
+    this.commit.write()
+    if (this.failure === undefined) sets.afterWrite(steadyMs)
+    else sets.close(errorTable.KAFKA_STORAGE_ERROR.code)
   }
 
   private settle(nowMs: number): boolean {
@@ -142,7 +161,7 @@ export class Shard implements PartitionHost {
   }
 
   hasWork(): boolean {
-    if (this.syncPort.hasReplies() || this.adapter.hasRequests) return true
+    if (this.syncPort.hasReplies() || this.adapter.hasRequests || this.sets?.hasWork === true) return true
     return this.mayCoordinate && this.coordinators.hasWork
   }
 
@@ -158,7 +177,8 @@ export class Shard implements PartitionHost {
   get nextDeadlineMs(): number {
     if (this.commit.hasPartitions) return this.commit.steadyMs
     const coordinatorsMs = this.mayCoordinate ? this.coordinators.nextDeadlineMs : Number.POSITIVE_INFINITY
-    return Math.min(this.deadlines.nextMs, this.settler.nextDeadlineMs, coordinatorsMs)
+    const setsMs = this.sets?.nextDeadlineMs ?? Number.POSITIVE_INFINITY
+    return Math.min(this.deadlines.nextMs, this.settler.nextDeadlineMs, coordinatorsMs, setsMs)
   }
 
   private checkReserve(steadyMs: number): void {
@@ -227,6 +247,7 @@ export class Shard implements PartitionHost {
   beginStop(): void {
     this.gate.isStopping = true
     this.coordinators.beginStop()
+    this.sets?.close(errorTable.NOT_LEADER_OR_FOLLOWER.code)
     this.settler.beginStop()
   }
 

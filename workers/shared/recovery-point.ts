@@ -11,11 +11,15 @@
  *
  * row: topic id 16 bytes, partition i32, zeros u32, log start offset u64, end offset u64, position u64 in the segment
  * that holds the end.
+ *
+ * Version 2 has the points of replica sets behind the rows (replica-set/set-point.ts), and their length in place of the
+ * header's zeros. A file without sets is written as version 1, which every release reads.
  */
 import { readUint64LE, writeUint64LE } from '../../native-free-core/bytes/int64.js'
 import { type Uuid, uuidFromBytes, uuidToBytes } from '../../native-free-core/bytes/uuid.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { Crc32c } from '../../native-free-core/journal/commit-format.js'
+import { decodeSetPoints, encodeSetPoints, type SetPoint } from '../../native-free-core/replica-set/set-point.js'
 import type { DurablePoint } from './segmented-log/durable-point.js'
 
 export interface RecoveryPoint extends DurablePoint {
@@ -24,17 +28,25 @@ export interface RecoveryPoint extends DurablePoint {
   readonly logStartOffset: number
 }
 
+export interface RecoveryPoints {
+  readonly partitions: readonly RecoveryPoint[]
+  readonly sets: readonly SetPoint[]
+}
+
 const magic = 0x50524253
-const version = 1
+const version = 2
+const versionWithoutSets = 1
 const headerBytes = 16
 const rowBytes = 48
 
-export function encodeRecoveryPoints(points: readonly RecoveryPoint[], crc: Crc32c): Uint8Array {
-  const bytes = new Uint8Array(headerBytes + points.length * rowBytes + 4)
+export function encodeRecoveryPoints({ partitions: points, sets }: RecoveryPoints, crc: Crc32c): Uint8Array {
+  const setBytes = encodeSetPoints(sets)
+  const bytes = new Uint8Array(headerBytes + points.length * rowBytes + setBytes.length + 4)
   const view = new DataView(bytes.buffer)
   view.setUint32(0, magic, true)
-  view.setUint32(4, version, true)
+  view.setUint32(4, sets.length > 0 ? version : versionWithoutSets, true)
   view.setUint32(8, points.length, true)
+  view.setUint32(12, setBytes.length, true)
   let at = headerBytes
   for (const point of points) {
     uuidToBytes(point.topicId, bytes, at)
@@ -44,14 +56,16 @@ export function encodeRecoveryPoints(points: readonly RecoveryPoint[], crc: Crc3
     writeUint64LE(view, at + 40, point.position)
     at += rowBytes
   }
+  bytes.set(setBytes, at)
+  at += setBytes.length
   view.setUint32(at, crc(bytes, 0, at), true)
   return bytes
 }
 
 /** Throws SEGMENT_DAMAGED when the file is not what was written, DATA_FORMAT_TOO_NEW for a newer version. */
-export function decodeRecoveryPoints(bytes: Uint8Array, path: string, crc: Crc32c): RecoveryPoint[] {
+export function decodeRecoveryPoints(bytes: Uint8Array, path: string, crc: Crc32c): RecoveryPoints {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  if (bytes.length < headerBytes + 4 || view.getUint32(0, true) !== magic) throw damaged(path)
+  if (bytes.length < headerBytes + 4 || view.getUint32(0, true) !== magic) throw damaged(path, removeIt)
   if (view.getUint32(4, true) > version) {
     throw new StreamBusError(
       'DATA_FORMAT_TOO_NEW',
@@ -59,10 +73,13 @@ export function decodeRecoveryPoints(bytes: Uint8Array, path: string, crc: Crc32
     )
   }
   const rows = view.getUint32(8, true)
-  const end = headerBytes + rows * rowBytes
-  if (bytes.length !== end + 4 || view.getUint32(end, true) !== crc(bytes, 0, end)) throw damaged(path)
+  const setsAt = headerBytes + rows * rowBytes
+  const end = setsAt + view.getUint32(12, true)
+  if (bytes.length !== end + 4 || view.getUint32(end, true) !== crc(bytes, 0, end)) {
+    throw damaged(path, view.getUint32(4, true) === version ? keepIt : removeIt)
+  }
   const points: RecoveryPoint[] = []
-  for (let at = headerBytes; at < end; at += rowBytes) {
+  for (let at = headerBytes; at < setsAt; at += rowBytes) {
     points.push({
       topicId: uuidFromBytes(bytes, at),
       partition: view.getInt32(at + 16, true),
@@ -71,13 +88,14 @@ export function decodeRecoveryPoints(bytes: Uint8Array, path: string, crc: Crc32
       position: readUint64LE(view, at + 40),
     })
   }
-  return points
+  return { partitions: points, sets: decodeSetPoints(bytes.subarray(setsAt, end)) }
 }
 
-function damaged(path: string): StreamBusError {
-  return new StreamBusError('SEGMENT_DAMAGED', `${path} is damaged: its checksum does not match`, {
-    remedy: 'Remove the file: the next start then verifies every segment from its beginning.',
-  })
+const removeIt = 'Remove the file: the next start then verifies every segment from its beginning.'
+const keepIt = "Don't remove the file: it holds votes and entries that other brokers rely on. Replace this broker."
+
+function damaged(path: string, remedy: string): StreamBusError {
+  return new StreamBusError('SEGMENT_DAMAGED', `${path} is damaged: its checksum does not match`, { remedy })
 }
 
 /** Key of a partition in maps. */

@@ -18,6 +18,7 @@ import type { ReplayCase } from '../../native-free-core/journal/replay-table.js'
 import { decideReplay, endOffsetOf } from '../../native-free-core/journal/replay-table.js'
 import type { RecoveryReport, WorkerSettings } from '../../native-free-core/mailbox/control.js'
 import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import type { SetPoint } from '../../native-free-core/replica-set/set-point.js'
 import type { Disk } from './disk.js'
 import { chainSourceOf, createJournalFile, emptyJournal, folderOf, loadSuperblock } from './journal-file.js'
 import { PartitionFolders } from './partition-folders.js'
@@ -25,6 +26,7 @@ import { OpenFiles } from './segmented-log/open-files.js'
 import { publishFile } from './publish-file.js'
 import { decodeRecoveryPoints, encodeRecoveryPoints, partitionKey, type RecoveryPoint } from './recovery-point.js'
 import type { SegmentedLog } from './segmented-log/segmented-log.js'
+import { SetRecovery } from './set-recovery.js'
 
 export const recoveryPointFile = 'recovery-point'
 /** How many journals there are, where they are more than one: the last of them would not be missed otherwise. */
@@ -97,6 +99,7 @@ class Recovery {
   private readonly journals: string
   private readonly folders: PartitionFolders
   private readonly points = new Map<string, RecoveryPoint>()
+  private readonly sets: SetRecovery
   private readonly open = new Map<string, Replayed>()
   /** By partition: the offset after the last record that a journal holds. */
   private readonly journalEnds = new Map<string, number>()
@@ -120,6 +123,7 @@ class Recovery {
     this.crc = crc
     this.journals = `${settings.dataFolder}/journals`
     this.folders = new PartitionFolders(disk, `${settings.dataFolder}/topics`, new OpenFiles(settings.mostOpenFiles))
+    this.sets = new SetRecovery((partitionId) => this.logById(partitionId), image.nextPartitionId)
   }
 
   run(): RecoveryReport {
@@ -131,10 +135,11 @@ class Recovery {
     const ended: (() => void)[] = []
     for (const name of names) this.noteEnds(`${this.journals}/${name}`)
     for (const name of names) ended.push(this.replayJournal(`${this.journals}/${name}`))
+    const sets = this.sets.finish()
     this.settle()
     this.folders.deleteAgain(this.image)
     this.syncNames()
-    this.writePoints()
+    this.writePoints(sets)
     for (const end of ended) end()
     this.createJournals(names)
     this.writeJournalCount()
@@ -188,11 +193,12 @@ class Recovery {
   }
 
   private loadPoints(): void {
-    const path = `${this.journals}/${recoveryPointFile}`
     for (const name of this.disk.list(this.journals)) {
       if (name !== recoveryPointFile && !/^shard-\d+\.recovery-point$/.test(name)) continue
-      const bytes = this.readWhole(`${this.journals}/${name}`)
-      for (const point of decodeRecoveryPoints(bytes, path, this.crc)) this.mergePoint(point)
+      const path = `${this.journals}/${name}`
+      const { partitions, sets } = decodeRecoveryPoints(this.readWhole(path), path, this.crc)
+      for (const point of partitions) this.mergePoint(point)
+      for (const point of sets) this.sets.addPoint(point)
     }
   }
 
@@ -265,6 +271,8 @@ class Recovery {
         return this.replayAppend(entry, path)
       case EntryType.logStart:
         return this.replayLogStart(entry)
+      case EntryType.set:
+        return this.sets.replay(entry.payload)
       case EntryType.create:
       case EntryType.delete:
         // The image decides what exists; it is at least as new as any entry, because main waits for it.
@@ -320,6 +328,11 @@ class Recovery {
     // Records of a topic without synced writes may be gone although the entry that deletes them is here. Their files go
     // at the next open, when the recovery point says that they are not needed.
     target.log.moveStartTo(Math.min(offset, target.log.endOffset))
+  }
+
+  private logById(partitionId: number): SegmentedLog | undefined {
+    const place = this.image.partitionById(partitionId)
+    return place && this.logOf(place.topic.topicId, place.partition.partition)?.log
   }
 
   /** The log of a partition, opened once; undefined when the image says that its topic was deleted. */
@@ -383,16 +396,16 @@ class Recovery {
   }
 
   /** One file for all shards; theirs are superseded. */
-  private writePoints(): void {
+  private writePoints(sets: readonly SetPoint[]): void {
     const known = [...this.points.values()].filter((point) => this.image.topicById(point.topicId) !== undefined)
     const path = `${this.journals}/${recoveryPointFile}`
     const superseded = this.disk.list(this.journals).filter((name) => /^shard-\d+\.recovery-point/.test(name))
     // A new folder: no file says the same as one without points.
-    if (known.length === 0 && superseded.length === 0 && !this.disk.exists(path)) return
+    if (known.length + sets.length === 0 && superseded.length === 0 && !this.disk.exists(path)) return
     const file = this.disk.open(`${path}.new`, 'create')
     try {
       this.disk.truncate(file, 0)
-      this.disk.write(file, encodeRecoveryPoints(known, this.crc), 0)
+      this.disk.write(file, encodeRecoveryPoints({ partitions: known, sets }, this.crc), 0)
     } finally {
       this.disk.close(file)
     }

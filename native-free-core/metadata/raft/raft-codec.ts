@@ -1,6 +1,6 @@
 /**
  * The little-endian buffers of the raft module's boundary; tools/raft/go/main.go is the other side.
- * Runs on: the metadata worker, the simulator. Touches: the bytes it is given.
+ * Runs on: the metadata worker, shards with sets. Touches: the bytes it is given.
  */
 import { readUint64LE, writeUint64LE } from '../../bytes/int64.js'
 import type {

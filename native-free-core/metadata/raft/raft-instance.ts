@@ -1,6 +1,6 @@
 /**
  * One Go runtime in WebAssembly; it hosts any number of raft nodes. Clock, randomness and the module's bytes are given.
- * Runs on: the metadata worker, the simulator. Touches: the module's memory.
+ * Runs on: the metadata worker, shards with sets. Touches: the module's memory.
  *
  * A Go panic in a call poisons that node only. Anything else that Go dies of (memory, deadlock, a panic on another
  * goroutine) ends the instance: `ended` says so and refuses every later call.

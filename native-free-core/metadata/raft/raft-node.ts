@@ -1,6 +1,6 @@
 /**
  * One node of etcd's raft: bytes in, a Ready out. No clock, no I/O; the host ticks it.
- * Runs on: the metadata worker, the simulator. Touches: its instance's memory.
+ * Runs on: the metadata worker, shards with sets. Touches: its instance's memory.
  *
  * The order that raft demands: take `ready`, persist it, send its messages, apply its committed entries, `advance`;
  * again until `ready` gives nothing. A single node becomes leader and commits only through such rounds.
@@ -72,9 +72,9 @@ export class RaftNode {
     return new RaftReader(this.instance.output()).ready()
   }
 
-  /** The last Ready is persisted and applied. */
-  advance(): void {
-    this.instance.call('raft_advance', this.handle)
+  /** The last Ready is persisted and applied. Returns whether another one waits. */
+  advance(): boolean {
+    return this.instance.call('raft_advance', this.handle) === 1
   }
 
   /** Makes `data`, the state after entry `index`, the snapshot that lagging nodes get. */

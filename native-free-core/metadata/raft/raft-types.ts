@@ -1,11 +1,18 @@
 /**
  * What crosses the boundary of the raft module: entries, states, messages, as etcd's raft names them.
- * Runs on: the metadata worker, the simulator. Touches: types and constants only.
+ * Runs on: the metadata worker, shards with sets. Touches: types and constants only.
  */
 
 export const EntryType = { normal: 0, confChange: 1, confChangeV2: 2 } as const
 export const RaftRole = { follower: 0, candidate: 1, leader: 2, preCandidate: 3 } as const
-export const MessageType = { appendReply: 4, voteReply: 6, snapshot: 7, preVoteReply: 18 } as const
+export const MessageType = {
+  proposal: 2,
+  append: 3,
+  appendReply: 4,
+  voteReply: 6,
+  snapshot: 7,
+  preVoteReply: 18,
+} as const
 export const ConfChangeType = { addNode: 0, removeNode: 1, updateNode: 2, addLearner: 3 } as const
 
 export interface RaftEntry {

@@ -1,6 +1,6 @@
 /**
  * The calls of WASI preview 1 that Go's runtime makes in a reactor: clock, randomness, panic texts, exit.
- * Runs on: the metadata worker, the simulator. Touches: the module's memory.
+ * Runs on: the metadata worker, shards with sets. Touches: the module's memory.
  */
 
 export type FillRandom = (into: Uint8Array<ArrayBuffer>) => void

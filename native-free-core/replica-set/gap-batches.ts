@@ -1,0 +1,60 @@
+/**
+ * Batches without records that stand in for deleted ones, for a copy that ends below another's log start. They take up
+ * the offsets and carry the producers' last sequences, as the empty batches of Kafka's compaction do. So that copy
+ * only ever appends, and still recognises a batch that is sent again.
+ * Runs on: shard worker. Touches: nothing.
+ */
+import { writeInt64 } from '../bytes/int64.js'
+import type { ProducerState } from '../log/producer-state.js'
+import {
+  assignBatch,
+  batchHeaderBytes,
+  BatchLayout,
+  batchMagic,
+  batchPrefixBytes,
+  correctMaxTimestamp,
+} from '../log/record-batch.js'
+
+/** A batch's last offset delta is an i32. */
+const mostOffsets = 2 ** 30
+const nobody = { producerId: -1, epoch: -1, baseSequence: -1 }
+
+/**
+ * Covers `startOffset` up to `endOffset`, in parts. Each part ends where a real batch ended, so the copy can continue
+ * with real batches after any of them.
+ */
+export function* gapBatches(producers: ProducerState, startOffset: number, endOffset: number): Generator<Uint8Array[]> {
+  const remembered = producers.ids
+    .flatMap((producerId) =>
+      producers.batchesOf(producerId).map((batch) => ({ ...batch, producerId, epoch: producers.epochOf(producerId) })),
+    )
+    .filter(({ baseOffset }) => baseOffset >= startOffset && baseOffset < endOffset)
+    .sort((one, other) => one.baseOffset - other.baseOffset)
+  let offset = startOffset
+  for (const batch of remembered) {
+    yield [...anonymous(offset, batch.baseOffset), emptyBatch(batch.baseOffset, batch.lastOffset + 1, batch)]
+    offset = batch.lastOffset + 1
+  }
+  if (offset < endOffset) yield [...anonymous(offset, endOffset)]
+}
+
+function* anonymous(startOffset: number, endOffset: number): Generator<Uint8Array> {
+  for (let offset = startOffset; offset < endOffset; offset += mostOffsets) {
+    yield emptyBatch(offset, Math.min(offset + mostOffsets, endOffset), nobody)
+  }
+}
+
+function emptyBatch(baseOffset: number, endOffset: number, producer: typeof nobody): Uint8Array {
+  const bytes = new Uint8Array(batchHeaderBytes)
+  const view = new DataView(bytes.buffer)
+  assignBatch(view, 0, baseOffset, -1)
+  view.setInt32(BatchLayout.lengthAt, batchHeaderBytes - batchPrefixBytes)
+  view.setInt8(BatchLayout.magicAt, batchMagic)
+  view.setInt32(BatchLayout.lastOffsetDeltaAt, endOffset - baseOffset - 1)
+  writeInt64(view, BatchLayout.producerIdAt, producer.producerId)
+  view.setInt16(BatchLayout.producerEpochAt, producer.epoch)
+  view.setInt32(BatchLayout.baseSequenceAt, producer.baseSequence)
+  // This sets the CRC. With time 0 the batch never keeps a segment from expiring.
+  correctMaxTimestamp(bytes, view, 0, 0)
+  return bytes
+}

@@ -1,0 +1,147 @@
+/**
+ * One broker of a simulated cluster: the real recovery, shards and sync thread, on a disk of its own that loses power.
+ * Runs on: the test process.
+ */
+import { errorTable } from '../../../native-free-core/errors/error-table.js'
+import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import type { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import type { PeerMessage } from '../../../native-free-core/replica-set/peer-message.js'
+import type { ReplicaSet } from '../../../native-free-core/replica-set/replica-set.js'
+import type { Partition } from '../../../workers/shard/partition.js'
+import type { Replication } from '../../../workers/shard/sets/replica-sets.js'
+import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
+import type { Random } from '../../support/random.js'
+import { InlineBroker } from '../inline-shard.js'
+
+export type Crash = 'power cut' | 'kill'
+
+export interface SetBrokerOptions {
+  readonly id: number
+  readonly random: Random
+  readonly journalBytes: number
+  readonly image: MetadataImage
+  readonly replication: Replication
+}
+
+export class SetBroker {
+  readonly id: number
+  readonly disk: MemoryDisk
+  private readonly options: SetBrokerOptions
+  /** Undefined while it is down. */
+  run: InlineBroker | undefined
+  /** The newest that it has read. */
+  image: MetadataImage
+  downUntilMs = 0
+  frozenUntilMs = 0
+  slowSyncsUntilMs = 0
+  oldImageUntilMs = 0
+  /** Of its clock. */
+  speed = 1
+  crashCount = 0
+  /** Each start has a random number of shards, up to this. */
+  mostShards = 2
+  private clockMs = 1_700_000_000_000
+  private planned: { calls: number; readonly fault: Crash | 'EIO'; readonly downMs: number } | undefined
+  private hadError = false
+  /** Faults meet the broker only, not the judge who reads its disk. */
+  private isActing = false
+
+  constructor(options: SetBrokerOptions) {
+    this.options = options
+    this.id = options.id
+    this.image = options.image
+    this.disk = new MemoryDisk({ random: options.random, fault: (operation) => this.fault(operation) })
+    for (const name of ['journals', 'topics']) this.disk.makeFolder(`/data/${name}`)
+    for (const path of ['/data', '/']) this.disk.syncFolder(path)
+  }
+
+  get sets(): Map<number, ReplicaSet> {
+    return new Map(this.run?.shards.flatMap(({ shard }) => [...shard.sets!.byId]))
+  }
+
+  get partitions(): Map<number, Partition> {
+    return new Map(this.run?.shards.flatMap(({ shard }) => [...shard.partitions]))
+  }
+
+  /** The fault comes within that disk call from now. */
+  plan(fault: Crash | 'EIO', calls: number, downMs: number): void {
+    this.planned = { fault, calls, downMs }
+  }
+
+  private fault(operation: Operation): Fault {
+    const { planned } = this
+    if (!this.isActing || planned === undefined || --planned.calls > 0) return undefined
+    if (planned.fault !== 'EIO') return planned.fault
+    if (!/write|sync|read/.test(operation)) return undefined
+    this.planned = undefined
+    this.hadError = true
+    return 'EIO'
+  }
+
+  crash(how: Crash, untilMs: number): void {
+    // The raft module is shared by all brokers, and would keep the nodes.
+    for (const { shard } of this.run?.shards ?? []) shard.sets!.close(-1)
+    this.run = this.planned = undefined
+    this.hadError = false
+    this.downUntilMs = untilMs
+    this.crashCount++
+    this.disk.cutPower()
+    if (how === 'power cut') this.disk.restart()
+    else this.disk.restartProcess()
+  }
+
+  /** As on SIGTERM; then the machine is switched off. */
+  stop(nowMs: number, untilMs: number): void {
+    this.act(nowMs, () => {
+      if (!this.hadError) this.run?.stop()
+    })
+    this.crash('power cut', untilMs)
+  }
+
+  /** No more faults. One whose disk has failed is restarted. */
+  heal(): void {
+    if (this.hadError) this.crash('kill', 0)
+    this.planned = undefined
+    this.downUntilMs = this.frozenUntilMs = this.slowSyncsUntilMs = this.oldImageUntilMs = 0
+  }
+
+  receive(message: PeerMessage): void {
+    for (const { shard } of this.run?.shards ?? []) shard.sets!.receive(message)
+  }
+
+  turn(nowMs: number, elapsedMs: number, image: MetadataImage): void {
+    this.clockMs += Math.round(elapsedMs * this.speed)
+    if (nowMs < this.downUntilMs || nowMs < this.frozenUntilMs) return
+    this.act(nowMs, () => {
+      const { run } = this
+      if (run === undefined) return this.start()
+      if (image !== this.image && nowMs >= this.oldImageUntilMs) run.apply((this.image = image))
+      if (this.options.random.chance(0.01)) for (const { shard } of run.shards) shard.applyRetention(this.clockMs)
+      run.turnAt(this.clockMs, nowMs < this.slowSyncsUntilMs ? 'waits' : 'runs')
+      if (run.failure !== undefined && !this.hadError) throw run.failure
+    })
+  }
+
+  private start(): void {
+    const { disk, image } = this
+    const { random, journalBytes, replication } = this.options
+    const shardCount = random.between(1, this.mostShards)
+    this.run = new InlineBroker({ disk, random, image, shardCount, journalBytes, replication }, this.clockMs)
+  }
+
+  private act(nowMs: number, action: () => void): void {
+    this.isActing = true
+    try {
+      action()
+    } catch (error) {
+      const isDiskError =
+        this.hadError && StreamBusError.is(error) && error.code === errorTable.KAFKA_STORAGE_ERROR.code
+      if (!this.disk.powerIsOff && !isDiskError) throw error
+      this.disk.cutPower()
+    } finally {
+      this.isActing = false
+    }
+    if (!this.disk.powerIsOff) return
+    this.crash(this.planned?.fault === 'power cut' ? 'power cut' : 'kill', nowMs + (this.planned?.downMs ?? 0))
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Mistakes in replication that the histories of sets must find.
+ * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
+ */
+import { ProducerState } from '../../../native-free-core/log/producer-state.js'
+import { Replica } from '../../../native-free-core/replica/replica.js'
+import { CatchUp } from '../../../native-free-core/replica-set/catch-up.js'
+import { Leadership } from '../../../native-free-core/replica-set/leadership.js'
+import type { PullRequest, RaftParcel } from '../../../native-free-core/replica-set/peer-message.js'
+import { readRaftMessage } from '../../../native-free-core/replica-set/raft-message.js'
+import { RaftRound } from '../../../native-free-core/replica-set/raft-round.js'
+import { ReplicaSet } from '../../../native-free-core/replica-set/replica-set.js'
+import { type PlacedEntry, SetLog } from '../../../native-free-core/replica-set/set-log.js'
+import { SetNode } from '../../../native-free-core/replica-set/set-node.js'
+import type { SetPoint } from '../../../native-free-core/replica-set/set-point.js'
+import type { SetRecord } from '../../../native-free-core/replica-set/set-record.js'
+import { SetReplay } from '../../../native-free-core/replica-set/set-replay.js'
+import { Partition } from '../../../workers/shard/partition.js'
+import { SetPartitions } from '../../../workers/shard/sets/set-partitions.js'
+import { patch, patchGetter } from '../canaries.js'
+import { runSetHistory } from './set-history.js'
+
+export interface SetCanary {
+  readonly name: string
+  /** Puts the mistake in; returns what takes it out. */
+  readonly apply: () => () => void
+}
+
+/** Replaces a method. The replacement gets the object, the real method bound to it, and the arguments. */
+function around<Self extends object>(
+  { prototype }: { prototype: Self },
+  name: string,
+  replacement: (self: Self, real: (...args: unknown[]) => unknown, ...args: never[]) => unknown,
+): SetCanary['apply'] {
+  return () =>
+    patch(prototype, name, (real) => {
+      return function (this: Self, ...args: never[]) {
+        return replacement(this, (...given) => Reflect.apply(real, this, given), ...args)
+      }
+    })
+}
+
+function pointsWith(wrong: Partial<SetPoint>): SetCanary['apply'] {
+  return around(SetLog, 'pointAt', (_log, real, target) => ({ ...(real(target) as SetPoint), ...wrong }))
+}
+
+const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
+  'answers-before-the-write': around(ReplicaSet, 'beforeWrite', (set, real, nowMs) => {
+    real(nowMs)
+    for (const message of set['round']?.takeAnswers() ?? []) set['node'].send(message)
+  }),
+  'applies-before-agreed': () =>
+    patchGetter(RaftRound.prototype, 'agreedIndex', function (this: RaftRound) {
+      return this['log'].lastIndex
+    }),
+  'leader-answers-alone': around(Leadership, 'written', (leadership) =>
+    leadership['proposals'].at(-1)?.completions.complete(),
+  ),
+  'waiter-answered-by-another-term': around(Leadership, 'end', (leadership, real, code) => {
+    for (const { completions } of leadership['proposals']) completions.complete()
+    real(code)
+  }),
+  'head-passes-unagreed': pointsWith({ entries: [] }),
+  'votes-only-in-the-journal': pointsWith({ vote: 0 }),
+  'applies-behind-the-settler': around(SetLog, 'isInPlace', (log, _real, { position }: PlacedEntry) => {
+    return position >= log['journal'].floorPosition && position <= log['journal'].committedPosition
+  }),
+  'leads-before-its-own-entry': around(ReplicaSet, 'afterWrite', (set, real, nowMs) => {
+    real(nowMs)
+    if (set.leadingTerm > 0 && set['leadership'] === undefined) set['lead']()
+  }),
+  'applies-twice': around(Replica, 'agree', (replica, real, batch) => real(batch, replica.highWatermark)),
+  'old-image-skips-records': around(SetPartitions, 'canApply', () => true),
+  'bodies-are-believed': around(SetNode, 'unpack', (node, _real, { bytes, bodies }: RaftParcel) => {
+    const facts = readRaftMessage(bytes)!
+    for (const [at, { index, term }] of facts.entries.entries()) node['bodies'].set(`${index}/${term}`, bodies[at]!)
+    return facts
+  }),
+  'snapshot-before-all-is-pulled': () => patchGetter(CatchUp.prototype, 'isComplete', () => true),
+  'snapshot-lacks-a-partition': around(
+    SetPartitions,
+    'answerPull',
+    (_partitions, real, request: PullRequest, index) => {
+      return real({ ...request, imageVersion: Number.POSITIVE_INFINITY }, index)
+    },
+  ),
+  'lost-snapshot-is-not-reported': around(SetNode, 'tick', (node, real) => {
+    node['snapshotTicks'].clear()
+    real()
+  }),
+}
+
+/** Histories seldom meet these. Each has a test in test/unit/replica-set that brings about what it needs. */
+const rareMistakes = {
+  'carried-entry-replaces': around(SetReplay, 'replay', (_replay, real, record: SetRecord) => {
+    real(record.kind === 'carried' ? { ...record, kind: 'entry' } : record)
+  }),
+  'second-recovery-replays-again': around(SetReplay, 'finish', (replay, real) => {
+    const point = real() as SetPoint
+    return { ...point, base: { ...point.base, serial: replay['start'].base.serial } }
+  }),
+  'leader-keeps-its-log-end': around(Replica, 'takeBack', (replica) => void (replica['ahead'] = undefined)),
+  'leader-keeps-its-sequences': around(Replica, 'takeBack', (replica, real) => {
+    for (const producerId of replica['ahead']!.ids) replica.producers.copyProducer(producerId, replica['ahead']!)
+    real()
+  }),
+  'gaps-forget-producers': () => patchGetter(ProducerState.prototype, 'ids', () => []),
+  'replaced-leader-refuses': around(Partition, 'refuseSequence', (_partition, _real, code) => code),
+}
+export type RareMistake = keyof typeof rareMistakes
+
+export function withRareMistake<Result>(name: RareMistake, body: () => Result): Result {
+  const takeOut = rareMistakes[name]()
+  try {
+    return body()
+  } finally {
+    takeOut()
+  }
+}
+
+export const setCanaries: readonly SetCanary[] = Object.entries(mistakes).map(([name, apply]) => ({ name, apply }))
+
+/** What the first failing history says; undefined: none fails. */
+export function findSetCanary(canary: SetCanary, firstSeed: number, seedCount: number): string | undefined {
+  const takeOut = canary.apply()
+  try {
+    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) runSetHistory(seed)
+    return undefined
+  } catch (error) {
+    return (error as Error).message.split('\n')[0]
+  } finally {
+    takeOut()
+  }
+}

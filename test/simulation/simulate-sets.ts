@@ -1,0 +1,52 @@
+/**
+ * Histories of replica sets: several brokers' storage with real raft, in one thread.
+ * Runs on: a process of its own.
+ */
+import { installNativeCrc32c } from '../../workers/shared/native-crc32c.js'
+import { checkOptions, hasFlag, numberOption } from '../support/options.js'
+import { seedOfRun } from '../support/random.js'
+import { findSetCanary, setCanaries } from './sets/set-canaries.js'
+import { runSetHistory, type SetHistoryCounts } from './sets/set-history.js'
+
+checkOptions(`npm run simulate:sets -- [options]: replica sets on three or five brokers, once for each seed
+  --seed N        the first seed (by chance; 1 with --canaries)
+  --seeds N       how many (200)
+  --most N        ends after so many failing seeds (5)
+  --canaries      finds for each mistake that is put in the first seed that shows it`)
+
+const seedCount = numberOption('--seeds', 200)
+const startMs = performance.now()
+
+function play(): number {
+  const firstSeed = numberOption('--seed', seedOfRun())
+  const histories: SetHistoryCounts[] = []
+  let failures = 0
+  for (let seed = firstSeed; seed < firstSeed + seedCount && failures < numberOption('--most', 5); seed++) {
+    try {
+      histories.push(runSetHistory(seed))
+    } catch (error) {
+      failures++
+      console.error(seedCount === 1 ? error : (error as Error).message)
+    }
+  }
+  const sums = (['acknowledged', 'crashes', 'elections', 'pulls'] as const).map(
+    (name) => `${histories.reduce((sum, counts) => sum + counts[name], 0)} ${name}`,
+  )
+  const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
+  const played = `${histories.length + failures} seeds from ${firstSeed}, ${failures} failed`
+  console.log(`simulate:sets: ${played}, ${sums.join(', ')}, in ${seconds} s`)
+  return failures
+}
+
+function searchCanaries(): number {
+  let missing = 0
+  for (const canary of setCanaries) {
+    const finding = findSetCanary(canary, numberOption('--seed', 1), seedCount)
+    if (finding === undefined) missing++
+    console.log(`${canary.name}: ${finding ?? `not found within ${seedCount} seeds`}`)
+  }
+  return missing
+}
+
+installNativeCrc32c()
+process.exitCode = (hasFlag('--canaries') ? searchCanaries() : play()) === 0 ? 0 : 1

@@ -1,0 +1,197 @@
+/**
+ * Three brokers' storage with real raft: rare orders of events one by one, and some seeded histories.
+ * Runs on: the test process, everything inline. The judge of the simulation checks every step.
+ */
+import { expect } from 'chai'
+import { errorTable } from '../../../native-free-core/errors/error-table.js'
+import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { type Answer, type FetchAnswer, InlineBroker } from '../../simulation/inline-shard.js'
+import type { SetBroker } from '../../simulation/sets/set-broker.js'
+import { type RareMistake, withRareMistake } from '../../simulation/sets/set-canaries.js'
+import { SetCluster } from '../../simulation/sets/set-cluster.js'
+import { runSetHistory } from '../../simulation/sets/set-history.js'
+import { makeBatch } from '../../support/log-fixture.js'
+import { Random } from '../../support/random.js'
+
+const { NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = errorTable
+const forEver = Number.POSITIVE_INFINITY
+const journalBytes = 256 * 1024
+
+function batchOf(sequence: number, valueBytes = 20, id = 5): Uint8Array {
+  return makeBatch({ baseOffset: 0, valueBytes, timestamp: 1_700_000_000_000, producer: { id, epoch: 0, sequence } })
+}
+
+/** Partition 0 is in set 0; partition 3 has one copy. */
+class Three extends SetCluster {
+  private fillCount = 0
+
+  constructor() {
+    super(new Random(1), 3, journalBytes)
+    for (const broker of this.brokers) broker.mostShards = 1
+    this.createTopic('orders', 4)
+    this.becomeWell()
+  }
+
+  get leader(): SetBroker {
+    return this.leadersOf(0)[0]!
+  }
+
+  get followers(): SetBroker[] {
+    return this.brokers.filter((broker) => broker !== this.leader)
+  }
+
+  becomeWell(): void {
+    this.heal()
+    this.wait(1500)
+    this.until(() => this.judge.complaint(this.brokers))
+  }
+
+  wait(durationMs: number): void {
+    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs; ) this.step()
+  }
+
+  ask<Result>(request: (done: (result: Result) => void) => void): Result {
+    let result: Result | undefined
+    request((given) => (result = given))
+    this.until(() => (result === undefined ? 'no answer' : undefined))
+    return result!
+  }
+
+  produce(broker: SetBroker, batch: Uint8Array, partitionId = 0): Answer {
+    return this.ask((done) => broker.run!.produce(partitionId, batch, done))
+  }
+
+  fetch(broker: SetBroker, offset: number): FetchAnswer {
+    return this.ask((done) => broker.run!.fetch(0, offset, done))
+  }
+
+  /** Another producer writes twice what the journal holds. */
+  fill(broker: SetBroker, partitionId: number): void {
+    for (let count = 0; count < 26; count++) {
+      expect(this.produce(broker, batchOf(this.fillCount++, 20_000, 6), partitionId).code).to.equal(0)
+    }
+  }
+
+  /** Cuts leaders off until the broker wins: its clock is the fastest. */
+  elect(broker: SetBroker): void {
+    for (this.becomeWell(); this.leader !== broker; this.becomeWell()) {
+      broker.speed = 4
+      this.cutOff(this.leader, forEver)
+      this.wait(1500)
+      broker.speed = 1
+    }
+  }
+}
+
+/** The test passes, and fails with each of the mistakes. */
+function holds(name: string, mistakes: readonly RareMistake[], test: (three: Three) => void): void {
+  it(name, () => {
+    test(new Three())
+    for (const mistake of mistakes) {
+      const isFound = withRareMistake(mistake, () => {
+        const three = new Three()
+        try {
+          test(three)
+          return false
+        } catch {
+          return true
+        }
+      })
+      expect(isFound, mistake).to.equal(true)
+    }
+  })
+}
+
+describe('a partition with three copies', () => {
+  holds('takes writes at its leader while one follower is frozen, and serves reads at the other', [], (three) => {
+    const [frozen, follower] = three.followers as [SetBroker, SetBroker]
+    frozen.frozenUntilMs = forEver
+    expect(three.produce(follower, batchOf(0)).code).to.equal(NOT_LEADER_OR_FOLLOWER.code)
+    expect(three.fetch(follower, 1)).to.include({ code: 0, highWatermark: 0 })
+    expect(three.produce(three.leader, batchOf(0))).to.deep.equal({ code: 0, offset: 0 })
+    three.wait(50)
+    const { partitionLeaderEpoch } = new RecordBatchView(three.fetch(follower, 0).bytes)
+    expect(partitionLeaderEpoch).to.equal(three.leader.sets.get(0)!.leadingTerm)
+    expect(three.produce(three.leader, batchOf(7))).to.deep.equal({
+      code: OUT_OF_ORDER_SEQUENCE_NUMBER.code,
+      offset: 1,
+    })
+  })
+
+  holds(
+    'forgets what its leader accepted alone',
+    ['leader-keeps-its-log-end', 'leader-keeps-its-sequences'],
+    (three) => {
+      const { leader } = three
+      three.cutOff(leader, forEver)
+      expect(three.produce(leader, batchOf(0)).code).to.equal(NOT_LEADER_OR_FOLLOWER.code)
+      three.wait(1500)
+      three.elect(leader)
+      expect(three.fetch(leader, 0).highWatermark).to.equal(0)
+      expect(three.produce(leader, batchOf(0))).to.deep.equal({ code: 0, offset: 0 })
+      expect(three.fetch(leader, 0).highWatermark).to.equal(1)
+    },
+  )
+
+  holds("doesn't let a replaced leader call a good sequence wrong", ['replaced-leader-refuses'], (three) => {
+    const { leader } = three
+    leader.frozenUntilMs = forEver
+    three.wait(2000)
+    const next = three.leadersOf(0).find((broker) => broker !== leader)!
+    expect(three.produce(next, batchOf(0)).code).to.equal(0)
+    leader.frozenUntilMs = 0
+    expect(three.produce(leader, batchOf(1)).code).to.equal(NOT_LEADER_OR_FOLLOWER.code)
+  })
+
+  holds('keeps an entry without a majority while others turn the journal over', [], (three) => {
+    const { leader, followers } = three
+    three.produce(leader, batchOf(0))
+    for (const follower of followers) follower.crash('power cut', forEver)
+    expect(three.produce(leader, batchOf(1)).code).to.equal(NOT_LEADER_OR_FOLLOWER.code)
+    three.fill(leader, 3)
+    expect(three.fetch(leader, 0)).to.include({ code: 0, highWatermark: 1 })
+    leader.crash('power cut', 0)
+    followers[0]!.heal()
+    three.wait(3000)
+    expect(three.fetch(followers[0]!, 0).highWatermark).to.equal(2)
+  })
+
+  holds('refuses more than it can keep while its followers answer heartbeats only', [], (three) => {
+    const { leader, network } = three
+    const send = network.send.bind(network)
+    network.send = (message, nowMs) =>
+      (message.content.kind === 'raft' && message.content.bodies.length > 0) || send(message, nowMs)
+    leader.run!.produce(0, batchOf(0, 40_000), () => undefined)
+    expect(three.produce(leader, batchOf(1, 40_000)).code).to.equal(NOT_ENOUGH_REPLICAS.code)
+    expect(three.produce(leader, batchOf(0), 3).code).to.equal(0)
+  })
+
+  holds('brings back a copy that ends below the log start, with its producers', ['gaps-forget-producers'], (three) => {
+    const { leader } = three
+    const away = three.followers[0]!
+    away.crash('power cut', forEver)
+    three.produce(leader, batchOf(0))
+    three.fill(leader, 0)
+    three.judge.ledgerOf(0, leader).mayStartAt = 20
+    three.ask((done) => leader.run!.deleteRecords(0, 20, done))
+    three.becomeWell()
+    away.crash('power cut', 0)
+    three.elect(away)
+    expect(three.fetch(away, 20)).to.include({ code: 0, logStartOffset: 20, highWatermark: 27 })
+    expect(three.produce(away, batchOf(0))).to.deep.equal({ code: 0, offset: 0 })
+  })
+
+  holds('is not opened as a partition with one copy', [], ({ leader, image, random }) => {
+    leader.crash('kill', forEver)
+    const alone = { disk: leader.disk, random, image, shardCount: 1, journalBytes }
+    expect(() => new InlineBroker(alone, 0)).to.throw("which this broker doesn't run")
+  })
+})
+
+describe('histories of replica sets', () => {
+  it('lose nothing, and are the same for the same seed', () => {
+    const counts = runSetHistory(10)
+    expect(Math.min(counts.acknowledged, counts.crashes, counts.pulls)).to.be.above(0)
+    expect(runSetHistory(10)).to.deep.equal(counts)
+  })
+})
