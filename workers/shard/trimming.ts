@@ -39,8 +39,9 @@ export class Trimming {
       for (const [partition, logStartOffset] of this.published) {
         const { log } = partition
         const offset = Math.min(logStartOffset, log.endOffset)
-        if (log.prepareToDelete(offset)) log.deleteRecordsUpTo(offset)
-        else this.waiting.add(partition)
+        const safeOffset = log.prepareToDelete(offset)
+        log.deleteRecordsUpTo(safeOffset)
+        if (safeOffset < offset) this.waiting.add(partition)
         if (log.hasSyncWork) changed.push(partition)
       }
     } finally {

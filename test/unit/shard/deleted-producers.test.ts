@@ -24,6 +24,8 @@ function afterRecovery(seed: number): OneTopic {
   return one
 }
 
+const segmentsOf = (one: OneTopic): string[] => one.files().filter((name) => name.endsWith('.log'))
+
 describe('a producer whose records were deleted', () => {
   for (const crash of ['kill', 'cutPower'] as const) {
     it(`goes on where it was, and stores nothing twice (${crash} at any moment)`, () => {
@@ -31,7 +33,7 @@ describe('a producer whose records were deleted', () => {
         const one = afterRecovery(turns + 1)
         one.deleteRecords(4)
         one.turns(turns)
-        if (turns === 200) expect(one.files().filter((name) => name.includes('.log'))).to.have.lengthOf(1)
+        if (turns === 200) expect(segmentsOf(one)).to.have.lengthOf(1)
         one[crash]()
         one.start(configs)
         one.cutPower()
@@ -41,4 +43,45 @@ describe('a producer whose records were deleted', () => {
       }
     })
   }
+})
+
+describe('segments that wait for a snapshot of their producers', () => {
+  function killedBeforeTheyGo(): OneTopic {
+    const one = afterRecovery(1)
+    one.fault = (_operation, path) => (path.includes('.snapshot') ? 'EIO' : undefined)
+    one.deleteRecords(4)
+    one.turns(200)
+    one.kill()
+    expect(segmentsOf(one)).to.have.lengthOf(3)
+    return one
+  }
+
+  it("don't pile up while the log start keeps moving", () => {
+    const one = new OneTopic(1)
+    one.start(configs)
+    const batch = makeBatch({ baseOffset: 0, timestamp: startMs, valueBytes: 40_000 })
+    for (let count = 0; count < 200; count++) {
+      if (one.broker.waitingBytes < 100_000) {
+        one.broker.produce(1, batch, () => undefined)
+        one.broker.deleteRecords(1, -1, () => undefined)
+      }
+      one.broker.turnAt(startMs + count)
+    }
+    expect(segmentsOf(one).length).to.be.below(20)
+    expect(one.bounds()[1]).to.be.above(60)
+  })
+
+  it("don't stop a start when they can't be read", () => {
+    const one = killedBeforeTheyGo()
+    one.fault = (operation, path) => (operation === 'read' && path.endsWith('002.log') ? 'EIO' : undefined)
+    one.start(configs)
+    expect(one.send(batchOf(1))).to.deep.equal({ code: 0, offset: 4 })
+  })
+
+  it('make room for it on a full disk', () => {
+    const one = killedBeforeTheyGo()
+    one.fault = (operation) => (operation === 'write' && segmentsOf(one).length === 3 ? 'ENOSPC' : undefined)
+    one.start(configs)
+    expect(one.send(batchOf(1))).to.deep.equal({ code: 0, offset: 4 })
+  })
 })

@@ -12,9 +12,10 @@ import {
 } from '../../../native-free-core/log/leader-epoch-checkpoint.js'
 import { ProducerState } from '../../../native-free-core/log/producer-state.js'
 import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { systemErrorCode } from '../disk.js'
 import { damagedSegment } from './batch-finder.js'
 import { ProducerSnapshots } from './producer-snapshots.js'
-import { ReplacedFiles, readWhole, syncFile, temporarySuffix, writeWhole } from './replaced-files.js'
+import { ReplacedFiles, readWhole, replaceNow } from './replaced-files.js'
 import type { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'
 import { sharedScanner } from './segment-recovery.js'
@@ -146,31 +147,35 @@ export class LogProducers {
   }
 
   /**
-   * Whether a synced snapshot knows the producers of all records below `offset`: only then may their segments go. If
-   * not, this adds the sync work after which one does.
+   * Returns up to where a synced snapshot knows the producers: only segments below that may go. If that is short of
+   * `offset`, this adds the sync work after which it is not.
    */
-  cover(offset: number): boolean {
+  cover(offset: number): number {
     const { snapshots, state } = this
-    if (snapshots.syncedOffset >= offset) return true
+    if (snapshots.syncedOffset >= offset) return snapshots.syncedOffset
     const { syncs, folder, endOffset } = this.segments
     const { lastOffset } = snapshots
     if (lastOffset >= offset) syncs.mark(folder, 'folder', () => snapshots.noteSynced(lastOffset))
     else snapshots.write(state, endOffset)
-    return false
+    return snapshots.syncedOffset
   }
 
-  /** Like `cover`, at once: for an open, which deletes the segments below the one that begins at `offset`. */
-  coverAtOpen(offset: number, recoveryOffset: number): void {
+  /** Like `cover`, at once: for an open, which then deletes the segments below the one that begins at `offset`. */
+  coverAtOpen(offset: number, recoveryOffset: number, makeRoom: () => void): void {
     const { disk, folder } = this.segments
     const { snapshots } = this
     snapshots.find(disk.list(folder))
     // Recovery may cut the log at its point, and the snapshots above it go then.
     const newest = Math.max(-1, ...snapshots.offsets.filter((at) => at <= recoveryOffset))
     if (newest < offset) {
-      const path = snapshots.pathOf(offset)
-      writeWhole(disk, path + temporarySuffix, this.stateBelow(offset, newest).encodeSnapshot())
-      syncFile(disk, path + temporarySuffix)
-      disk.rename(path + temporarySuffix, path)
+      const bytes = this.stateBelow(offset, newest).encodeSnapshot()
+      try {
+        replaceNow(disk, snapshots.pathOf(offset), bytes)
+      } catch (error) {
+        if (systemErrorCode(error) !== 'ENOSPC') throw error
+        makeRoom()
+        replaceNow(disk, snapshots.pathOf(offset), bytes)
+      }
     }
     disk.syncFolder(folder)
   }
@@ -183,9 +188,13 @@ export class LogProducers {
     const from = snapshot === undefined ? 0 : snapshotOffset
     for (const [index, segment] of all.entries()) {
       if (segment.baseOffset >= offset || all[index + 1]!.baseOffset <= from) continue
-      segment.withReader((read) =>
-        this.noteHeaders(sharedScanner().over(read, 0, segment.fileBytes(), 'headers'), from, producers),
-      )
+      try {
+        segment.withReader((read) =>
+          this.noteHeaders(sharedScanner().over(read, 0, segment.fileBytes(), 'headers'), from, producers),
+        )
+      } catch (error) {
+        if (systemErrorCode(error) !== 'EIO') throw error
+      }
     }
     return producers
   }

@@ -53,8 +53,11 @@ export function openSegments(
   // Segments below the recorded start are on their way out; a crash may have brought some back, and not others.
   if (segments.all.length > 1 && segments.all[1]!.baseOffset <= logStartOffset) {
     const { baseOffset } = segments.holding(logStartOffset)
-    producers.coverAtOpen(baseOffset, point?.endOffset ?? 0)
-    while (segments.baseOffset < baseOffset) segments.deleteFirst()
+    const deleteThem = (): void => {
+      while (segments.baseOffset < baseOffset) segments.deleteFirst()
+    }
+    producers.coverAtOpen(baseOffset, point?.endOffset ?? 0, deleteThem)
+    deleteThem()
     names = disk.list(folder)
   }
   const opening = new Opening(segments, point, indexIntervalBytes)

@@ -85,3 +85,10 @@ export function syncFile(disk: Disk, path: string): void {
     disk.close(file)
   }
 }
+
+/** Replaces a file without the sync thread. The caller syncs the folder. */
+export function replaceNow(disk: Disk, path: string, bytes: Uint8Array): void {
+  writeWhole(disk, path + temporarySuffix, bytes)
+  syncFile(disk, path + temporarySuffix)
+  disk.rename(path + temporarySuffix, path)
+}

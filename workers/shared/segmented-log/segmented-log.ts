@@ -376,9 +376,15 @@ export class SegmentedLog {
     return hasSegmentBelow(this.segments, offset, this.durable)
   }
 
-  /** False: `deleteRecordsUpTo` would lose what is known of producers. Do the sync work, and ask again. */
-  prepareToDelete(offset: number): boolean {
-    return !this.hasSegmentBelow(offset) || this.logProducers.cover(this.segments.holding(offset).baseOffset)
+  /**
+   * Returns how far towards `offset` records can be deleted without losing what is known of their producers. For the
+   * rest, do the sync work and ask again.
+   */
+  prepareToDelete(offset: number): number {
+    if (!this.hasSegmentBelow(offset)) return offset
+    const { baseOffset } = this.segments.holding(offset)
+    const coveredOffset = this.logProducers.cover(baseOffset)
+    return coveredOffset >= baseOffset ? offset : coveredOffset
   }
 
   /** Moves the log's start up to `offset`; no file is touched. Throws OFFSET_OUT_OF_RANGE above the end. */
