@@ -8,8 +8,10 @@ import { type Completion, Completions } from '../replica/completions.js'
 import type { Replica } from '../replica/replica.js'
 import { BodyWriter, changeHeaderBytes } from './entry-body.js'
 
-/** One larger batch passes each of them alone. */
 export interface SetLimits {
+  /** The largest journal entry that every copy can store. */
+  readonly entryBytes: number
+  /** One larger batch passes this limit and the next one alone. */
   readonly bodyBytes: number
   readonly unagreedBytes: number
 }

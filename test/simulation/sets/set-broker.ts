@@ -40,6 +40,8 @@ export class SetBroker {
   crashCount = 0
   /** Each start has a random number of shards, up to this. */
   mostShards = 2
+  /** From its next start on. */
+  journalBytes: number
   private clockMs = 1_700_000_000_000
   private planned: { calls: number; readonly fault: Crash | 'EIO'; readonly downMs: number } | undefined
   private hadError = false
@@ -49,6 +51,7 @@ export class SetBroker {
   constructor(options: SetBrokerOptions) {
     this.options = options
     this.id = options.id
+    this.journalBytes = options.journalBytes
     this.image = options.image
     this.disk = new MemoryDisk({ random: options.random, fault: (operation) => this.fault(operation) })
     for (const name of ['journals', 'topics']) this.disk.makeFolder(`/data/${name}`)
@@ -123,8 +126,8 @@ export class SetBroker {
   }
 
   private start(): void {
-    const { disk, image } = this
-    const { random, journalBytes, replication } = this.options
+    const { disk, image, journalBytes } = this
+    const { random, replication } = this.options
     const shardCount = random.between(1, this.mostShards)
     this.run = new InlineBroker({ disk, random, image, shardCount, journalBytes, replication }, this.clockMs)
   }

@@ -36,7 +36,8 @@ export class SetCluster {
     const members = Array.from({ length: brokerCount }, (_, index) => index + 1)
     this.brokers = members.map((id) => {
       const sets = setIds.map((setId) => ({ setId, raftId: id, members }))
-      const replication = { raft, sets, setOf, send: (message: PeerMessage) => this.send(message) }
+      const send = (message: PeerMessage) => this.send(message)
+      const replication = { raft, sets, setOf, send, smallestJournalBytes: journalBytes }
       return new SetBroker({ id, random, journalBytes, image: this.image, replication })
     })
   }

@@ -181,6 +181,15 @@ describe('a partition with three copies', () => {
     expect(three.produce(away, batchOf(0))).to.deep.equal({ code: 0, offset: 0 })
   })
 
+  holds("refuses a batch that fits its leader's journal, but not a follower's", [], (three) => {
+    const { leader } = three
+    leader.journalBytes *= 2
+    leader.crash('kill', 0)
+    three.elect(leader)
+    expect(three.produce(leader, batchOf(0, 80_000)).code).to.equal(errorTable.MESSAGE_TOO_LARGE.code)
+    expect(three.produce(leader, batchOf(0, 60_000)).code).to.equal(0)
+  })
+
   holds('is not opened as a partition with one copy', [], ({ leader, image, random }) => {
     leader.crash('kill', forEver)
     const alone = { disk: leader.disk, random, image, shardCount: 1, journalBytes }

@@ -25,6 +25,8 @@ export interface SetPlan {
 export interface Replication {
   readonly raft: RaftInstance
   readonly sets: readonly SetPlan[]
+  /** Of all shards of all brokers: every copy must be able to store every entry. */
+  readonly smallestJournalBytes: number
   /** Undefined: the partition has one copy. */
   setOf(partitionId: number): number | undefined
   /** Copies the message before it returns. False: it was dropped. */
@@ -54,13 +56,15 @@ export class ReplicaSets {
     this.shard = shard
     this.replication = replication
     const { journal, commit, settler } = shard
-    const { raft, sets } = replication
-    const unagreedBytes = Math.min(4 << 20, journal.capacityBytes / 4 / sets.length)
-    const limits = { unagreedBytes, bodyBytes: unagreedBytes / 4 }
+    const { raft, sets, smallestJournalBytes } = replication
+    assert(journal.capacityBytes >= smallestJournalBytes, 'a journal is smaller than other brokers think')
+    const entryBytes = smallestJournalBytes / 4
+    const unagreedBytes = Math.min(4 << 20, entryBytes / sets.length)
+    const limits = { entryBytes, unagreedBytes, bodyBytes: unagreedBytes / 4 }
     for (const { setId, raftId, members } of sets) {
       const point = points.find((one) => one.setId === setId) ?? firstPoint(setId, raftId)
       const log = new SetLog(point, journal, (payloadBytes) => commit.placeSetRecord(payloadBytes))
-      const partitions = new SetPartitions(shard, this.image, limits.bodyBytes)
+      const partitions = new SetPartitions(shard, this.image, limits)
       const send = (to: number, content: PeerContent) => replication.send({ setId, from: raftId, to, content })
       settler.adoptSet(log)
       this.partitions.set(setId, partitions)

@@ -10,7 +10,7 @@ import {
   readChanges,
   referenceTo,
 } from '../../../native-free-core/replica-set/entry-body.js'
-import type { Leadership } from '../../../native-free-core/replica-set/leadership.js'
+import type { Leadership, SetLimits } from '../../../native-free-core/replica-set/leadership.js'
 import type { PartitionBounds, PullAnswer, PullRequest } from '../../../native-free-core/replica-set/peer-message.js'
 import type { ReplicatedPartitions } from '../../../native-free-core/replica-set/replica-set.js'
 import type { PlacedEntry } from '../../../native-free-core/replica-set/set-log.js'
@@ -48,14 +48,14 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   leadership: Leadership | undefined
   private readonly shard: SetHost
   private readonly image: Readonly<ImageProgress>
-  private readonly bodyBytes: number
+  private readonly limits: SetLimits
   private readonly partitions = new Map<number, Partition>()
   private readonly batch = new IncomingBatch()
 
-  constructor(shard: SetHost, image: ImageProgress, bodyBytes: number) {
+  constructor(shard: SetHost, image: ImageProgress, limits: SetLimits) {
     this.shard = shard
     this.image = image
-    this.bodyBytes = bodyBytes
+    this.limits = limits
   }
 
   opened(partition: Partition): void {
@@ -70,10 +70,9 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   // ---- leading
 
   refusalOf(payloadBytes: number): number {
-    const { journal, commit } = this.shard
-    if (entryBytes(overheadBytes + payloadBytes) > journal.largestEntryBytes) return errorTable.MESSAGE_TOO_LARGE.code
+    if (entryBytes(overheadBytes + payloadBytes) > this.limits.entryBytes) return errorTable.MESSAGE_TOO_LARGE.code
     if (this.leadership === undefined) return errorTable.NOT_LEADER_OR_FOLLOWER.code
-    return roomCodes[this.leadership.roomFor(payloadBytes, commit.steadyMs)]
+    return roomCodes[this.leadership.roomFor(payloadBytes, this.shard.commit.steadyMs)]
   }
 
   lead(leadership: Leadership): void {
@@ -130,7 +129,7 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   }
 
   answerPull({ bounds, imageVersion }: PullRequest, appliedIndex: number): PullAnswer {
-    const missing = new MissingChanges(this.bodyBytes)
+    const missing = new MissingChanges(this.limits.bodyBytes)
     const hasAll = bounds.every((theirs) => {
       const partition = this.partitions.get(theirs.partitionId)
       return partition === undefined || missing.add(partition, theirs)
