@@ -13,6 +13,7 @@
  */
 import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
 import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
+import { damagedGroupsText, deleteDamagedCommand } from '../../native-free-core/coordinator/damaged-groups.js'
 import type { Machine, MachineEvent, MachineReply, MachineRequest } from '../../native-free-core/coordinator/machine.js'
 import type { ErrorName } from '../../native-free-core/errors/error-table.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
@@ -227,9 +228,8 @@ export class CoordinatorHost implements Completion {
   /** What is stored can't be read: a coordinator that guessed would give away records that nobody has read. */
   private refuseAll(error: unknown): void {
     if (!StreamBusError.is(error)) throw error
-    const { topicName, partition } = this.partition.identity
-    const what = `the groups in ${topicName} partition ${partition} can't be served: ${error.message}`
-    const command = `streambus topic delete-records ${topicName} --partition ${partition} --before latest`
+    const what = damagedGroupsText(this.partition.identity, error.message)
+    const command = deleteDamagedCommand(this.partition.identity)
     const remedy = `${error.remedy} Or accept that these groups begin without committed offsets: ${command}`
     this.options.log('error', `${what}. ${remedy}`)
     this.unlead('COORDINATOR_NOT_AVAILABLE', what)

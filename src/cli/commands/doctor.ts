@@ -10,7 +10,7 @@ import { readConfig } from '../../broker/load-config.js'
 import { defaultShardCount } from '../../broker/shard-count.js'
 import type { ConnectOptions } from '../../client/index.js'
 import { defaultServer } from '../../client/server-address.js'
-import { askBroker, brokerCheck, brokerClockCheck, doorCheck, portCheck } from '../doctor/broker-checks.js'
+import { askBroker, brokerCheck, brokerClockCheck, doorCheck, groupsCheck, portCheck } from '../doctor/broker-checks.js'
 import { diskChecks } from '../doctor/disk-checks.js'
 import { fail, type Finding, ok } from '../doctor/finding.js'
 import { clockCheck, coresCheck, filesCheck, frontEndCheck, memoryCheck, nodeCheck } from '../doctor/machine-checks.js'
@@ -82,7 +82,6 @@ export async function examine(
   const asked = isAsked ? server : own
   const answer = await answerOf({ ...target, servers: [asked] }, probes)
   const atOwn = asked === own ? answer : await answerOf({ ...target, servers: [own] }, probes)
-  const clock = brokerClockCheck(answer)
   return [
     nodeCheck(probes),
     frontEndCheck(probes, config),
@@ -95,7 +94,7 @@ export async function examine(
     clockCheck(probes),
     await portCheck(probes, config, atOwn),
     brokerCheck(answer, asked, isAsked),
-    ...(clock === undefined ? [] : [clock]),
+    ...[brokerClockCheck(answer), groupsCheck(answer, asked)].filter((finding) => finding !== undefined),
   ]
 }
 

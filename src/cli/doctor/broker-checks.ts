@@ -3,12 +3,15 @@
  * Runs on: main. Touches: the probes, files that the configuration names, the client.
  */
 import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
+import { damagedPartitionOf, deleteDamagedCommand } from '../../../native-free-core/coordinator/damaged-groups.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { releaseVersion } from '../../../native-free-core/version.js'
 import { checkListener } from '../../broker/listener-rule.js'
 import { silentLog } from '../../broker/log-sink.js'
 import { Security } from '../../broker/security.js'
 import { connect, type ConnectOptions } from '../../client/index.js'
+import { quoted } from '../command-line.js'
+import { countOf } from '../output.js'
 import { latencyText } from '../terminal/quantities.js'
 import { printable } from '../terminal/text-width.js'
 import { fail, type Finding, ok, warn } from './finding.js'
@@ -24,6 +27,8 @@ export interface Answer {
   /** Its clock minus ours; at most `uncertaintyMs` wrong. */
   readonly clockDifferenceMs: number
   readonly uncertaintyMs: number
+  /** How many consumer groups it lists, or why it can't list them. */
+  readonly groups: number | StreamBusError
 }
 
 /** Asks the broker who it is. Throws what the client throws. */
@@ -39,6 +44,13 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
       pid: typeof pid === 'number' ? pid : Number.NaN,
       clockDifferenceMs: typeof timeMs === 'number' ? timeMs - (startMs + uncertaintyMs) : Number.NaN,
       uncertaintyMs,
+      groups: await client
+        .admin()
+        .listGroups()
+        .then(
+          ({ length }) => length,
+          (error: unknown) => StreamBusError.from(error),
+        ),
     }
   } finally {
     await client.close()
@@ -89,6 +101,22 @@ export function brokerCheck(answer: Answer | StreamBusError, server: string, isA
     `${found}; this command line is ${releaseVersion}`,
     'Restart the broker, or use its own version.',
   )
+}
+
+/** A list of groups needs every coordinator, so it fails if one is damaged. Undefined: there are no groups to check. */
+export function groupsCheck(answer: Answer | StreamBusError, server: string): Finding | undefined {
+  if (answer instanceof StreamBusError || answer.groups === 0) return undefined
+  if (typeof answer.groups === 'number') return ok('groups', `${countOf(answer.groups, 'group')} loaded`)
+  const message = printable(answer.groups.message)
+  const damaged = damagedPartitionOf(message)
+  if (damaged === undefined) return warn('groups', `not checked: ${message}`, answer.groups.remedy)
+  const remedy = [
+    'Restore the files from a backup and restart the broker. If a newer release wrote them, run that release.',
+    'Or accept that these groups begin without committed offsets:',
+    `${deleteDamagedCommand(damaged)} --server ${quoted(server)}`,
+    'Then run doctor again: it reports one damaged partition at a time.',
+  ]
+  return fail('groups', message, remedy.join('\n'))
 }
 
 /** Undefined: there is no broker to compare with, or it is too old to tell. */

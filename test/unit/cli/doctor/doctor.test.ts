@@ -2,11 +2,12 @@
  * `doctor` with a machine that answers as a test wants, and once with the real one.
  * Runs on: the test process; one process of its own.
  */
-import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { brokerConfigOf } from '../../../../native-free-core/config/broker-config.js'
+import { groupPartitionOf } from '../../../../native-free-core/coordinator/group-partition.js'
 import { StreamBusError } from '../../../../native-free-core/errors/streambus-error.js'
 import { releaseVersion } from '../../../../native-free-core/version.js'
 import { startBroker } from '../../../../src/broker/start-broker.js'
@@ -16,6 +17,7 @@ import { diskChecks } from '../../../../src/cli/doctor/disk-checks.js'
 import type { Finding } from '../../../../src/cli/doctor/finding.js'
 import * as checks from '../../../../src/cli/doctor/machine-checks.js'
 import { machine, type Probes } from '../../../../src/cli/doctor/probes.js'
+import { connect } from '../../../../src/client/index.js'
 import { runCli } from '../../../support/run-cli.js'
 
 const GiB = 2 ** 30
@@ -45,6 +47,7 @@ const answer: Answer = {
   pid: 42,
   clockDifferenceMs: 3,
   uncertaintyMs: 1,
+  groups: 0,
 }
 const refused = new StreamBusError('NETWORK_EXCEPTION', 'no broker answers at 127.0.0.1:9400: connection refused')
 
@@ -216,6 +219,39 @@ describe('doctor', function () {
     expect(json.exitCode).to.equal(document.failures === 0 ? 0 : 1)
     expect(found(document.findings, 'broker')).to.include({ status: 'ok' })
     expect(found(document.findings, "broker's clock")).to.include({ status: 'ok' })
+  })
+
+  it('reports damaged groups, with a command that works', async () => {
+    const dataFolder = mkdtempSync(join(tmpdir(), 'streambus-doctor-'))
+    const options = { dataFolder, port: 0, shards: 1, journalMemoryBytes: 4 << 20 }
+    let broker = await startBroker(options)
+    const groups = async () =>
+      found(
+        await examine(healthy, undefined, { servers: [`127.0.0.1:${broker.port}`] }, { STREAMBUS_PORT: '1' }),
+        'groups',
+      )
+    try {
+      const client = await connect(`127.0.0.1:${broker.port}`)
+      await client.admin().createTopic({ name: 'orders', partitions: 20 })
+      for (const group of ['other', ...Array<string>(10).fill('shop')]) {
+        await client.admin().resetOffsets(group, 'earliest', { topic: 'orders' })
+      }
+      await client.close()
+      await broker.close()
+      const file = join(dataFolder, `topics/__consumer_offsets-${groupPartitionOf('shop', 16)}/${'0'.repeat(20)}.log`)
+      writeFileSync(file, readFileSync(file).fill(0xff, 100, 104))
+      broker = await startBroker(options)
+
+      const damaged = await groups()
+      expect(damaged).to.include({ status: 'fail' })
+      expect(damaged.found).to.include(file)
+      const { exitCode, stderr } = await runCli([.../^streambus (.*)$/m.exec(damaged.remedy!)![1]!.split(' '), '--yes'])
+      expect(exitCode, stderr).to.equal(0)
+      expect(await groups()).to.include({ status: 'ok', found: '1 group loaded' })
+    } finally {
+      await broker.close()
+      rmSync(dataFolder, { recursive: true, force: true })
+    }
   })
 
   it('checks files with the rights of the user that runs the broker', async function () {
