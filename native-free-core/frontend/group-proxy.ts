@@ -99,9 +99,10 @@ export class GroupProxy {
     const earlier = this.held.get(caller)
     if (earlier === undefined && check === undefined) return this.ask(caller, api, group, body)
     const ready = Promise.all([earlier, check])
+    // A check may fail while earlier requests still wait. Later ones must not pass those.
     const over = ready.then(
       () => undefined,
-      () => undefined,
+      () => earlier,
     )
     this.held.set(caller, over)
     void over.then(() => {

@@ -1,0 +1,31 @@
+/**
+ * The order in which a connection's requests reach the coordinators.
+ * Runs on: the test process.
+ */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { expect } from 'chai'
+import { type GroupAsker, GroupProxy } from '../../../native-free-core/frontend/group-proxy.js'
+
+describe('the group proxy', () => {
+  it('keeps the order of two commits when one between them is refused', async () => {
+    const proxy = new GroupProxy({ router: { flushShards: () => undefined } } as never, undefined as never)
+    const sent: number[] = []
+    proxy.ask = (_caller, _api, _group, body) => {
+      sent.push(body[0]!)
+      return Promise.resolve(body)
+    }
+    const caller = {} as GroupAsker
+    const commit = (number: number, check?: Promise<void>) =>
+      proxy.askInOrder(caller, 26, 'shop', Uint8Array.of(number), check)
+    let pass = (): void => undefined
+    const answers = Promise.allSettled([
+      commit(1, new Promise((resolve) => (pass = resolve))),
+      commit(2, Promise.reject(new Error('beyond the end'))),
+      commit(3),
+    ])
+    await nextTurn()
+    pass()
+    await answers
+    expect(sent).to.deep.equal([1, 3])
+  })
+})
