@@ -457,8 +457,8 @@ export class Broker implements ClusterAccess {
    */
   change(command: MetadataCommand): Promise<CommandValue> {
     const { partitionLimit } = this
-    const isCreate = command.type === 'createTopic' || command.type === 'createInternalTopic'
-    if (!isCreate || partitionLimit === undefined) return this.propose(command)
+    // The broker's own topics are few and small, and no group could work without them: they are never refused.
+    if (command.type !== 'createTopic' || partitionLimit === undefined) return this.propose(command)
     return partitionLimit.admit(command.name, command.partitions, () => this.propose(command))
   }
 

@@ -2,10 +2,15 @@
  * The limit on the partitions of all topics.
  * Runs on: the test process.
  */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect } from 'chai'
 import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
 import { type DeletedTopic, MetadataImage, type TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
 import { PartitionLimit, openFileLimit } from '../../../src/broker/partition-limit.js'
+import { startBroker } from '../../../src/broker/start-broker.js'
+import { connect } from '../../../src/client/index.js'
 
 const KiB = 1024
 
@@ -65,6 +70,25 @@ describe('the partition limit', () => {
     const limit = new PartitionLimit(512 << 20, 8, 1e6, () => image)
     const refused = await limit.admit('more', 1, async () => undefined).catch((error: unknown) => error)
     expect(refused).to.include({ name: 'THROTTLING_QUOTA_EXCEEDED' })
+  })
+
+  it('lets the first group begin on a broker that is full', async () => {
+    const dataFolder = mkdtempSync(join(tmpdir(), 'streambus-full-'))
+    const broker = await startBroker({ dataFolder, port: 0, shards: 1, journalMemoryBytes: 4 << 20 })
+    const client = await connect(`127.0.0.1:${broker.port}`)
+    try {
+      const admin = client.admin()
+      await admin.createTopic({ name: 'orders', partitions: 1 })
+      // The lowest limit that can be configured takes seconds to reach.
+      Object.assign(broker, { partitionLimit: new PartitionLimit(32 * KiB, 1, 1e6, () => imageWith(1)) })
+      const refused = await admin.createTopic({ name: 'more', partitions: 1 }).catch((error: unknown) => error)
+      expect(refused).to.include({ name: 'TOO_MANY_PARTITIONS' })
+      expect(await admin.resetOffsets('shop', 'earliest', { topic: 'orders' })).to.have.lengthOf(1)
+    } finally {
+      await client.close()
+      await broker.close()
+      rmSync(dataFolder, { recursive: true, force: true })
+    }
   })
 
   it('leaves half of the files for connections and segments', () => {
