@@ -3,7 +3,7 @@
  * group after another is looked at, at a pace that costs about a hundredth of a core.
  * Runs on: front-end threads. Touches: the coordinators and shards through the guard.
  */
-import type { GroupLagSummary } from '../protocol/codecs.generated.js'
+import type { GroupLagSummary, PartitionLag } from '../protocol/codecs.generated.js'
 import { lagOf } from './group-lag.js'
 import { listPage } from './group-list.js'
 import type { GroupAsker } from './group-proxy.js'
@@ -21,6 +21,11 @@ const interestMs = 300_000
 const lateMs = 10_000
 /** Members that one connection is known as; a client has one for each of its consumers. */
 const mostMembers = 32
+/** Partitions that are kept of each group, for metrics. */
+const mostPartitions = 5
+
+type Lag = Pick<PartitionLag, 'lagMs' | 'lagRecords'>
+const worstFirst = (one: Lag, other: Lag): number => other.lagMs - one.lagMs || other.lagRecords - one.lagRecords
 
 /** How far behind a member of a group is, in the partitions that it owns. */
 export interface MemberLag {
@@ -37,6 +42,7 @@ const watcher: GroupAsker = { principal: theBroker, remoteAddress: '', isClosed:
 export class GroupLags {
   private readonly guard: Guard
   private known = new Map<string, GroupLagSummary>()
+  private readonly partitions = new WeakMap<GroupLagSummary, readonly PartitionLag[]>()
   /** Those that are late, by their id. */
   private late = new Map<string, MemberLag>()
   /** Members that connections speak for. */
@@ -55,8 +61,13 @@ export class GroupLags {
     this.wake()
     return Array.from(this.known.values())
       .filter(({ group }) => isWanted(group))
-      .sort((one, other) => other.lagMs - one.lagMs || other.lagRecords - one.lagRecords)
+      .sort(worstFirst)
       .slice(0, limit)
+  }
+
+  /** The partitions that are furthest behind in a group that `worst` has returned. */
+  worstPartitions(summary: GroupLagSummary): readonly PartitionLag[] {
+    return this.partitions.get(summary) ?? []
   }
 
   /** The coordinator has taken a request of the member from the connection. */
@@ -133,7 +144,8 @@ export class GroupLags {
 
   private async summaryOf(group: string, late: Map<string, MemberLag>): Promise<GroupLagSummary> {
     let [lagRecords, lagMs] = [0, 0]
-    for (const one of await lagOf(this.guard, watcher, group)) {
+    const partitions = await lagOf(this.guard, watcher, group)
+    for (const one of partitions) {
       lagRecords += one.lagRecords
       lagMs = Math.max(lagMs, one.lagMs)
       if (one.memberId === '' || one.lagMs < lateMs) continue
@@ -144,6 +156,9 @@ export class GroupLags {
         lagMs: Math.max(before?.lagMs ?? 0, one.lagMs),
       })
     }
-    return { group, lagRecords, lagMs, sampledMs: this.guard.context.loop.timeMs() }
+    const summary = { group, lagRecords, lagMs, sampledMs: this.guard.context.loop.timeMs() }
+    const behind = partitions.filter((one) => one.lagRecords > 0)
+    this.partitions.set(summary, behind.sort(worstFirst).slice(0, mostPartitions))
+    return summary
   }
 }

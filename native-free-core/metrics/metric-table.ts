@@ -126,6 +126,13 @@ export const metricTable = {
   streambus_group_lag_records: row('gauge', 'count', ['scrape'],
     'Records that the group has not committed, for the same groups.',
     { labels: ['group'] }),
+  streambus_group_partition_lag_seconds: row('gauge', 'seconds', ['scrape'],
+    'Age of the oldest uncommitted record, for the 5 partitions that are furthest behind in each of these groups. '
+    + 'Partitions without lag are left out. The member is empty if nobody reads the partition.',
+    { labels: ['group', 'topic', 'partition', 'member'] }),
+  streambus_group_partition_lag_records: row('gauge', 'count', ['scrape'],
+    'Records that the group has not committed, for the same partitions.',
+    { labels: ['group', 'topic', 'partition', 'member'] }),
   streambus_ring_used_bytes: row('gauge', 'bytes', ['scrape'],
     'Bytes of requests in the ring of a shard.',
     { labels: ['shard'] }),

@@ -192,6 +192,7 @@ export class Gateway {
       frontEnds: options.otherFrontEnds ?? (() => []),
       isStopping: () => this.isStopping,
       worstGroups: (limit) => this.guard.lags.worst(limit),
+      worstPartitions: (summary) => this.guard.lags.worstPartitions(summary),
     })
     this.health.tlsExpiresAtMs = options.tls?.expiresAtMs
     const turns = new Turns(eventLoop)

@@ -6,7 +6,7 @@ import type { BrokerConfig } from '../../native-free-core/config/broker-config.j
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { FrontEndMetrics } from '../../native-free-core/frontend/front-end-metrics.js'
 import type { Router } from '../../native-free-core/frontend/router.js'
-import type { GroupLagSummary } from '../../native-free-core/protocol/codecs.generated.js'
+import type { GroupLagSummary, PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
 import { renderPrometheus, type ScrapedSample, type ThreadMetrics } from '../../native-free-core/metrics/prometheus.js'
 import type { MainGauges } from './main-gauges.js'
 import type { Session } from './session.js'
@@ -25,6 +25,7 @@ export interface HealthSources {
   readonly isStopping: () => boolean
   /** The groups that are furthest behind, so many at most. */
   readonly worstGroups: (limit: number) => readonly GroupLagSummary[]
+  readonly worstPartitions: (summary: GroupLagSummary) => readonly PartitionLag[]
 }
 
 /** Each is a time series, whose number must not grow with that of the groups. */
@@ -93,9 +94,15 @@ export class Health {
       samples.push({ name: 'streambus_ring_capacity_bytes', labels, value: proxy.capacityBytes })
       samples.push({ name: 'streambus_shard_offline', labels, value: this.offlineShards.has(index) ? 1 : 0 })
     }
-    for (const { group, lagMs, lagRecords } of this.sources.worstGroups(groupsInMetrics)) {
+    for (const summary of this.sources.worstGroups(groupsInMetrics)) {
+      const { group, lagMs, lagRecords } = summary
       samples.push({ name: 'streambus_group_lag_seconds', labels: { group }, value: lagMs / 1000 })
       samples.push({ name: 'streambus_group_lag_records', labels: { group }, value: lagRecords })
+      for (const one of this.sources.worstPartitions(summary)) {
+        const labels = { group, topic: one.topic, partition: String(one.partition), member: one.memberId }
+        samples.push({ name: 'streambus_group_partition_lag_seconds', labels, value: one.lagMs / 1000 })
+        samples.push({ name: 'streambus_group_partition_lag_records', labels, value: one.lagRecords })
+      }
     }
     if (this.tlsExpiresAtMs !== undefined) {
       const value = (this.tlsExpiresAtMs - Date.now()) / 1000

@@ -241,6 +241,10 @@ describe('consumer groups on a broker', () => {
     slow.raw.ws.terminate()
     const metrics = await (await fetch(`http://127.0.0.1:${broker.port}/metrics`)).text()
     expect(metrics).to.match(/^streambus_group_lag_records\{group="behind"\} 2$/m)
+    const partitionLags = metrics.split('\n').filter((line) => line.startsWith('streambus_group_partition_lag_'))
+    const place = 'topic="orders",partition="1"'
+    expect(partitionLags).to.include(`streambus_group_partition_lag_records{group="late",${place},member="slow"} 3`)
+    expect(partitionLags.filter((line) => line.includes('"behind"'))).to.have.lengthOf(2)
     // After the stop the records are in a segment.
     await broker.close()
     await start()
