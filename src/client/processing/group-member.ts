@@ -20,7 +20,7 @@ import {
   readGroupChangedPush,
 } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Call, ConnectionUser } from '../connection.js'
-import type { FeedPart, Taken } from '../consumer-feed.js'
+import type { FeedPart, FeedPlace, Taken } from '../consumer-feed.js'
 import type { ConsumedPlace, TopicPartition } from '../consumer-options.js'
 import { type ConsumerDriver, type DrivenConsumer, warn } from './consumer-driver.js'
 import { commitOffsets, joinGroup, leaveGroup, syncGroup } from './group-calls.js'
@@ -383,11 +383,12 @@ export class GroupMember implements ConsumerDriver {
     const places = await this.partitions.placesOf(added)
     // One that is not known yet is not held, so the next answer names it again.
     if (places.length < added.length) this.syncLater(unknownTopicMs)
+    const stored = new Map(added.map((one) => [keyOf(one), one]))
+    await this.storeStarts(places, stored)
     await this.tell(
       'onAssigned',
       places.map(({ info, partition }) => ({ topic: info.name, partition })),
     )
-    const stored = new Map(added.map((one) => [keyOf(one), one]))
     for (const part of feed.add(places)) {
       const key = keyOf(part)
       const { offset, metadata } = stored.get(key)!
@@ -395,6 +396,25 @@ export class GroupMember implements ConsumerDriver {
       this.commits.isStored(part, offset, metadata)
       this.held.set(key, part)
     }
+  }
+
+  /** Stores where `from` points now. The next consumer would find another place, and miss the records in between. */
+  private async storeStarts(
+    places: readonly FeedPlace[],
+    stored: ReadonlyMap<string, AssignedPartition>,
+  ): Promise<void> {
+    const starts = places
+      .map(({ info: { topicId }, partition, startOffset: offset }) => ({
+        topicId,
+        partition,
+        offset,
+        leaderEpoch: -1,
+        metadata: '',
+      }))
+      .filter((start) => start.offset >= 0 && stored.get(keyOf(start))!.offset < 0)
+    if (starts.length === 0) return
+    // It fails if the member was fenced or has ended. `sendOffsets` has dealt with that.
+    await this.sendOffsets(starts).catch(() => {})
   }
 
   /** It is ours again while the program still works on what it had of it: later, then. */

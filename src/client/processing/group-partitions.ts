@@ -2,6 +2,7 @@
  * The partitions that a group's coordinator names, as the client reads them: their topics, and where to begin.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
+import { latestOffset } from '../../../native-free-core/client/subscription.js'
 import type {
   AssignedPartition,
   GroupPartition,
@@ -9,7 +10,7 @@ import type {
 } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Call } from '../connection.js'
 import type { FeedPlace } from '../consumer-feed.js'
-import { type OffsetLookUp, startOffsets } from '../start-point.js'
+import { type OffsetLookUp, specialTimestamps, startOffsets } from '../start-point.js'
 import { metadataCall, unknownTopic } from '../topics.js'
 import type { DrivenConsumer } from './consumer-driver.js'
 import { fetchOffsets } from './group-calls.js'
@@ -77,7 +78,13 @@ export class GroupPartitions {
     const ids = neverRead.map(({ topicId, partition }) => this.infos.get(topicId)!.partitions[partition]!.partitionId)
     const lookUp: OffsetLookUp = (id, timestampMs) => feed.lookUp(id, timestampMs)
     const found = await startOffsets(from, ids, lookUp)
-    for (const [index, one] of neverRead.entries()) starts.set(keyOf(one), found.get(ids[index]!)!)
+    const resolving = ids.map(async (id, index) => {
+      const start = found.get(id)!
+      // The end as an offset, so that the group can store it.
+      const offset = start === latestOffset ? (await lookUp(id, specialTimestamps.latest)).offset : start
+      starts.set(keyOf(neverRead[index]!), offset)
+    })
+    await Promise.all(resolving)
     return starts
   }
 }

@@ -116,6 +116,14 @@ describe('a group', () => {
       expect((await readAll({ from: 'latest' })).sort()).to.deep.equal(['orders-0/5', 'orders-1/0'])
     })
 
+    it("remembers where `from` began with commit: 'manual', also in partitions that got no commit", async () => {
+      await fill('orders', 2, 5)
+      const options = { from: 'latest', commit: 'manual' } as const
+      expect(await readAll(options)).to.deep.equal([])
+      await fill('orders', 2, 1)
+      expect((await readAll(options)).sort()).to.deep.equal(['orders-0/5', 'orders-1/5'])
+    })
+
     it('continues exactly after lost connections and lost answers', async () => {
       await fill('orders', 2, 200)
       let requests = 0
