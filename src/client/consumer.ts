@@ -40,6 +40,12 @@ function secondLoop(): StreamBusError {
   })
 }
 
+function takenInLoop(): StreamBusError {
+  return new StreamBusError('USAGE', "commit: 'taken' works only with run()", {
+    remedy: 'Use run() for this consumer.',
+  })
+}
+
 const defaultCreditBytes = 4 * 1024 * 1024
 const ended: IteratorReturnResult<undefined> = { done: true, value: undefined }
 
@@ -215,8 +221,9 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
   }
 
   private iterator<Item>(next: () => Promise<IteratorResult<Item, undefined>>): ConsumerIterator<Item> {
+    const mistake = this.wasRead ? secondLoop : this.options.commit === 'taken' ? takenInLoop : undefined
     const iterator: ConsumerIterator<Item> = {
-      next: this.wasRead ? () => Promise.reject(secondLoop()) : next,
+      next: mistake === undefined ? next : () => Promise.reject(mistake()),
       return: async () => {
         await this.close()
         return this.end()

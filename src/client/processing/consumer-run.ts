@@ -155,9 +155,10 @@ export class ConsumerRun {
 
   /** Never rejects. */
   private async work(taken: Taken): Promise<void> {
+    // A failure closes the feed, so the program gets none of these records.
+    if (this.isAtMostOnce) await this.feed.driver?.commitAhead?.(taken).catch((error: unknown) => this.fail(error))
     if (this.keyOrder !== undefined) return this.keyOrder.work(taken)
     try {
-      if (this.isAtMostOnce) await this.feed.driver?.commitAhead?.(taken)
       await (this.options.eachBatch === undefined ? this.byRecord(taken) : this.byBatch(taken))
     } catch (error) {
       this.fail(error)

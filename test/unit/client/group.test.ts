@@ -418,6 +418,25 @@ describe('a group', () => {
       expect(await readAll()).to.have.length(25)
     })
 
+    it("before the records with commit: 'taken' and orderBy: 'key' too", async () => {
+      await fill('orders', 1, 1)
+      const stored: (number | undefined)[] = []
+      await member({ commit: 'taken', untilEnd: true }).run({
+        orderBy: 'key',
+        eachRecord: async () => {
+          const [place] = await client.admin().resetOffsets('shop', 'earliest', { topic: 'orders', dryRun: true })
+          stored.push(place?.before)
+        },
+      })
+      expect(stored).to.deep.equal([1])
+    })
+
+    it("in no loop with commit: 'taken', and says so", async () => {
+      await fill('orders', 1, 1)
+      const failure = await failureOf(member({ commit: 'taken' }).records().next())
+      expect(failure).to.include({ name: 'USAGE', message: "commit: 'taken' works only with run()" })
+    })
+
     it("when the program says so with commit: 'manual'", async () => {
       await fill('orders', 1, 10)
       const consumer = member({ commit: 'manual' })
