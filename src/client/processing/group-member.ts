@@ -159,16 +159,21 @@ export class GroupMember implements ConsumerDriver {
   }
 
   async commitAhead({ part, batch }: Taken): Promise<void> {
-    await this.commits.storeAt(part, batch.lastOffset + 1)
+    // The feed gives out nothing of a partition that was lost.
+    await this.storeAt(part, batch.lastOffset + 1)
   }
 
   async commit(item?: ConsumedPlace): Promise<void> {
     if (item === undefined) return this.commits.storeAll([...this.held.values()])
     const { topic, partition, nextOffset } = item
     const part = [...this.held.values()].find((one) => one.topic === topic && one.partition === partition)
-    if (part !== undefined) return this.commits.storeAt(part, nextOffset)
+    if (part !== undefined && (await this.storeAt(part, nextOffset))) return
     const message = `the position of ${topic}-${partition} was not stored: another consumer of the group has it now`
     throw new StreamBusError('STALE_MEMBER_EPOCH', message)
+  }
+
+  private storeAt(part: FeedPart, position: number): Promise<boolean> {
+    return this.commits.storeAt(part, position, () => this.held.get(keyOf(part)) === part)
   }
 
   // Requests.
@@ -192,7 +197,7 @@ export class GroupMember implements ConsumerDriver {
       this.consumer.connection.flush()
       return (await sent).problems
     } catch (error) {
-      this.heardOf(StreamBusError.from(error))
+      if (this.memberId === memberId) this.heardOf(StreamBusError.from(error))
       throw error
     }
   }
@@ -359,10 +364,11 @@ export class GroupMember implements ConsumerDriver {
   }
 
   private async joinAgain(error: StreamBusError): Promise<void> {
-    this.fencedBy = undefined
     this.heartbeat.stop()
     this.warn(fencedWarning(this.settings.group, error))
     await this.lose([...this.held])
+    // Only now: more requests of the old member may have failed meanwhile.
+    this.fencedBy = undefined
     this.memberId = newMemberId()
     this.memberEpoch = 0
     await this.join()

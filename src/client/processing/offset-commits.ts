@@ -51,10 +51,12 @@ export class OffsetCommits {
     await this.storeOrThrow(changesOf(parts).filter((change) => this.isNew(change)))
   }
 
-  /** Stores one position, whatever is finished. */
-  async storeAt(part: FeedPart, position: number): Promise<void> {
+  /** Stores one position, whatever is finished. False: the partition was lost while earlier commits were under way. */
+  async storeAt(part: FeedPart, position: number, isHeld: () => boolean): Promise<boolean> {
     while (this.sending !== undefined) await this.sending
+    if (!isHeld()) return false
     await this.storeOrThrow([changeOf(part, position)])
+    return true
   }
 
   private isNew({ part, offset }: Change): boolean {

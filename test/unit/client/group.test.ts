@@ -273,6 +273,34 @@ describe('a group', () => {
       await running
     })
 
+    /** A member that the group has dropped commits offset 1 of ten partitions. Resolves when it reads again. */
+    async function commitWhenDropped(onLost: (commits: Promise<unknown>) => unknown): Promise<string[]> {
+      await fill('orders', 10, 1)
+      const seen: ConsumedRecord[] = []
+      const consumer = member({ commit: 'manual', onLost: async () => void (await onLost(commits)) })
+      const running = consumer.run({ eachRecord: (record) => void seen.push(record) })
+      await until(() => seen.length === 10)
+      broker.coordinator.pass(11_000)
+      const commits: Promise<PromiseSettledResult<void>[]> = Promise.allSettled(
+        seen.map((record) => consumer.commit(record)),
+      )
+      const outcomes = await commits
+      await until(() => seen.length > 10 || warnings.length > 1)
+      await consumer.close()
+      await running
+      return outcomes.map(({ status }) => status)
+    }
+
+    it('joins again only once when several requests learn that it was dropped', async () => {
+      await commitWhenDropped((commits) => commits)
+      expect(warnings).to.have.length(1)
+    })
+
+    it('stores no position from before it was dropped', async () => {
+      expect(await commitWhenDropped(() => {})).not.to.include('fulfilled')
+      expect(warnings).to.have.length(1)
+    })
+
     it('leaves at once, also when it is closed while it joins or is told of its partitions', async () => {
       await fill('orders', 2, 1)
       const hasty = member()
