@@ -12,8 +12,6 @@ export class ByteReader {
   private view: DataView
   private at = 0
   private end = 0
-  private lastUuid: Uuid = ''
-  private lastUuidAt = -1
   /** Longer arrays are refused. */
   mostElements = Number.POSITIVE_INFINITY
 
@@ -83,19 +81,8 @@ export class ByteReader {
     return this.view.getFloat64(this.take(8, 'f64'))
   }
 
-  /** Lists of partitions repeat their topic's id: making the text once saves most of the time that they take. */
   uuid(): Uuid {
-    const start = this.take(16, 'uuid')
-    if (this.lastUuidAt < 0 || !this.isSame(this.lastUuidAt, start, 16))
-      this.lastUuid = uuidFromBytes(this.bytes, start)
-    this.lastUuidAt = start
-    return this.lastUuid
-  }
-
-  private isSame(one: number, other: number, length: number): boolean {
-    const { bytes } = this
-    for (let index = 0; index < length; index++) if (bytes[one + index] !== bytes[other + index]) return false
-    return true
+    return uuidFromBytes(this.bytes, this.take(16, 'uuid'))
   }
 
   /** UTF-8 text with a u16 length. */

@@ -10,6 +10,8 @@ const lenientDecoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
 /** Names and ids are that short, and take a third of the time without TextEncoder and TextDecoder. */
 const shortBytes = 64
+/** V8 keeps a string in one piece while it grows to this length. */
+const tinyBytes = 12
 
 function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
   for (let at = start; at < end; at++) if (bytes[at]! >= 0x80) return false
@@ -36,7 +38,11 @@ export function writeAscii(text: string, into: Uint8Array, at: number): boolean 
 /** Throws MALFORMED_FRAME for bytes that are not UTF-8. Copies first: decoders refuse shared memory. */
 export function decodeUtf8(bytes: Uint8Array, start = 0, end = bytes.length): string {
   if (end - start <= shortBytes && isAscii(bytes, start, end)) {
-    return String.fromCharCode.apply(undefined, bytes.subarray(start, end) as unknown as number[])
+    if (end - start > tinyBytes)
+      return String.fromCharCode.apply(undefined, bytes.subarray(start, end) as unknown as number[])
+    let text = ''
+    for (let at = start; at < end; at++) text += String.fromCharCode(bytes[at]!)
+    return text
   }
   try {
     return decoder.decode(bytes.slice(start, end))

@@ -10,10 +10,20 @@ export type Uuid = string
 const hex = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
+/** Ids come in runs, such as the offsets of one topic. Returning the same string saves building and hashing it. */
+const lastBytes = new Uint8Array(16)
+let lastUuid = '0'.repeat(32)
+
 export function uuidFromBytes(bytes: Uint8Array, start = 0): Uuid {
-  let text = ''
-  for (let index = 0; index < 16; index++) text += hex[bytes[start + index]!]
-  return text
+  let same = 0
+  while (same < 16 && bytes[start + same] === lastBytes[same]) same++
+  if (same === 16) return lastUuid
+  lastUuid = ''
+  for (let index = 0; index < 16; index++) {
+    lastBytes[index] = bytes[start + index]!
+    lastUuid += hex[lastBytes[index]!]
+  }
+  return lastUuid
 }
 
 export function uuidToBytes(uuid: Uuid, into: Uint8Array, start = 0): void {

@@ -6,7 +6,7 @@
  * ones as i16 (strings) or i32 (the rest), -1: null. Malformed bytes throw MALFORMED_FRAME; nothing is allocated by a
  * length that the bytes don't have.
  */
-import { readInt64, writeInt64 } from '../bytes/int64.js'
+import { writeInt64 } from '../bytes/int64.js'
 import { decodeUtf8, encodeUtf8 } from '../bytes/utf8.js'
 import { type Uuid, uuidFromBytes, uuidToBytes } from '../bytes/uuid.js'
 import { StreamBusError } from '../errors/streambus-error.js'
@@ -18,16 +18,15 @@ function malformed(message: string): StreamBusError {
   return new StreamBusError('MALFORMED_FRAME', message)
 }
 
+/** Uses no DataView: each record has two readers, and creating their views slows down the loading of a log. */
 export class KafkaReader {
   private readonly source: Uint8Array
-  private readonly view: DataView
   private readonly end: number
   /** Position of the next byte. */
   at: number
 
   constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
     this.source = bytes
-    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     this.at = start
     this.end = end
   }
@@ -37,25 +36,30 @@ export class KafkaReader {
   }
 
   int8(): number {
-    return this.view.getInt8(this.skip(1))
+    return (this.source[this.skip(1)]! << 24) >> 24
   }
 
   int16(): number {
-    return this.view.getInt16(this.skip(2))
+    const at = this.skip(2)
+    return ((this.source[at]! << 24) >> 16) | this.source[at + 1]!
   }
 
   int32(): number {
-    return this.view.getInt32(this.skip(4))
+    const { source } = this
+    const at = this.skip(4)
+    return (source[at]! << 24) | (source[at + 1]! << 16) | (source[at + 2]! << 8) | source[at + 3]!
   }
 
   /** Throws CORRUPT_MESSAGE beyond 2^53 - 1. */
   int64(): number {
-    return readInt64(this.view, this.skip(8))
+    const value = this.int32() * 2 ** 32 + (this.int32() >>> 0)
+    if (Number.isSafeInteger(value)) return value
+    throw new StreamBusError('CORRUPT_MESSAGE', `64-bit value at byte ${this.at - 8} is beyond 2^53 - 1`)
   }
 
   /** All 64 bits: for hashes. */
   hash64(): bigint {
-    return this.view.getBigInt64(this.skip(8))
+    return (BigInt(this.int32()) << 32n) | BigInt(this.int32() >>> 0)
   }
 
   uuid(): Uuid {
@@ -65,7 +69,7 @@ export class KafkaReader {
   uvarint(): number {
     let value = 0
     for (let scale = 1; scale <= 2 ** 28; scale *= 128) {
-      const byte = this.view.getUint8(this.skip(1))
+      const byte = this.source[this.skip(1)]!
       value += (byte & 127) * scale
       if (byte < 128) return value
     }
