@@ -16,15 +16,22 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Random;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.ListConsumerGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.utils.Exit;
@@ -68,6 +75,11 @@ public class KafkaDriver {
       case "rate": return rate(given);
       case "consume": return consume(given);
       case "one": return one(given);
+      case "join": return join(given);
+      case "read": return read(given);
+      case "commit": return commit(admin, given);
+      case "store-offsets": return storeOffsets(admin, given);
+      case "fetch-offsets": return fetchOffsets(given);
       default: throw new IllegalArgumentException("no verb " + words[0]);
     }
   }
@@ -204,6 +216,112 @@ public class KafkaDriver {
     double seconds = measuredNs / 1e9;
     return String.format(Locale.ROOT, "{\"records\":%d,\"counted\":%d,\"failed\":0,\"seconds\":%.4f,\"latency\":%s}", all, count, seconds, text);
   }
+
+  // ---- consumer groups, for bench/groups
+
+  /** Times a new consumer until its first record. */
+  static String join(Map<String, String> given) {
+    long start = System.nanoTime();
+    try (var consumer = consumer(Map.of("group.id", given.get("group"), "group.protocol", given.get("protocol"),
+      "auto.offset.reset", "earliest"))) {
+      consumer.subscribe(List.of(given.get("topic")));
+      while (consumer.poll(Duration.ofMillis(10)).isEmpty()) {}
+      return counted(1, start);
+    }
+  }
+
+  /** Reads partition 0 once, timed from the first records. An empty group name reads without a group. */
+  static String read(Map<String, String> given) {
+    var settings = new HashMap<>(Map.of("check.crcs", "false", "receive.buffer.bytes", "2097152", "max.poll.records", "5000",
+      "auto.offset.reset", "earliest", "group.protocol", "consumer"));
+    String group = given.get("group");
+    if (!group.isEmpty()) settings.putAll(Map.of("group.id", group, "enable.auto.commit", "true", "auto.commit.interval.ms", "100"));
+    try (var consumer = consumer(settings)) {
+      if (group.isEmpty()) consumer.assign(List.of(new TopicPartition(given.get("topic"), 0)));
+      else consumer.subscribe(List.of(given.get("topic")));
+      long first = 0, records = Long.parseLong(given.get("records"));
+      while (first == 0) first = consumer.poll(Duration.ofMillis(10)).count();
+      long start = System.nanoTime();
+      for (long read = first; read < records; ) read += consumer.poll(Duration.ofSeconds(1)).count();
+      return counted(records - first, start);
+    }
+  }
+
+  /** Commits from one thread for each group: at `rate` a second in all, or with rate=0 flat out, `pipelined` at a time. */
+  static String commit(Admin admin, Map<String, String> given) throws Exception {
+    int groups = Integer.parseInt(given.get("groups")), rate = Integer.parseInt(given.get("rate"));
+    int pipelined = Integer.parseInt(given.get("pipelined"));
+    double seconds = Double.parseDouble(given.get("seconds"));
+    var offsets = Map.of(new TopicPartition(given.get("topic"), 0), new OffsetAndMetadata(1));
+    List<KafkaConsumer<byte[], byte[]>> consumers = new ArrayList<>();
+    var threads = Executors.newFixedThreadPool(groups);
+    try {
+      for (int i = 0; i < groups; i++) consumers.add(consumer(Map.of("group.id", "group-" + i)));
+      for (var consumer : consumers) consumer.commitSync(offsets);
+      syncOffsets(admin, given.get("synced").equals("yes"));
+      long[] latencies = new long[(int) (rate * seconds)];
+      AtomicLong done = new AtomicLong();
+      long start = System.nanoTime();
+      List<Callable<Void>> loops = new ArrayList<>();
+      for (var consumer : consumers) loops.add(() -> {
+        for (int index = consumers.indexOf(consumer); index < latencies.length; index += groups) {
+          // The threads get 50 ms to start.
+          long due = start + 50_000_000L + index * 1_000_000_000L / rate;
+          while (System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
+          consumer.commitSync(offsets);
+          latencies[index] = System.nanoTime() - due;
+        }
+        while (rate == 0 && System.nanoTime() - start < seconds * 1e9) {
+          for (int n = 1; n < pipelined; n++) consumer.commitAsync(offsets, (stored, error) -> { if (error == null) done.incrementAndGet(); });
+          consumer.commitSync(offsets);
+          done.incrementAndGet();
+        }
+        return null;
+      });
+      for (var loop : threads.invokeAll(loops)) loop.get();
+      return rate == 0 ? counted(done.get(), start) : "{\"latency\":" + percentiles(latencies) + "}";
+    } finally {
+      threads.shutdown();
+      for (var consumer : consumers) consumer.close();
+    }
+  }
+
+  static void syncOffsets(Admin admin, boolean isSynced) throws Exception {
+    var topic = new ConfigResource(ConfigResource.Type.TOPIC, "__consumer_offsets");
+    var entry = new ConfigEntry("flush.messages", String.valueOf(isSynced ? 1 : Long.MAX_VALUE));
+    admin.incrementalAlterConfigs(Map.of(topic, List.of(new AlterConfigOp(entry, AlterConfigOp.OpType.SET)))).all().get();
+    while (!admin.describeConfigs(List.of(topic)).all().get().get(topic).get(entry.name()).value().equals(entry.value())) {
+      Thread.sleep(10);
+    }
+    // The broker reports the value before all its logs have it.
+    Thread.sleep(100);
+  }
+
+  static String storeOffsets(Admin admin, Map<String, String> given) throws Exception {
+    Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+    for (int i = 0; i < Integer.parseInt(given.get("partitions")); i++) {
+      offsets.put(new TopicPartition(given.get("topic"), i), new OffsetAndMetadata(Long.parseLong(given.get("offset"))));
+    }
+    for (int i = 0; i < Integer.parseInt(given.get("groups")); i++) admin.alterConsumerGroupOffsets("group-" + i, offsets).all().get();
+    return "{}";
+  }
+
+  /** Counts the committed offsets that equal `offset`, over a new connection. */
+  static String fetchOffsets(Map<String, String> given) throws Exception {
+    Map<String, ListConsumerGroupOffsetsSpec> groups = new HashMap<>();
+    for (int i = 0; i < Integer.parseInt(given.get("groups")); i++) groups.put("group-" + i, new ListConsumerGroupOffsetsSpec());
+    long offset = Long.parseLong(given.get("offset")), start = System.nanoTime();
+    try (Admin admin = Admin.create(Map.of("bootstrap.servers", bootstrap, "retry.backoff.max.ms", "100"))) {
+      var found = admin.listConsumerGroupOffsets(groups).all().get().values().stream().flatMap((one) -> one.values().stream());
+      return counted(found.filter((one) -> one.offset() == offset).count(), start);
+    }
+  }
+
+  static String counted(long count, long startNs) {
+    return String.format(Locale.ROOT, "{\"counted\":%d,\"seconds\":%.6f}", count, (System.nanoTime() - startNs) / 1e9);
+  }
+
+  // ---- answers
 
   static String percentiles(long[] latencies) {
     Arrays.sort(latencies);

@@ -82,6 +82,13 @@ export class Kafka {
   }
 
   private async bringUp(): Promise<void> {
+    await this.startCold()
+    await this.produceInto(consumedTopic, 100, 262_144, 5, consumedRecords, 0)
+    await this.warm()
+  }
+
+  /** Starts the broker and the driver, and leaves the warm-up to the caller. */
+  async startCold(): Promise<void> {
     this.jars = await fetchJars(this.options)
     const { address, folder, root } = this.options
     if (address === undefined && this.server?.isRunning !== true) {
@@ -97,8 +104,6 @@ export class Kafka {
     await this.command('create', { topic: consumedTopic, partitions: 1, synced: 'no' }).catch((error: Error) => {
       throw new Error(`${error.message}: ${said.text}`)
     })
-    await this.produceInto(consumedTopic, 100, 262_144, 5, consumedRecords, 0)
-    await this.warm()
   }
 
   private async warm(): Promise<void> {

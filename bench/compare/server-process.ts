@@ -28,7 +28,7 @@ export class ServerProcess {
   ): Promise<ServerProcess> {
     const startedMs = performance.now()
     const child = start(command, args, options)
-    const server = new ServerProcess(child, port)
+    const server = new ServerProcess(child, port, () => ServerProcess.start(command, args, port, probe, options))
     while (!(await answers(port, probe))) {
       if (!isRunning(child)) throw new Error(`${command} ended before it was ready: ${server.said.text}`)
       if (performance.now() - startedMs > startLimitMs) {
@@ -45,8 +45,11 @@ export class ServerProcess {
   readonly said: Said
   private readonly child: ChildProcess
   readonly address: string
+  /** Starts the same command again, once this process has ended. */
+  readonly startAgain: () => Promise<ServerProcess>
 
-  private constructor(child: ChildProcess, port: number) {
+  private constructor(child: ChildProcess, port: number, startAgain: () => Promise<ServerProcess>) {
+    this.startAgain = startAgain
     this.child = child
     this.said = new Said(child)
     this.address = `127.0.0.1:${port}`

@@ -1,0 +1,67 @@
+/**
+ * Commits one offset at a time from eight groups, each on its own connection: at a fixed rate, then flat out.
+ * Runs on: main. Touches: the stage.
+ */
+import type { LatencyResult } from '../../src/bench/run-result.js'
+import { pause } from '../compare/processes.js'
+import { latencyOf } from '../limits/quantiles.js'
+import { BareMember } from './bare-member.js'
+import type { Figures, Round } from './figures.js'
+import type { Part } from './stage.js'
+
+const load = { topic: 'committed', groups: 8, rate: 1000, pipelined: 100, seconds: 2 }
+const kafkaSubjects = { no: 'Kafka, not synced', yes: 'Kafka, synced' }
+/** The JVMs compile for a long time. */
+const kafkaWarmUpSeconds = 25
+
+export const commits: Part = async (stage) => {
+  const { kafka } = stage
+  await stage.createTopic(load.topic, 1, 100)
+  await kafka?.command('commit', { ...load, synced: 'no', rate: 0, seconds: kafkaWarmUpSeconds })
+  const members: BareMember[] = []
+  while (members.length < load.groups) members.push(new BareMember(await stage.connection(), `group-${members.length}`))
+  for (const member of members) await member.join(load.topic)
+  return async () => {
+    const found: Round = { StreamBus: figuresOf(await atRate(members), await flatOut(members)) }
+    if (kafka === undefined) return found
+    for (const [synced, subject] of Object.entries(kafkaSubjects)) {
+      const { latency } = await kafka.command('commit', { ...load, synced })
+      const { counted, seconds } = await kafka.command('commit', { ...load, synced, rate: 0 })
+      found[subject] = figuresOf(latency!, counted! / seconds!)
+    }
+    return found
+  }
+}
+
+function figuresOf({ p50Ms, p99Ms }: LatencyResult, commitsPerSecond: number): Figures {
+  return { commitP50Ms: p50Ms, commitP99Ms: p99Ms, commitsPerSecond }
+}
+
+/** Latency counts from when a commit was due, so it includes up to a millisecond that the timer is late. */
+async function atRate(members: readonly BareMember[]): Promise<LatencyResult> {
+  const startMs = performance.now()
+  const times: number[] = []
+  const loops = members.map(async (member, first) => {
+    for (let index = first; index < load.rate * load.seconds; index += members.length) {
+      const dueMs = startMs + (index * 1000) / load.rate
+      while (performance.now() < dueMs) await pause(dueMs - performance.now())
+      await member.commit()
+      times.push(performance.now() - dueMs)
+    }
+  })
+  await Promise.all(loops)
+  return latencyOf(times)
+}
+
+async function flatOut(members: readonly BareMember[]): Promise<number> {
+  const startMs = performance.now()
+  let count = 0
+  const loops = members.map(async (member) => {
+    while (performance.now() - startMs < load.seconds * 1000) {
+      await Promise.all(Array.from({ length: load.pipelined }, () => member.commit()))
+      count += load.pipelined
+    }
+  })
+  await Promise.all(loops)
+  return (count * 1000) / (performance.now() - startMs)
+}
