@@ -20,7 +20,7 @@ import {
   readGroupChangedPush,
 } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Call, ConnectionUser } from '../connection.js'
-import type { FeedPart, Taken } from '../consumer-feed.js'
+import type { FeedPart, FeedPlace, Taken } from '../consumer-feed.js'
 import type { ConsumedPlace, TopicPartition } from '../consumer-options.js'
 import { type ConsumerDriver, type DrivenConsumer, warn } from './consumer-driver.js'
 import { commitOffsets, joinGroup, leaveGroup, syncGroup } from './group-calls.js'
@@ -159,16 +159,21 @@ export class GroupMember implements ConsumerDriver {
   }
 
   async commitAhead({ part, batch }: Taken): Promise<void> {
-    await this.commits.storeAt(part, batch.lastOffset + 1)
+    // The feed gives out nothing of a partition that was lost.
+    await this.storeAt(part, batch.lastOffset + 1)
   }
 
   async commit(item?: ConsumedPlace): Promise<void> {
     if (item === undefined) return this.commits.storeAll([...this.held.values()])
     const { topic, partition, nextOffset } = item
     const part = [...this.held.values()].find((one) => one.topic === topic && one.partition === partition)
-    if (part !== undefined) return this.commits.storeAt(part, nextOffset)
+    if (part !== undefined && (await this.storeAt(part, nextOffset))) return
     const message = `the position of ${topic}-${partition} was not stored: another consumer of the group has it now`
     throw new StreamBusError('STALE_MEMBER_EPOCH', message)
+  }
+
+  private storeAt(part: FeedPart, position: number): Promise<boolean> {
+    return this.commits.storeAt(part, position, () => this.held.get(keyOf(part)) === part)
   }
 
   // Requests.
@@ -192,7 +197,7 @@ export class GroupMember implements ConsumerDriver {
       this.consumer.connection.flush()
       return (await sent).problems
     } catch (error) {
-      this.heardOf(StreamBusError.from(error))
+      if (this.memberId === memberId) this.heardOf(StreamBusError.from(error))
       throw error
     }
   }
@@ -359,10 +364,11 @@ export class GroupMember implements ConsumerDriver {
   }
 
   private async joinAgain(error: StreamBusError): Promise<void> {
-    this.fencedBy = undefined
     this.heartbeat.stop()
     this.warn(fencedWarning(this.settings.group, error))
     await this.lose([...this.held])
+    // Only now: more requests of the old member may have failed meanwhile.
+    this.fencedBy = undefined
     this.memberId = newMemberId()
     this.memberEpoch = 0
     await this.join()
@@ -383,11 +389,12 @@ export class GroupMember implements ConsumerDriver {
     const places = await this.partitions.placesOf(added)
     // One that is not known yet is not held, so the next answer names it again.
     if (places.length < added.length) this.syncLater(unknownTopicMs)
+    const stored = new Map(added.map((one) => [keyOf(one), one]))
+    await this.storeStarts(places, stored)
     await this.tell(
       'onAssigned',
       places.map(({ info, partition }) => ({ topic: info.name, partition })),
     )
-    const stored = new Map(added.map((one) => [keyOf(one), one]))
     for (const part of feed.add(places)) {
       const key = keyOf(part)
       const { offset, metadata } = stored.get(key)!
@@ -395,6 +402,25 @@ export class GroupMember implements ConsumerDriver {
       this.commits.isStored(part, offset, metadata)
       this.held.set(key, part)
     }
+  }
+
+  /** Stores where `from` points now. The next consumer would find another place, and miss the records in between. */
+  private async storeStarts(
+    places: readonly FeedPlace[],
+    stored: ReadonlyMap<string, AssignedPartition>,
+  ): Promise<void> {
+    const starts = places
+      .map(({ info: { topicId }, partition, startOffset: offset }) => ({
+        topicId,
+        partition,
+        offset,
+        leaderEpoch: -1,
+        metadata: '',
+      }))
+      .filter((start) => start.offset >= 0 && stored.get(keyOf(start))!.offset < 0)
+    if (starts.length === 0) return
+    // It fails if the member was fenced or has ended. `sendOffsets` has dealt with that.
+    await this.sendOffsets(starts).catch(() => {})
   }
 
   /** It is ours again while the program still works on what it had of it: later, then. */

@@ -116,6 +116,14 @@ describe('a group', () => {
       expect((await readAll({ from: 'latest' })).sort()).to.deep.equal(['orders-0/5', 'orders-1/0'])
     })
 
+    it("remembers where `from` began with commit: 'manual', also in partitions that got no commit", async () => {
+      await fill('orders', 2, 5)
+      const options = { from: 'latest', commit: 'manual' } as const
+      expect(await readAll(options)).to.deep.equal([])
+      await fill('orders', 2, 1)
+      expect((await readAll(options)).sort()).to.deep.equal(['orders-0/5', 'orders-1/5'])
+    })
+
     it('continues exactly after lost connections and lost answers', async () => {
       await fill('orders', 2, 200)
       let requests = 0
@@ -265,6 +273,34 @@ describe('a group', () => {
       await running
     })
 
+    /** A member that the group has dropped commits offset 1 of ten partitions. Resolves when it reads again. */
+    async function commitWhenDropped(onLost: (commits: Promise<unknown>) => unknown): Promise<string[]> {
+      await fill('orders', 10, 1)
+      const seen: ConsumedRecord[] = []
+      const consumer = member({ commit: 'manual', onLost: async () => void (await onLost(commits)) })
+      const running = consumer.run({ eachRecord: (record) => void seen.push(record) })
+      await until(() => seen.length === 10)
+      broker.coordinator.pass(11_000)
+      const commits: Promise<PromiseSettledResult<void>[]> = Promise.allSettled(
+        seen.map((record) => consumer.commit(record)),
+      )
+      const outcomes = await commits
+      await until(() => seen.length > 10 || warnings.length > 1)
+      await consumer.close()
+      await running
+      return outcomes.map(({ status }) => status)
+    }
+
+    it('joins again only once when several requests learn that it was dropped', async () => {
+      await commitWhenDropped((commits) => commits)
+      expect(warnings).to.have.length(1)
+    })
+
+    it('stores no position from before it was dropped', async () => {
+      expect(await commitWhenDropped(() => {})).not.to.include('fulfilled')
+      expect(warnings).to.have.length(1)
+    })
+
     it('leaves at once, also when it is closed while it joins or is told of its partitions', async () => {
       await fill('orders', 2, 1)
       const hasty = member()
@@ -408,6 +444,25 @@ describe('a group', () => {
         'record 2 of orders-0 was not processed: Error: lost',
       ])
       expect(await readAll()).to.have.length(25)
+    })
+
+    it("before the records with commit: 'taken' and orderBy: 'key' too", async () => {
+      await fill('orders', 1, 1)
+      const stored: (number | undefined)[] = []
+      await member({ commit: 'taken', untilEnd: true }).run({
+        orderBy: 'key',
+        eachRecord: async () => {
+          const [place] = await client.admin().resetOffsets('shop', 'earliest', { topic: 'orders', dryRun: true })
+          stored.push(place?.before)
+        },
+      })
+      expect(stored).to.deep.equal([1])
+    })
+
+    it("in no loop with commit: 'taken', and says so", async () => {
+      await fill('orders', 1, 1)
+      const failure = await failureOf(member({ commit: 'taken' }).records().next())
+      expect(failure).to.include({ name: 'USAGE', message: "commit: 'taken' works only with run()" })
     })
 
     it("when the program says so with commit: 'manual'", async () => {
