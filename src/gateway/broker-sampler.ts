@@ -19,6 +19,7 @@ export interface SamplerSources {
   readonly connectionCount: () => number
   /** Publishes main's own counters. */
   readonly publish: () => void
+  readonly nowMs: () => number
 }
 
 /** Everything that only grows, at one moment. */
@@ -42,8 +43,9 @@ const leastSpanMs = 900
 export class BrokerSampler {
   private readonly sources: SamplerSources
   private readonly delay = monitorEventLoopDelay({ resolution: delayResolutionMs })
-  /** At the last sample of the history. */
+  /** At the last sample of the history, and at the one before. */
   private sampled: Reading
+  private sampledBefore: Reading
   /** At the last look of somebody who watches. */
   private looked: Reading
   private latest: HistorySample | undefined
@@ -52,7 +54,7 @@ export class BrokerSampler {
 
   constructor(sources: SamplerSources) {
     this.sources = sources
-    this.sampled = this.looked = this.read()
+    this.sampled = this.sampledBefore = this.looked = this.read()
   }
 
   start(): void {
@@ -69,16 +71,19 @@ export class BrokerSampler {
     const sample = this.between(this.sampled, reading, delayMs(this.delay, 99))
     this.delay.reset()
     this.slowestCommitMs = slowestMs(countsBetween(this.sampled.commit, reading.commit))
+    this.sampledBefore = this.sampled
     this.sampled = reading
     return sample
   }
 
   /** Since the last look, if that was a second ago: however many ask, they get the same. */
   now(): HistorySample {
-    if (this.latest !== undefined && performance.now() - this.looked.atMs < leastSpanMs) return this.latest
+    if (this.latest !== undefined && this.sources.nowMs() - this.looked.atMs < leastSpanMs) return this.latest
     const reading = this.read()
-    // Nobody has watched for a while: the last sample is nearer.
-    const before = this.looked.atMs < this.sampled.atMs ? this.sampled : this.looked
+    // Threads publish their counts ten times a second, so a rate over a short span would be wrong.
+    const sampled = reading.atMs - this.sampled.atMs < leastSpanMs ? this.sampledBefore : this.sampled
+    // Nobody has watched for a while: the sample is nearer.
+    const before = this.looked.atMs < sampled.atMs ? sampled : this.looked
     this.latest = this.between(before, reading, this.sources.gauges.recent().eventLoopDelayP99Ms)
     this.looked = reading
     return this.latest
@@ -92,7 +97,7 @@ export class BrokerSampler {
     const { user, system } = process.cpuUsage()
     const main = values.find(({ thread }) => thread.owner === 'main')!
     return {
-      atMs: performance.now(),
+      atMs: this.sources.nowMs(),
       values,
       written: sum('streambus_produce_records_total'),
       writtenBytes: sum('streambus_produce_bytes_total'),

@@ -31,7 +31,7 @@ import { BrokerSampler, type SamplerSources } from './broker-sampler.js'
 import { eventLoop } from './event-loop.js'
 import type { Session } from './session.js'
 
-export interface ObserverOptions extends Omit<SamplerSources, 'connectionCount'> {
+export interface ObserverOptions extends Omit<SamplerSources, 'connectionCount' | 'nowMs'> {
   readonly cluster: ClusterAccess
   /** Between two samples, which are kept on disk from the first on; tests only. */
   readonly intervalMs: number | undefined
@@ -88,6 +88,7 @@ export class Observer implements Figures {
     this.sampler = new BrokerSampler({
       ...options,
       connectionCount: () => options.sessions.size,
+      nowMs,
     })
     this.topics = new TopicFigures({ boards: options.boards, reads: options.reads, image, nowMs, rest })
     this.topicList = new TopicList({ figures: this.topics, image, nowMs, rest, history: this.history })
