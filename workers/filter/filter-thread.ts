@@ -56,7 +56,9 @@ export class FilterThread {
       Atomics.store(progress, FilterProgress.idIndex, id)
       Atomics.add(progress, FilterProgress.countIndex, 1)
     }
-    this.context = { loop, subscriptions: this.router.subscriptions, send, worksFor }
+    const othersSearch = (sender: number): boolean =>
+      Array.from(this.watches.values()).some((other) => other.sender !== sender && other.watch.isSearching)
+    this.context = { loop, subscriptions: this.router.subscriptions, send, worksFor, othersSearch }
     this.router.start()
   }
 

@@ -3,6 +3,7 @@
  * for those of others.
  * Runs on: filter worker. Touches: nothing.
  */
+import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
 
 /** While one waits for its records, the others work. */
 const defaultTurns = 4
@@ -15,6 +16,8 @@ export class SenderTurns {
   private readonly waiting: (() => boolean)[] = []
   /** When others will have had as much time as its filters took without a turn. */
   private evenAtMs = 0
+  /** No turn begins before this time. 0: its filters don't rest. */
+  private restEndMs = 0
 
   constructor(mostTurns = defaultTurns) {
     this.mostTurns = mostTurns
@@ -32,7 +35,23 @@ export class SenderTurns {
   }
 
   needsTurn(nowMs: number): boolean {
-    return this.evenAtMs - nowMs > mostOwedMs
+    return this.restEndMs > 0 || this.evenAtMs - nowMs > mostOwedMs
+  }
+
+  /**
+   * A filter has just worked for `workedMs`: leaves the thread to others for as long. A turn can't end within a record,
+   * and a search that has to wait for four huge records at each of its steps takes seconds.
+   */
+  rest(workedMs: number, loop: EventLoop): void {
+    const nowMs = loop.nowMs()
+    // Turns that were under way go on during a rest, and their time doesn't count towards it.
+    const endMs = Math.max(this.restEndMs + workedMs, nowMs) + workedMs
+    this.restEndMs = endMs
+    loop.after(endMs - nowMs, () => {
+      if (this.restEndMs !== endMs) return
+      this.restEndMs = 0
+      this.next()
+    })
   }
 
   end(): void {
@@ -41,7 +60,7 @@ export class SenderTurns {
   }
 
   private next(): void {
-    while (this.underWay < this.mostTurns && this.waiting.length > 0) {
+    while (this.restEndMs === 0 && this.underWay < this.mostTurns && this.waiting.length > 0) {
       this.underWay++
       if (!this.waiting.shift()!()) this.underWay--
     }

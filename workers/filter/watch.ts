@@ -44,6 +44,8 @@ export interface WatchContext {
   send(message: FromFilter, transfer?: ArrayBuffer): void
   /** It works for this filter now; 0: for none. */
   worksFor(id: number): void
+  /** Whether a filter of another sender has records to look through. */
+  othersSearch(sender: number): boolean
 }
 
 export class Watch implements Subscriber {
@@ -51,6 +53,7 @@ export class Watch implements Subscriber {
   readonly traffic = new ConnectionTraffic(0)
   private readonly context: WatchContext
   private readonly id: number
+  private readonly sender: number
   private readonly endOffset: number
   private readonly search: BatchSearch
   private readonly subscription: Subscription
@@ -79,6 +82,7 @@ export class Watch implements Subscriber {
     const { id, offset, endOffset, partitionId } = request
     this.context = context
     this.id = id
+    this.sender = request.sender
     this.endOffset = endOffset
     this.search = search
     this.turns = turns
@@ -110,6 +114,11 @@ export class Watch implements Subscriber {
 
   hasRoom(): boolean {
     return this.hasRequest && !this.isCut && (this.hasTurn || this.isAtEnd)
+  }
+
+  /** It has records to look through, and its subscriber waits for them or has only just subscribed. */
+  get isSearching(): boolean {
+    return !this.isAtEnd && (this.hasRequest || this.lastSentMs === Number.NEGATIVE_INFINITY)
   }
 
   private get isAtEnd(): boolean {
@@ -144,7 +153,9 @@ export class Watch implements Subscriber {
     }
     worksFor(0)
     const endedMs = loop.nowMs()
-    if (!hasTurn) this.turns.tookWithoutTurn(endedMs - startMs, endedMs)
+    const tookMs = endedMs - startMs
+    if (!hasTurn) this.turns.tookWithoutTurn(tookMs, endedMs)
+    if (tookMs >= turnMs && this.context.othersSearch(this.sender)) this.turns.rest(tookMs, loop)
     this.sendIfDue()
     this.endTurn()
     if (this.isCut || !this.isAtEnd) loop.nextTurn(() => this.continue())

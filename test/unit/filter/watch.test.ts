@@ -153,7 +153,47 @@ describe('filters at work', () => {
   it('find every record that matches once, however their turns end', () => {
     for (let seed = 1; seed <= 15; seed++) play(new Random(seed))
   })
+
+  it('leave half of the time to others who search, however long their records take', () => {
+    expect(shareOfSlowFilters(() => true)).to.be.within(0.45, 0.55)
+  })
+
+  it('take all the time while nobody else searches', () => {
+    expect(shareOfSlowFilters(() => false)).to.equal(1)
+  })
 })
+
+/** The share of a minute that 20 filters of one principal take, if each record takes them 100 ms. */
+function shareOfSlowFilters(othersSearch: () => boolean): number {
+  const world = new World(new Random(1))
+  while (world.endOffset < 1000) world.append()
+  let [nowMs, workedMs] = [0, 0]
+  const timers: { atMs: number; task: () => void }[] = []
+  const after: EventLoop['after'] = (delayMs, task) => void timers.push({ atMs: nowMs + delayMs, task })
+  const loop = { ...world.loop, nowMs: () => nowMs, after }
+  const search = (_batch: RecordBatchView, fromOffset: number) => {
+    nowMs += 100
+    workedMs += 100
+    return fromOffset + 1
+  }
+  const turns = new SenderTurns()
+  const { subscriptions, endOffset } = world
+  for (let id = 0; id < 20; id++) {
+    const send = () => loop.nextTurn(() => watch.more())
+    const context = { loop, subscriptions, send, worksFor: () => undefined, othersSearch }
+    const place = { partitionId: 1, partition: 0, offset: 0, endOffset }
+    const request = { kind: 'open', id, filter: '', sender: 0, ...place } as const
+    const watch: Watch = new Watch(context, request, { search } as unknown as BatchSearch, turns)
+    watch.more()
+  }
+  while (nowMs < 60_000) {
+    if (world.turn()) continue
+    const { atMs, task } = timers.sort((one, other) => one.atMs - other.atMs).shift()!
+    nowMs = Math.max(nowMs, atMs)
+    task()
+  }
+  return workedMs / nowMs
+}
 
 function play(random: Random): void {
   const world = new World(random)
@@ -169,7 +209,9 @@ function play(random: Random): void {
     const sender = id % 2
     const request = { kind: 'open', id, filter: text, sender, offset, endOffset: world.endOffset, ...place } as const
     const search = new BatchSearch(compileFilter(text), place, unpacked)
-    const watch = new Watch({ loop, subscriptions, send, worksFor: () => undefined }, request, search, turns[sender]!)
+    const othersSearch = () => random.chance(0.5)
+    const context = { loop, subscriptions, send, worksFor: () => undefined, othersSearch }
+    const watch = new Watch(context, request, search, turns[sender]!)
     return { id, offset, subscriber, watch }
   })
   const isDone = (): boolean => watches.every(({ subscriber }) => subscriber.nextOffset >= world.endOffset)
