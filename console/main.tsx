@@ -12,7 +12,7 @@ import { Frame } from './frame/frame.js'
 import { listenForKeys } from './frame/keys.js'
 import { Palette } from './frame/palette.js'
 import { pages } from './frame/pages.js'
-import { openSession, session } from './frame/session.js'
+import { openSession, session, watchRights } from './frame/session.js'
 import { Groups } from './groups/groups.js'
 import { Overview } from './overview/overview.js'
 import { showDialog } from './parts/dialog.js'
@@ -104,3 +104,4 @@ listenForKeys(() => {
 document.body.replaceChildren()
 render(<App />, document.body)
 void openSession()
+void watchRights()

@@ -36,6 +36,7 @@ export const newRelease = signal('')
 
 const tokenKey = 'streambus.token'
 const retryMs = 2000
+const rightsIntervalMs = 2000
 const unreachableErrors = new Set([
   'NETWORK_EXCEPTION',
   'REQUEST_TIMED_OUT',
@@ -98,9 +99,30 @@ function ended(error: StreamBusError): void {
   } else session.value = { kind: 'refused', error }
 }
 
+const rightsOf = ({ principal, roles, topics }: Me) => JSON.stringify([principal, roles, topics])
+
+/**
+ * The broker changes the rights of an open connection without notice. A new session makes every page forget what it
+ * has shown, and offer what is allowed now.
+ */
+export async function watchRights(): Promise<void> {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, rightsIntervalMs))
+    const state = session.peek()
+    if (state.kind !== 'connected' || document.hidden) continue
+    // A lost connection has a line of its own.
+    const described = await describeSession(state.client).catch(() => state.me)
+    if (session.peek() === state && rightsOf(described) !== rightsOf(state.me)) await reopenSession()
+  }
+}
+
 export function signIn(token: string): Promise<void> {
-  const before = client.peek()
   sessionStorage.setItem(tokenKey, token)
+  return reopenSession()
+}
+
+function reopenSession(): Promise<void> {
+  const before = client.peek()
   attempt++
   void before?.close().catch(() => {})
   return openSession()
