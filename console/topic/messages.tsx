@@ -27,7 +27,17 @@ import { Waiting } from './waiting.js'
 const typingMs = 600
 const mostTopics = 8
 
-function FilterField({ text, error }: { text: string; error: boolean }) {
+/** Searches no records, so that the broker starts its thread for filters while somebody types: that takes 0.1 s. */
+async function prepareSearch(topic: string): Promise<void> {
+  try {
+    const consumer = client.peek()!.consumer({ topic, partitions: [0], from: 'latest', untilEnd: true, filter: 'x' })
+    for await (const _ of consumer) break
+  } catch {
+    // The search itself reports what is wrong.
+  }
+}
+
+function FilterField({ topic, text, error }: { topic: string; text: string; error: boolean }) {
   const typed = useSignal(text)
   useEffect(() => {
     typed.value = text
@@ -49,6 +59,7 @@ function FilterField({ text, error }: { text: string; error: boolean }) {
       spellcheck={false}
       maxLength={2000}
       value={typed.value}
+      onFocus={() => void prepareSearch(topic)}
       onInput={(event) => {
         typed.value = event.currentTarget.value
       }}
@@ -219,7 +230,7 @@ export function Messages({ topics }: { topics: readonly string[] }) {
   return (
     <>
       <div class="tools">
-        <FilterField text={query.get('filter') ?? ''} error={isWrongFilter} />
+        <FilterField topic={topics[0]!} text={query.get('filter') ?? ''} error={isWrongFilter} />
         <input
           key={wanted.from}
           class="code from"
