@@ -36,7 +36,7 @@ export function digits(value: number, most = 3): string {
 /** 184,210/s, 3.4/s, <0.1/s. */
 export function rateText(perSecond: number): string {
   if (!(perSecond >= 0)) return none
-  if (perSecond >= 10) return `${exactText(perSecond)}/s`
+  if (perSecond >= 9.95) return `${exactText(perSecond)}/s`
   if (perSecond >= 0.05) return `${perSecond.toFixed(1)}/s`
   return perSecond > 0 ? '<0.1/s' : '0/s'
 }

@@ -169,7 +169,7 @@ function Busiest({ items, all }: { items: readonly TopicSummary[]; all: number }
       </h2>
       <Table
         label="Busiest topics"
-        columns={[['Topic'], ['Last hour', 'chart grow'], ['Written', 'num'], ['Read', 'num']]}
+        columns={[['Topic'], ['Last hour', 'chart grow'], ['Written', 'num'], ['Read', 'num low']]}
         rows={items.map((topic) => [
           <a key="" class="name" href={hrefOf(['topics', topic.name])}>
             {topic.name}

@@ -28,6 +28,7 @@ export function acceptedText(row: ConfigRow): string {
     const example = row.unit === 'ms' ? 'such as 7 d' : row.unit === 'bytes' ? 'such as 1 GiB' : 'a number'
     return row.min! < 0 ? `${example}, or no limit` : `${settingText(least, row)} or more`
   }
+  if (row.min === row.max) return settingText(least, row)
   if (!isQuantityUnit(row.unit)) return `${exactText(row.min!)} to ${exactText(row.max!)}`
   return `${settingText(least, row)} to ${settingText(most, row)}`
 }

@@ -29,6 +29,7 @@ describe('words of the console', () => {
       '37 bn',
     ])
     expect(textsOf(rateText, [184_210, 3.44, 0.04, 0, -1])).to.deep.equal(['184,210/s', '3.4/s', '<0.1/s', '0/s', '–'])
+    expect(textsOf(rateText, [9.94, 9.96, 10.04])).to.deep.equal(['9.9/s', '10/s', '10/s'])
     expect(textsOf(percentText, [0, 0.0001, 0.005, 0.138, 1, -1])).to.deep.equal([
       '0 %',
       '<0.1 %',
