@@ -72,10 +72,18 @@ export class ConsoleRoom {
     throw new Error(`Tab does not reach ${expression}`)
   }
 
+  /** Fails if the page or one of its tables scrolls sideways. */
+  async expectToFit(name: string): Promise<void> {
+    const tooWide = await this.page.evaluate(`[...document.querySelectorAll('html, .scroll')]
+      .filter((element) => element.scrollWidth > element.clientWidth)
+      .map((element) => element.ariaLabel ?? 'the page')`)
+    expect(tooWide, name).to.deep.equal([])
+  }
+
   /** Fails if axe finds something on the page as it is now. */
   async expectAccessible(name: string): Promise<void> {
     await this.page.evaluate(axeSource())
-    const { violations } = (await this.page.evaluate("axe.run({ resultTypes: ['violations'] })")) as {
+    const { violations } = (await this.page.evaluate("axe.run({ preload: false, resultTypes: ['violations'] })")) as {
       violations: Finding[]
     }
     const found = violations.flatMap(({ id, nodes }) =>

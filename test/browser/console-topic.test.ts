@@ -46,7 +46,7 @@ describe('a topic in the console', () => {
       deep: '['.repeat(50_000),
       nested: `${'{"a":'.repeat(3000)}1${'}'.repeat(3000)}`,
       bytes: new Uint8Array([0, 255, 254, 1]),
-      huge: 'x'.repeat(900_000),
+      huge: 'x'.repeat(1_000_000),
       none: null,
     }
     for (const [key, value] of Object.entries(values)) {
@@ -296,6 +296,61 @@ describe('a topic in the console', () => {
     }
   })
 
+  it('stops the records and takes the buttons away when the token loses its rights', async () => {
+    const { token, tokenHash } = createToken()
+    const folder = mkdtempSync(join(tmpdir(), 'streambus-console-'))
+    const tokensFile = join(folder, 'tokens.yaml')
+    const grant = (rights: string) =>
+      writeFileSync(tokensFile, `- {name: mara, tokenHash: "sha256:${tokenHash}", ${rights}}\n`)
+    grant('roles: [admin]')
+    const guarded = await startBroker({ ...smallBroker, tokensFile })
+    try {
+      const own = await connect({ server: `127.0.0.1:${guarded.port}`, token })
+      for (const name of ['wages', 'shop.orders']) await own.admin().createTopic({ name })
+      await own.producer().send({ topic: 'wages', value: 'a secret' })
+      await own.close()
+      await room.open('/topics/wages', guarded.port)
+      await room.page.fill('#token', token)
+      await room.press('Enter')
+      await rows('a secret').waitFor()
+      grant('roles: [consume], topics: [shop.]')
+      await guarded.reload('test')
+      await room.page.locator('.tabs >> text=Produce').waitFor({ state: 'detached' })
+      await room.see('You may not see this page')
+      expect(await rows('a secret').count()).to.equal(0)
+      await room.expectAccessible('you may not')
+      await room.press('g', 'o')
+      await room.see('Topic shop.orders was created')
+      expect(await room.page.textContent('main')).not.to.contain('wages')
+    } finally {
+      await guarded.close()
+      rmSync(folder, { recursive: true, force: true })
+    }
+  })
+
+  it('shows every record once after a reload in mid-stream', async () => {
+    await room.client.admin().createTopic({ name: 'reloaded', partitions: 2 })
+    const producer = room.client.producer()
+    const values = Array.from({ length: 14 }, (_, index) => `no. ${index}.`)
+    const unsent = [...values]
+    const sent: Promise<unknown>[] = []
+    const send = (count: number) => {
+      for (const value of unsent.splice(0, count)) sent.push(producer.send({ topic: 'reloaded', key: value, value }))
+    }
+    await room.open('/topics/reloaded')
+    send(1)
+    await rows('no. 0.').waitFor()
+    // A record follows each request of the new page, so some arrive while it finds the end of the topic.
+    room.page.on('websocket', (socket) => socket.on('framesent', () => send(1)))
+    await room.page.reload()
+    await rows('no. 0.').waitFor()
+    send(unsent.length)
+    await Promise.all(sent)
+    for (const value of values) await rows(value).waitFor()
+    expect(await rows('no. ').count()).to.equal(values.length)
+    expect(room.complaints).to.deep.equal([])
+  })
+
   for (const [colorScheme, width] of [
     ['light', 1280],
     ['dark', 360],
@@ -305,7 +360,7 @@ describe('a topic in the console', () => {
       await room.open('/', room.broker.port, { colorScheme, viewport: { width, height: 740 }, bypassCSP: true })
       const fits = async (name: string) => {
         await room.expectAccessible(name)
-        expect(await room.page.evaluate('document.documentElement.scrollWidth - innerWidth'), name).to.equal(0)
+        await room.expectToFit(name)
       }
       for (const path of paths) {
         await room.page.goto(`http://127.0.0.1:${room.broker.port}/topics/orders${path}`)

@@ -7,6 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { TopicList } from '../../native-free-core/frontend/figures/topic-list.js'
 import { createToken } from '../../src/gateway/token-hashing.js'
 import { connect, startBroker } from '../../src/index.js'
 import { freePort } from '../../src/bench/free-port.js'
@@ -37,6 +39,7 @@ describe('the console', function () {
   it('leads from an empty broker to a topic, by keyboard alone', async () => {
     await room.open('/')
     await room.see('Nothing is here yet')
+    await room.expectAccessible('an empty broker')
     await room.see(`npx streambus-cli topic create my-topic --partitions 10 --server 127.0.0.1:${room.broker.port}`)
     await room.tabTo("focused.textContent === 'New topic'")
     await room.press('Enter')
@@ -103,6 +106,7 @@ describe('the console', function () {
     await room.press('Control+k')
     await room.page.keyboard.type('alette')
     await room.page.getByRole('option', { name: 'palette.test' }).waitFor()
+    await room.expectAccessible('the palette')
     await room.press('Enter')
     await room.page.locator('h1', { hasText: 'palette.test' }).waitFor()
     await room.press('Control+k')
@@ -147,6 +151,7 @@ describe('the console', function () {
       await room.page.locator('.pane h2', { hasText: markup }).waitFor()
       expect(path()).to.match(/^\/connections\/k\d+\?q=img\+src$/)
       await room.page.locator('.pane a', { hasText: 'watched' }).waitFor()
+      await room.expectAccessible('a connection')
       await room.client.producer().send({ topic: 'watched', value: 'x' })
       await room.page
         .locator('.frames li', { hasText: /Delivery.*watched/ })
@@ -183,12 +188,14 @@ describe('the console', function () {
       await room.press('ArrowDown', 'Enter')
       await room.page.locator('h1', { hasText: 'readers' }).waitFor()
       await room.page.locator('tbody th', { hasText: 'reader-1' }).waitFor()
+      await room.expectAccessible('a group')
       await consumer.close()
       await room.see(/^Nobody reads for this group since/)
       await room.see('nobody reads, nothing waits')
       await room.page.click('text=Reset position')
       await room.page.selectOption('#place', 'earliest')
       await room.see('10 records will be read again.')
+      await room.expectAccessible('a dialog')
       await room.page.click('text=Reset 2 partitions')
       await room.see(/^nobody reads, .* behind$/)
       await room.page.click('text=Delete group')
@@ -273,6 +280,25 @@ describe('the console', function () {
     })
   }
 
+  it('shows blank paper while the broker takes long, then its error, and recovers by itself', async () => {
+    await room.client.admin().createTopic({ name: 'awaited' })
+    const { page } = TopicList.prototype
+    let refuse!: (error: Error) => void
+    const answer = new Promise<never>((_, reject) => (refuse = reject))
+    answer.catch(() => {})
+    TopicList.prototype.page = () => answer
+    try {
+      await room.open('/topics?q=awaited')
+      await room.page.locator('.page-topics [aria-label=Loading]').waitFor()
+      refuse(new StreamBusError('INVALID_REQUEST', 'the test refuses it'))
+      await room.see('Topics can’t be read at the moment')
+      await room.expectAccessible('an error')
+    } finally {
+      TopicList.prototype.page = page
+    }
+    await topicRows().getByText('awaited').waitFor()
+  })
+
   it('says since when the broker is gone, and goes on when it is back', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'streambus-console-'))
     const port = await freePort()
@@ -285,6 +311,7 @@ describe('the console', function () {
       await process.kill()
       await room.see(`127.0.0.1:${port} has not answered since`)
       await room.see('Offline')
+      await room.expectAccessible('offline')
       process = start()
       await process.ready
       await room.see('Live')

@@ -35,6 +35,8 @@ export interface FixtureOptions {
   readonly config?: Partial<BrokerConfig>
   readonly shardCount?: number
   readonly partitions?: number
+  /** Names of topics besides `t`. They are in the metadata only: no shard has their partitions. */
+  readonly moreTopics?: readonly string[]
   readonly shard?: Partial<FakeShardOptions>
   readonly authorize?: Authorize
   readonly tokens?: TokenTable
@@ -70,8 +72,8 @@ export class GatewayFixture {
     const doorbell = createDoorbell()
     const shardCount = options.shardCount ?? 1
     const shards = Array.from({ length: shardCount }, () => new FakeShard({ ...options.shard, mainDoorbell: doorbell }))
-    const cluster = new FakeCluster(options.partitions ?? 4)
-    for (const partition of cluster.image().topics[0]!.partitions) {
+    const cluster = new FakeCluster(options.partitions ?? 4, options.moreTopics ?? [])
+    for (const partition of cluster.image().topicById(topicId)!.partitions) {
       shards[shardOf(partition.partitionId, shardCount)]!.addPartition(partition.partitionId)
     }
     const nothing = (): void => undefined
@@ -152,13 +154,13 @@ export class GatewayFixture {
   }
 }
 
-/** One topic `t`; what changes metadata is accepted and forgotten. */
+/** A topic `t`, and perhaps more; what changes metadata is accepted and forgotten. */
 class FakeCluster implements ClusterAccess {
   readonly brokerId = 0
   private readonly current: MetadataImage
   private nextId = 0
 
-  constructor(partitionCount: number) {
+  constructor(partitionCount: number, moreTopics: readonly string[]) {
     const partitions = Array.from({ length: partitionCount }, (_, partition) => ({
       partition,
       partitionId: partition,
@@ -167,12 +169,18 @@ class FakeCluster implements ClusterAccess {
       replicas: [0],
       isr: [0],
     }))
+    const more = moreTopics.map((name, index) => ({
+      topicId: (index + 1).toString(16).padStart(32, '0'),
+      name,
+      configs: {},
+      partitions: [{ ...partitions[0]!, partitionId: partitionCount + index }],
+    }))
     this.current = new MetadataImage({
       version: 1,
       clusterId,
       brokers: [{ brokerId: 0, host: '127.0.0.1', port: 9400, incarnation: 'a' }],
-      topics: [{ topicId, name: 't', configs: {}, partitions }],
-      nextPartitionId: partitionCount,
+      topics: [{ topicId, name: 't', configs: {}, partitions }, ...more],
+      nextPartitionId: partitionCount + more.length,
       nextProducerId: 0,
       deletedTopics: [],
     })
