@@ -49,6 +49,13 @@ module.exports = {
       to: { path: '^native-free-core/mailbox/shard-frames\\.ts$' },
     },
     {
+      name: 'one-plotter',
+      comment: 'Benchmarks choose what to show; src/bench/plot draws it.',
+      severity: 'error',
+      from: { path: '^bench/' },
+      to: { path: '^src/bench/(plot/markup\\.ts$|slo/html/)' },
+    },
+    {
       name: 'engine-without-tests',
       comment: 'What is shipped imports no test, benchmark or example.',
       severity: 'error',

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { pageAlignedMemory } from '../../native-free-core/bytes/page-aligned-memory.js'
 import { BackgroundSync } from './background-sync.js'
 import type { LimitAnswer } from './main.js'
-import { latencyOf } from './quantiles.js'
+import { latencyOf } from '../../src/bench/statistics.js'
 
 /** The broker's defaults for one shard: its journal, when it settles, how much at a time, how much in one turn. */
 const ringBytes = 64 << 20

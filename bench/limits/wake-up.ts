@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { createDoorbell, Doorbell } from '../../native-free-core/ring/doorbell.js'
 import type { LimitAnswer } from './main.js'
-import { latencyOf } from './quantiles.js'
+import { latencyOf } from '../../src/bench/statistics.js'
 
 interface Shared {
   readonly words: SharedArrayBuffer

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import type { Results } from '../compare/results.js'
-import { latencyPlot, shapesPlot, throughputPlot } from './plots.js'
+import { latencyPlot, shapesPlot, throughputPlot } from './images.js'
 import {
   cpuTable,
   failuresTable,

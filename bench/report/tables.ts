@@ -6,13 +6,13 @@ import { stageLabels } from '../../native-free-core/metrics/metric-table.js'
 import { type Spread, spreadOf } from '../../src/bench/statistics.js'
 import type { Results } from '../compare/results.js'
 import { type Group, type Row, type RowId, rows, rawJournalRow, type SubjectId, subjectIds } from '../compare/rows.js'
-import { figureName, judge, type Judgement, judgeWs, subjectNames } from './judge.js'
-import { digits, shown, spreadOfFigure, spreadText, unitOf } from './row-figures.js'
+import { figureName, judge, type Judgement, judgeWs, subjectNames } from './objectives.js'
+import { digits, shown, spreadOfFigure, spreadText, unitOf, withUnit } from './row-figures.js'
 
 /** So many rounds an objective needs to be held or missed. */
 const enoughRounds = 7
 
-function table(head: readonly string[], lines: readonly (readonly string[])[]): string {
+export function table(head: readonly string[], lines: readonly (readonly string[])[]): string {
   if (lines.length === 0) return 'Not measured.'
   const text = [head, head.map(() => '---'), ...lines]
   return text.map((cells) => `| ${cells.join(' | ')} |`).join('\n')
@@ -55,15 +55,11 @@ function judgementTable(judgements: readonly Judgement[], head: readonly string[
     last = one.row.name
     const { measured, spread } = one
     const figure = one.objective.figure
-    const value = measured === undefined ? '-' : one.isRatio ? `${digits(measured)} x` : shownWithUnit(measured, figure)
+    const value = measured === undefined ? '-' : one.isRatio ? `${digits(measured)} x` : withUnit(measured, figure)
     const verdict = one.isHeld === false ? `**${one.verdict}**` : one.verdict
     return [name, one.wanted, value, rangeText(spread, figure, one.isRatio), verdict]
   })
   return table(head, lines)
-}
-
-function shownWithUnit(value: number, figure: string): string {
-  return `${shown(value, figure)} ${unitOf(figure)}`.trim()
 }
 
 function rangeText(spread: Spread | undefined, figure: string, isRatio: boolean): string {

@@ -1,5 +1,5 @@
 /**
- * Whether a figure keeps its bound, and how far from it it is. Every judge of objectives asks here.
+ * Whether a figure keeps its bound, and how far from it it is.
  * Runs on: main. Touches: nothing.
  */
 export interface Bound {

@@ -9,6 +9,7 @@
  * no interval of 95 % exists, since the most extreme order of them has a chance of 1 in 20 on either side; then there
  * is none.
  */
+import type { LatencyResult } from './run-result.js'
 
 export interface Spread {
   /** Of an even number of values the mean of the middle two. */
@@ -29,6 +30,24 @@ export function spreadOf(values: readonly number[]): Spread | undefined {
 
 export function median(values: readonly number[]): number | undefined {
   return spreadOf(values)?.median
+}
+
+/** Percentiles of times that were kept one by one. Sorts `times` (milliseconds). */
+export function latencyOf(times: number[]): LatencyResult {
+  times.sort((one, other) => one - other)
+  const at = (share: number) => times[Math.min(times.length - 1, Math.floor(times.length * share))] ?? Number.NaN
+  const sum = times.reduce((total, time) => total + time, 0)
+  return {
+    count: times.length,
+    meanMs: sum / times.length,
+    p50Ms: at(0.5),
+    p90Ms: at(0.9),
+    p95Ms: at(0.95),
+    p99Ms: at(0.99),
+    p999Ms: at(0.999),
+    p9999Ms: at(0.9999),
+    maxMs: at(1),
+  }
 }
 
 export interface Difference {

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import type { RunResult } from '../../src/bench/run-result.js'
-import { judge, slownessOf } from '../../src/bench/slo/judge.js'
+import { judge, slownessOf } from '../../src/bench/slo/load-objectives.js'
 import type { Profile } from '../../src/bench/slo/profile.js'
 import { parseProfile } from '../../src/bench/slo/profile-file.js'
 import type { SloReport } from '../../src/bench/slo/slo-report.js'

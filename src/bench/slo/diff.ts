@@ -2,12 +2,10 @@
  * Compares the runs of two files, row by row and figure by figure.
  * Runs on: main. Touches: nothing.
  */
+import { type Change, changeOf } from '../judge.js'
 import type { RunResult } from '../run-result.js'
 import { type Figure, figures, figureText } from './figures.js'
 import { difference, median, ratio } from '../statistics.js'
-
-/** same: the interval holds no difference at all. too few: no interval can be given. */
-export type Change = 'better' | 'worse' | 'same' | 'too few'
 
 export interface DiffRow {
   readonly name: string
@@ -79,12 +77,8 @@ function rowOf(name: string, figure: Figure, one: readonly RunResult[], other: r
   const none = hasRatio ? 1 : 0
   const found = (hasRatio ? ratio : difference)(beforeValues, afterValues)!
   const worsePercent = hasRatio ? { ratio: found.estimate, worsePercent: worseBy(figure, found.estimate) } : {}
-  if (found.interval === undefined) return [{ ...row, ...worsePercent, change: 'too few' }]
-  const [low, high] = found.interval
-  const isMore = low > none
-  const isLess = high < none
-  const isWorse = figure.wanted === 'at most' ? isMore : isLess
-  const change = !isMore && !isLess ? 'same' : isWorse ? 'worse' : 'better'
+  const change = changeOf(found, none, figure.wanted)
+  if (found.interval === undefined) return [{ ...row, ...worsePercent, change }]
   return [{ ...row, ...worsePercent, interval: found.interval, change }]
 }
 

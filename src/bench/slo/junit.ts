@@ -4,6 +4,7 @@
  *
  * Missed is a failure; void, not measured and a load that did not run are errors: a test that did not take place.
  */
+import { escapeXml } from '../plot/markup.js'
 import type { ObjectiveResult, SloReport } from './slo-report.js'
 import { boundText, marginText, valueText } from './slo-text.js'
 
@@ -81,22 +82,4 @@ function attributes(values: Readonly<Record<string, string | number>>): string {
   return Object.entries(values)
     .map(([name, value]) => ` ${name}="${escapeXml(String(value))}"`)
     .join('')
-}
-
-/** XML 1.0 has no way to write most control characters, nor halves of surrogate pairs. */
-const notXml = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu
-const entities: Readonly<Record<string, string>> = {
-  '&': '&amp;',
-  '<': '&lt;',
-  '>': '&gt;',
-  '"': '&quot;',
-  "'": '&#39;',
-  '\n': '&#10;',
-  '\r': '&#13;',
-  '\t': '&#9;',
-}
-
-/** For text and for attributes, of XML and of HTML. */
-export function escapeXml(text: string): string {
-  return text.replace(notXml, '\ufffd').replace(/[&<>"'\n\r\t]/g, (character) => entities[character]!)
 }

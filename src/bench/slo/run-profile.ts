@@ -4,7 +4,7 @@
  */
 import { releaseVersion } from '../../../native-free-core/version.js'
 import type { RunResult } from '../run-result.js'
-import { judge, slownessOf } from './judge.js'
+import { judge, slownessOf } from './load-objectives.js'
 import type { Profile, ProfileLoad } from './profile.js'
 import { type SloReport, sloReportVersion } from './slo-report.js'
 

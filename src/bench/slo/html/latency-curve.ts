@@ -5,8 +5,8 @@
 import { decodeFromCompressedBase64 } from 'hdr-histogram-js'
 import type { LatencyResult } from '../../run-result.js'
 import { finite, percentiles } from '../figures.js'
-import type { Point } from './plot.js'
-import { ninesOf, percentOfNines } from './scale.js'
+import type { Point } from '../../plot/line-plot.js'
+import { ninesOf, percentOfNines } from '../../plot/scale.js'
 
 const stepsPerNine = 24
 /** Beyond, a percentile is the highest value. */

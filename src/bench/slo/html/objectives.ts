@@ -4,7 +4,7 @@
  */
 import type { ObjectiveResult, SloReport, Verdict } from '../slo-report.js'
 import { boundText, marginText, rangeText, shortened, valueText } from '../slo-text.js'
-import { html, type Markup } from './markup.js'
+import { html, type Markup } from '../../plot/markup.js'
 
 const pillClass: Readonly<Record<Verdict, string>> = {
   held: 'good',

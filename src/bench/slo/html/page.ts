@@ -9,9 +9,9 @@ import { isGood, type SloReport } from '../slo-report.js'
 import { outcomeText, widenedText } from '../slo-text.js'
 import { median } from '../../statistics.js'
 import { loadSection } from './load-section.js'
-import { html, Markup } from './markup.js'
+import { html, Markup } from '../../plot/markup.js'
 import { objectiveTable } from './objectives.js'
-import { numberText } from './scale.js'
+import { numberText } from '../../plot/scale.js'
 import { style } from './style.js'
 
 /** Nothing of what is shown may do anything, whatever a name in it holds. */

@@ -4,7 +4,7 @@
  */
 import type { RunResult } from '../../run-result.js'
 import { figureOf, figures, figureText, finite, type LatencyKind, percentiles } from '../figures.js'
-import { html, type Markup, type Part } from './markup.js'
+import { html, type Markup, type Part } from '../../plot/markup.js'
 
 export function table(heads: readonly string[], rows: readonly (readonly Part[])[]): Markup {
   const cell = (part: Part, at: number) =>

@@ -6,9 +6,9 @@
 import { bytesText, shortCountText } from '../../../cli/terminal/quantities.js'
 import type { RunResult, TimelinePoint } from '../../run-result.js'
 import { finite } from '../figures.js'
-import { html, type Markup } from './markup.js'
-import { plot, type Point, type Series } from './plot.js'
-import { type Axis, linearAxis, logAxis, maxOf, numberText } from './scale.js'
+import { html, type Markup } from '../../plot/markup.js'
+import { plot, type Point, type Series } from '../../plot/line-plot.js'
+import { type Axis, linearAxis, logAxis, maxOf, numberText } from '../../plot/scale.js'
 import { runColours } from './style.js'
 import { folded, runName, table } from './tables.js'
 

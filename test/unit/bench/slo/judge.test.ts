@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { judge, slownessOf } from '../../../../src/bench/slo/judge.js'
+import { judge, slownessOf } from '../../../../src/bench/slo/load-objectives.js'
 import type { ProfileLoad } from '../../../../src/bench/slo/profile.js'
 import { parseProfile } from '../../../../src/bench/slo/profile-file.js'
 import { type RunOnce, runProfile } from '../../../../src/bench/slo/run-profile.js'

@@ -3,7 +3,6 @@
  * itself.
  * Runs on: main. Touches: nothing.
  */
-import { escapeXml } from '../junit.js'
 
 export class Markup {
   readonly text: string
@@ -31,4 +30,22 @@ function textOf(part: Part): string {
   if (typeof part === 'string') return escapeXml(part)
   if (typeof part === 'number') return Number.isFinite(part) ? String(Math.round(part * 100) / 100) : ''
   return part.map(textOf).join('')
+}
+
+/** XML 1.0 has no way to write most control characters, nor halves of surrogate pairs. */
+const notXml = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu
+const entities: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '"': '&quot;',
+  "'": '&#39;',
+  '\n': '&#10;',
+  '\r': '&#13;',
+  '\t': '&#9;',
+}
+
+/** For text and for attributes, of XML and of HTML. */
+export function escapeXml(text: string): string {
+  return text.replace(notXml, '\ufffd').replace(/[&<>"'\n\r\t]/g, (character) => entities[character]!)
 }

@@ -1,11 +1,11 @@
 /**
- * Judges runs by the objectives of their loads.
+ * The objectives of a profile's load: which runs count, and which bounds the judge gets.
  * Runs on: main. Touches: nothing.
  *
  * The median of the runs is judged, but what must never happen (loss, duplicates, order, refusals) by the worst run,
  * void ones included. An objective whose figure nobody measured is not held: silence is no success.
  */
-import { isHeld, marginShare } from '../bound.js'
+import { judgeValues } from '../judge.js'
 import type { RunResult } from '../run-result.js'
 import { median, spreadOf } from '../statistics.js'
 import { type Figure, figureOf, implied } from './figures.js'
@@ -46,20 +46,10 @@ export function judge(
     if (figure.judgedBy === 'median' && !isStopped && failure === undefined && usable.length < load.repeat) {
       return { ...fields, ...range(values), verdict: 'void', reason: voidReason(runs, usable.length, load.repeat) }
     }
-    if (values.length === 0) {
-      const reason = runs.length === 0 ? 'no run was done' : 'the runs do not have this figure'
-      return { ...fields, verdict: 'not measured', reason }
-    }
-    const measured = figure.judgedBy === 'worst' ? Math.max(...values) : median(values)!
-    const judged = { wanted: figure.wanted, bound: widened }
-    const margin = marginShare(measured, judged)
-    return {
-      ...fields,
-      verdict: isHeld(measured, judged) ? 'held' : 'missed',
-      measured,
-      ...range(values),
-      ...(margin === undefined ? {} : { marginPercent: margin * 100 }),
-    }
+    const ruling = judgeValues(values, fields, figure.judgedBy)
+    if (ruling !== undefined) return { ...fields, ...ruling, ...range(values) }
+    const reason = runs.length === 0 ? 'no run was done' : 'the runs do not have this figure'
+    return { ...fields, verdict: 'not measured', reason }
   })
 }
 

@@ -2,12 +2,11 @@
  * What held a figure back, and whether it may be used at all.
  * Runs on: main. Touches: nothing.
  */
+import { isRateKept } from './judge.js'
 import type { LatencyResult, Load, RunResult } from './run-result.js'
 
 /** A thread that used more of a core than this had nothing left. */
 const fullPercent = 90
-/** A rate that was kept this far was kept. */
-const keptShare = 0.98
 
 export interface Busy {
   /** Of the busiest thread of each side, in percent of one core. */
@@ -22,7 +21,7 @@ export interface Busy {
  * - otherwise it can't be told from here: the disk, answer times, or the machine as a whole.
  */
 export function limitOf(load: Load, recordsPerSecond: number, busy: Busy): RunResult['limitedBy'] {
-  if (load.rate !== undefined && recordsPerSecond >= load.rate * keptShare) return 'rate'
+  if (load.rate !== undefined && isRateKept(recordsPerSecond / load.rate)) return 'rate'
   const { clientThreadPercent = 0, brokerThreadPercent = 0 } = busy
   if (clientThreadPercent > fullPercent && brokerThreadPercent <= clientThreadPercent) return 'client'
   return brokerThreadPercent > fullPercent ? 'broker' : undefined

@@ -1,8 +1,9 @@
 /**
- * Judges what was measured by the objectives of the rows: held, or missed and by how much.
+ * The objectives of the rows: which values the judge gets, and its verdicts in words.
  * Runs on: main, and tests. Touches: nothing.
  */
-import { type Bound, isHeld as holds, marginShare } from '../../src/bench/bound.js'
+import type { Bound } from '../../src/bench/bound.js'
+import { isRateKept, judgeValues, type Ruling } from '../../src/bench/judge.js'
 import { median, type Spread, spreadOf } from '../../src/bench/statistics.js'
 import type { Figures, Results } from '../compare/results.js'
 import { type Objective, type Row, rows, type SubjectId } from '../compare/rows.js'
@@ -22,10 +23,8 @@ export interface Judgement {
   readonly isHeld: boolean | undefined
 }
 
-/** A rate counts as held from this share of it. */
-const heldShare = 0.98
-/** Larger misses are told as a factor. */
-const largestPercent = 1
+/** Larger misses are shown as a factor. */
+const largestPercent = 100
 const onWs = { throughput: 0.7, latency: 1.5 }
 
 export function judge(results: Results): Judgement[] {
@@ -54,15 +53,17 @@ function judgeOne(results: Results, row: Row, objective: Objective): Judgement {
   const rounds = roundsOf(results, row.id, subject)
   const values = valuesFor(results, row, objective, subject, rounds)
   const spread = spreadOf(values)
-  const measured = pooled(objective, spread, rounds)
+  const bound = boundOf(objective)
+  const judged = objective.pool === 'per-minute' ? perMinute(objective, rounds) : values
+  const ruling = judgeValues(judged, bound, objective.pool === 'largest' ? 'worst' : 'median')
+  const measured = ruling?.measured
   const isRatio = objective.over !== undefined
   const base = { row, objective, subject, wanted: wantedText(row, objective), measured, spread, isRatio }
-  if (measured === undefined) return { ...base, verdict: 'not measured', isHeld: undefined }
+  if (ruling === undefined) return { ...base, verdict: 'not measured', isHeld: undefined }
   const unheld = unheldRate(row, rounds)
   if (unheld !== undefined) return { ...base, verdict: `missed: only ${unheld} records/s`, isHeld: false }
-  const bound = boundOf(objective)
-  const isHeld = holds(measured, bound)
-  return { ...base, verdict: isHeld ? 'held' : `missed by ${missText(measured, bound)}`, isHeld }
+  const isHeld = ruling.verdict === 'held'
+  return { ...base, verdict: isHeld ? 'held' : `missed by ${missText(ruling, bound)}`, isHeld }
 }
 
 /** The ratio is taken in each round: the machine's speed moves from one to the next. */
@@ -84,16 +85,11 @@ function valuesFor(
   })
 }
 
-function pooled(
-  { pool, figure }: Objective,
-  spread: Spread | undefined,
-  rounds: ReadonlyMap<number, Figures>,
-): number | undefined {
-  if (spread === undefined || pool === undefined) return spread?.median
-  if (pool === 'largest') return spread.highest
+/** One value for all rounds together. */
+function perMinute({ figure }: Objective, rounds: ReadonlyMap<number, Figures>): number[] {
   const counted = [...rounds.values()].filter((figures) => figures[figure] !== undefined)
   const sum = (name: string) => counted.reduce((total, figures) => total + (figures[name] ?? 0), 0)
-  return (sum(figure) / sum('seconds')) * 60
+  return counted.length === 0 ? [] : [(sum(figure) / sum('seconds')) * 60]
 }
 
 function unheldRate({ load }: Row, rounds: ReadonlyMap<number, Figures>): string | undefined {
@@ -105,16 +101,16 @@ function unheldRate({ load }: Row, rounds: ReadonlyMap<number, Figures>): string
   const reached = medianOf(reachedOf)
   // Half of a maximum is another rate in each round: the median round must hold its own, and the median be reached.
   const share = medianOf((one) => reachedOf(one) / wantedOf(one))
-  return Math.min(share, reached / medianOf(wantedOf)) >= heldShare ? undefined : digits(reached)
+  return isRateKept(Math.min(share, reached / medianOf(wantedOf))) ? undefined : digits(reached)
 }
 
 function boundOf({ atLeast, atMost }: Objective): Bound {
   return atLeast === undefined ? { wanted: 'at most', bound: atMost! } : { wanted: 'at least', bound: atLeast }
 }
 
-function missText(measured: number, bound: Bound): string {
-  const share = -marginShare(measured, bound)!
-  return share > largestPercent ? `a factor of ${digits(measured / bound.bound)}` : `${digits(share * 100)} %`
+function missText({ measured, marginPercent }: Ruling, { bound }: Bound): string {
+  const percent = -marginPercent!
+  return percent > largestPercent ? `a factor of ${digits(measured / bound)}` : `${digits(percent)} %`
 }
 
 const figureNames: Readonly<Record<string, string>> = {
