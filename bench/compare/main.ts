@@ -14,7 +14,7 @@ import { objectivesTable } from '../report/tables.js'
 import { Kafka, KafkaSubject } from './kafka.js'
 import { machineOf, MachineSubject } from './machine.js'
 import { NatsSubject } from './nats.js'
-import { endAll } from './processes.js'
+import { abortOnSignals, endAll } from './processes.js'
 import { readResults, type Results, resultsVersion } from './results.js'
 import { type Group, groups, type Row, rows, type SubjectId, withMaximumRows } from './rows.js'
 import { Runner } from './runner.js'
@@ -138,20 +138,6 @@ function resultsFor(subjects: Partial<Record<SubjectId, Subject>>, folder: strin
     subjects: Object.fromEntries(described),
     samples: [],
   }
-}
-
-/** A second signal ends it where it stands. */
-function abortOnSignals(stop: () => Promise<void>): AbortSignal {
-  const controller = new AbortController()
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.on(signal, () => {
-      if (controller.signal.aborted) process.exit(1)
-      controller.abort()
-      console.error(`${signal}: ending what was started`)
-      void stop()
-    })
-  }
-  return controller.signal
 }
 
 async function measure(): Promise<{ results: Results; path: string }> {

@@ -42,6 +42,20 @@ export async function endAll(): Promise<void> {
   await Promise.all([...running].map((child) => end(child)))
 }
 
+/** A second signal ends this process at once. */
+export function abortOnSignals(stop: () => Promise<void>): AbortSignal {
+  const controller = new AbortController()
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(signal, () => {
+      if (controller.signal.aborted) process.exit(1)
+      controller.abort()
+      console.error(`${signal}: ending what was started`)
+      void stop()
+    })
+  }
+  return controller.signal
+}
+
 /** The last of what a process prints. */
 export class Said {
   text = ''

@@ -12,7 +12,7 @@ import type { ServerProcess } from './server-process.js'
 import { type Request, runResultOf, type Subject } from './subject.js'
 
 /** Before the memory of an idle server is read. */
-const idleMs = 3_000
+export const idleMs = 3_000
 
 /** What a driver answers about its load. */
 export interface Driven {

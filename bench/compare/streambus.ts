@@ -88,18 +88,8 @@ export class StreamBus extends ServerSubject {
   }
 
   /** `environment`: configuration keys on top. */
-  protected async startServer(folder: string, environment: NodeJS.ProcessEnv = {}): Promise<ServerProcess> {
-    const port = await freePort()
-    const env = {
-      ...process.env,
-      STREAMBUS_DATA_FOLDER: folder,
-      STREAMBUS_PORT: String(port),
-      STREAMBUS_FRONT_END: this.options.frontEnd,
-      STREAMBUS_LOG_LEVEL: 'warn',
-      ...environment,
-    }
-    const args = [join(this.options.root, 'bin/streambus.js'), 'broker']
-    return ServerProcess.start(process.execPath, args, port, isReady, { env })
+  protected startServer(folder: string, environment: NodeJS.ProcessEnv = {}): Promise<ServerProcess> {
+    return startBrokerOf(this.options.root, folder, { STREAMBUS_FRONT_END: this.options.frontEnd, ...environment })
   }
 
   protected async measureLoad(request: Request): Promise<RunResult> {
@@ -214,6 +204,24 @@ export class StreamBus extends ServerSubject {
     await this.server?.stop()
     this.server = undefined
   }
+}
+
+/** Starts the broker of the checkout in `root`. */
+export async function startBrokerOf(
+  root: string,
+  folder: string,
+  environment: NodeJS.ProcessEnv = {},
+): Promise<ServerProcess> {
+  const port = await freePort()
+  const env = {
+    ...process.env,
+    STREAMBUS_DATA_FOLDER: folder,
+    STREAMBUS_PORT: String(port),
+    STREAMBUS_LOG_LEVEL: 'warn',
+    ...environment,
+  }
+  const args = [join(root, 'bin/streambus.js'), 'broker']
+  return ServerProcess.start(process.execPath, args, port, isReady, { env })
 }
 
 /** A short run asks for short times everywhere. */
