@@ -1,8 +1,11 @@
 /**
- * Recovery points of several shards: a partition may be named by the one that has it now and by the one that had it.
+ * Recovery points: what they may name, and which one counts when two shards name the same partition.
  * Runs on: the test process, shards inline on a disk in memory.
  */
 import { expect } from 'chai'
+import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
+import { decodeRecoveryPoints } from '../../../workers/shared/recovery-point.js'
+import { readWhole } from '../../../workers/shared/segmented-log/replaced-files.js'
 import { OneTopic } from '../../support/one-topic.js'
 
 describe('recovery points', () => {
@@ -25,5 +28,23 @@ describe('recovery points', () => {
     stop()
     one.start({ flush: 'commit' })
     expect(one.bounds()).to.deep.equal([15, 20])
+  })
+
+  it('name no log start above the records that they cover', () => {
+    const one = new OneTopic(1)
+    const path = '/data/journals/shard-0.recovery-point'
+    const ends = new Set<number>()
+    one.start({ flush: 'commit' })
+    // The log start follows the end, so it moves while the files of a round are being synced.
+    for (let count = 1; count <= 40; count++) {
+      one.produce(30_000)
+      one.deleteRecords(count)
+      if (!one.disk.exists(path)) continue
+      for (const point of decodeRecoveryPoints(readWhole(one.disk, path), path, crc32cOf)) {
+        expect(point.logStartOffset).to.be.at.most(point.endOffset)
+        ends.add(point.endOffset)
+      }
+    }
+    expect(ends.size).to.be.above(3)
   })
 })
