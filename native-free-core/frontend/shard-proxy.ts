@@ -193,7 +193,7 @@ export class ShardProxy {
 
   /**
    * Any other request. `fill` writes what follows request and partition id; `handler` gets the one answer, for which
-   * `replyBytes` are reserved. Returns the request's id; -1 when throttled, which `isOurs` excludes.
+   * `replyBytes` are reserved. Returns the request's id; -1 when throttled.
    */
   request(
     type: number,
@@ -201,13 +201,13 @@ export class ShardProxy {
     bodyBytes: number,
     replyBytes: number,
     handler: ReplyHandler,
-    isOurs: boolean,
+    isNeverThrottled: boolean,
     fill: (view: DataView, at: number) => void,
   ): number {
     const reserve = ringFrameBytes(replyBytes)
     const mayEnter = !this.hasWaiting && this.reservedBytes + reserve <= this.reserveLimit
     const at = mayEnter ? this.requests.claim(type, bodyBytes) : -1
-    if (at < 0 && !this.takeBudget(everybody, bodyBytes, isOurs)) return -1
+    if (at < 0 && !this.takeBudget(everybody, bodyBytes, isNeverThrottled)) return -1
     const slot = this.takeSlot(undefined, handler, 0, partitionId, 0, 0)
     if (at < 0) this.wait(type, slot, partitionId, bodyBytes, reserve, fill)
     else {
@@ -303,9 +303,9 @@ export class ShardProxy {
     this.waiting.push(everybody, { type, slot, body, reserveBytes })
   }
 
-  private takeBudget(sender: unknown, bodyBytes: number, isOurs = false): boolean {
+  private takeBudget(sender: unknown, bodyBytes: number, isNeverThrottled = false): boolean {
     const cost = bodyBytes + waitingOverheadBytes
-    if (!isOurs && !mayWait(this.budget, this.waiting.sizeBytesOf(sender), cost)) return false
+    if (!isNeverThrottled && !mayWait(this.budget, this.waiting.sizeBytesOf(sender), cost)) return false
     this.budget.usedBytes += cost
     return true
   }

@@ -6,7 +6,7 @@
 import { releaseVersion } from '../../native-free-core/version.js'
 import { calledBy } from './called-by.js'
 import { ExitCode } from './exit-code.js'
-import { plainBrokerOf } from './plain-arguments.js'
+import { parseBrokerArguments } from './plain-arguments.js'
 
 /** Runs one command; resolves with the exit code, which it also leaves to the process. */
 export async function main(argv: readonly string[]): Promise<number> {
@@ -21,7 +21,7 @@ async function run(argv: readonly string[]): Promise<number> {
     return ExitCode.done
   }
   const called = calledBy(process.argv[1], process.env)
-  const plainBroker = plainBrokerOf(argv)
+  const plainBroker = parseBrokerArguments(argv)
   if (plainBroker !== undefined) {
     const { startMetadataEarly } = await import('../broker/early-metadata.js')
     const metadataThread = startMetadataEarly()

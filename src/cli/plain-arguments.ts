@@ -16,7 +16,7 @@ export function overridesOf({ port, dataFolder }: BrokerOptions): Partial<Broker
 }
 
 /** Undefined: anything else, mistakes too; the whole command line has to look at it. */
-export function plainBrokerOf(argv: readonly string[]): BrokerOptions | undefined {
+export function parseBrokerArguments(argv: readonly string[]): BrokerOptions | undefined {
   if (argv[0] !== 'broker') return undefined
   const options: { config?: string; port?: number; dataFolder?: string } = {}
   for (let at = 1; at < argv.length; at++) {

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import fc from 'fast-check'
-import { plainBrokerOf } from '../../../src/cli/plain-arguments.js'
+import { parseBrokerArguments } from '../../../src/cli/plain-arguments.js'
 import { buildProgram } from '../../../src/cli/program.js'
 
 /** The options that the whole command line runs a broker with; else `refused`, or the name of another command. */
@@ -26,10 +26,10 @@ function wholeProgramRuns(argv: readonly string[]): object | string {
   return outcome
 }
 
-describe('plainBrokerOf', () => {
+describe('parseBrokerArguments', () => {
   it('takes a broker with a file, a port and a folder, or without', () => {
-    expect(plainBrokerOf(['broker'])).to.deep.equal({})
-    expect(plainBrokerOf(['broker', '--port=0', '--data-folder', 'd', '-c', 'a.yaml'])).to.deep.equal({
+    expect(parseBrokerArguments(['broker'])).to.deep.equal({})
+    expect(parseBrokerArguments(['broker', '--port=0', '--data-folder', 'd', '-c', 'a.yaml'])).to.deep.equal({
       config: 'a.yaml',
       port: 0,
       dataFolder: 'd',
@@ -39,7 +39,7 @@ describe('plainBrokerOf', () => {
       ['broker', '-c', 'a b.yaml'],
       ['broker', '--config=a b.yaml'],
     ]) {
-      expect(plainBrokerOf(argv), argv.join(' ')).to.deep.equal({ config: 'a b.yaml' })
+      expect(parseBrokerArguments(argv), argv.join(' ')).to.deep.equal({ config: 'a b.yaml' })
     }
   })
 
@@ -65,7 +65,7 @@ describe('plainBrokerOf', () => {
       'broker --data-folder -d',
       '--json broker',
     ]) {
-      expect(plainBrokerOf(line === '' ? [] : line.split(' ')), line).to.equal(undefined)
+      expect(parseBrokerArguments(line === '' ? [] : line.split(' ')), line).to.equal(undefined)
     }
   })
 
@@ -76,7 +76,7 @@ describe('plainBrokerOf', () => {
     fc.assert(
       fc.property(rest, (args) => {
         const argv = ['broker', ...args]
-        const plain = plainBrokerOf(argv)
+        const plain = parseBrokerArguments(argv)
         if (plain !== undefined) expect(wholeProgramRuns(argv)).to.deep.equal(plain)
       }),
       { numRuns: 500 },
