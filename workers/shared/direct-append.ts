@@ -28,11 +28,11 @@ export interface AppendCalls {
 }
 
 export class DirectAppend {
-  private staging: Uint8Array | undefined
+  private staging: Buffer | undefined
 
   /** Begins at a page and is used by all files, one after the other. */
-  get memory(): Uint8Array {
-    this.staging ??= new Uint8Array(pageAlignedMemory(stagingBytes))
+  get memory(): Buffer {
+    this.staging ??= Buffer.from(pageAlignedMemory(stagingBytes))
     return this.staging
   }
 
@@ -45,7 +45,8 @@ export class DirectAppend {
     for (const view of views) {
       for (let taken = 0; taken < view.length; ) {
         const count = Math.min(view.length - taken, stagingBytes - filled)
-        this.memory.set(view.subarray(taken, taken + count), filled)
+        // `set` copies shared memory byte by byte unless both sides are aligned alike: 256 KiB take 200 µs, not 25.
+        this.memory.fill(view.subarray(taken, taken + count), filled, filled + count)
         taken += count
         filled += count
         if (filled < stagingBytes) continue
