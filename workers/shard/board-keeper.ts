@@ -16,8 +16,7 @@ export class BoardKeeper {
   private readonly shown: (Partition | undefined)[] = []
   private readonly slots = new Map<Partition, number>()
   private readonly free: number[] = []
-  private changed: Partition[] = []
-  private changedDone = 0
+  private readonly changed = new Set<Partition>()
   private nextReview = 0
 
   constructor(memory: SharedArrayBuffer, partitions: ReadonlyMap<number, Partition>) {
@@ -27,21 +26,15 @@ export class BoardKeeper {
 
   /** After each commit that the partition is part of. */
   note(partition: Partition): void {
-    if (partition.isNoted) return
-    partition.isNoted = true
-    this.changed.push(partition)
+    this.changed.add(partition)
   }
 
   step(): void {
-    const end = Math.min(this.changed.length, this.changedDone + changesPerStep)
-    while (this.changedDone < end) {
-      const partition = this.changed[this.changedDone++]!
-      partition.isNoted = false
+    let count = 0
+    for (const partition of this.changed) {
+      if (count++ === changesPerStep) break
+      this.changed.delete(partition)
       if (this.isOpen(partition)) this.show(partition)
-    }
-    if (this.changedDone === this.changed.length && end > 0) {
-      this.changed = []
-      this.changedDone = 0
     }
     for (let left = Math.min(reviewsPerStep, this.shown.length); left > 0; left--) this.review()
   }

@@ -101,8 +101,6 @@ export class Partition {
   isSwitching = false
   /** The open commit changes it. */
   private isInCommit = false
-  /** Its figures on the board are about to be written. */
-  isNoted = false
   /** Since it was opened. */
   private appendedBytes = 0
   private nextProducerSearchMs = Number.NEGATIVE_INFINITY
