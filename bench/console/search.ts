@@ -8,7 +8,7 @@ import type { Page } from 'playwright-core'
 import { type Client, connect } from '../../src/index.js'
 import { launchChromium } from '../../test/browser/chromium.js'
 import { cpuSecondsOf, pause } from '../compare/processes.js'
-import { latencyOf } from '../limits/quantiles.js'
+import { latencyOf } from '../../src/bench/statistics.js'
 import { Figures } from './figures.js'
 import { orderOf, Stage, whenShown } from './stage.js'
 

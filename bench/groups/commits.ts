@@ -4,7 +4,7 @@
  */
 import type { LatencyResult } from '../../src/bench/run-result.js'
 import { pause } from '../compare/processes.js'
-import { latencyOf } from '../limits/quantiles.js'
+import { latencyOf } from '../../src/bench/statistics.js'
 import { BareMember } from './bare-member.js'
 import type { Figures, Round } from './figures.js'
 import type { Part } from './stage.js'

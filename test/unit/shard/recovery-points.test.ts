@@ -40,7 +40,7 @@ describe('recovery points', () => {
       one.produce(30_000)
       one.deleteRecords(count)
       if (!one.disk.exists(path)) continue
-      for (const point of decodeRecoveryPoints(readWhole(one.disk, path), path, crc32cOf)) {
+      for (const point of decodeRecoveryPoints(readWhole(one.disk, path), path, crc32cOf).partitions) {
         expect(point.logStartOffset).to.be.at.most(point.endOffset)
         ends.add(point.endOffset)
       }
