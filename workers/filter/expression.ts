@@ -80,7 +80,8 @@ class Compiler {
     const name = node.args as string
     const local = this.locals.get(name)
     if (local !== undefined) return () => local.value
-    throw wrong(node, `there is no "${name}"; a field of the value is value.${name}. Others: ${fieldNames.join(', ')}`)
+    const guesses = `a field of the value is value.${name}, a text needs quotes`
+    throw wrong(node, `there is no "${name}"; ${guesses}. Other fields: ${fieldNames.join(', ')}`)
   }
 
   private member(node: Node): Evaluate {

@@ -22,6 +22,11 @@ const fieldUses = [
   /(?<![\w.])(?:value|key|text|partition|offset)\s+in\s*\[/,
   /["']\s+in\s/,
   /(?<![\w.])(?:has|size|timestamp)\(/,
+  /(?<![\w.])(?:time|timestamp)\.\w+\(/,
+  /(?<![\w.])(?:int|double|string)\(\s*(?:value|key|text|time|timestamp|partition|offset)\b/,
+  /(?<![\w.])(?:value|partition|offset)\s*[-+*/%]\s*\d[\d.]*\)?\s*[<>]/,
+  /(?<![\w.</])(?:value|key|text)\s*[<>]=?\s*["']/,
+  /[\d"']\s*[<>]=?\s*(?:value|key|time|timestamp|partition|offset)\s*$/,
 ]
 /** A phrase in quotes, or a word. */
 const wordPattern = /(?<!\S)"([^"]+)"(?!\S)|\S+/g

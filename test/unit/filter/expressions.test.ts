@@ -151,6 +151,7 @@ describe('expressions in filters', () => {
       'NOT value.a == 1': 'at character 5: use ! for "not"',
       'value.a <> 1 || true': 'at character 10: use != for "is not"',
       'value.a == 1 unless value.b': 'at character 14: unexpected word "unless"',
+      'value.country == DE': 'at character 18: there is no "DE"; a field of the value is value.DE, a text needs quotes',
       'total > 100': 'at character 1: there is no "total"; a field of the value is value.total',
       'country == "DE"': 'at character 1: there is no "country"; a field of the value is value.country',
       'value.a ==': 'at character 11: unexpected token: the end',

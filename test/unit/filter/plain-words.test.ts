@@ -45,6 +45,10 @@ describe('plain words', () => {
       "don't",
       '"a == b"',
       'key',
+      'time.com',
+      'int(11)',
+      '<key>a</key>',
+      '<value>5</value>',
       'http://a/b?c=d',
     ]
     const expressions = [
@@ -58,6 +62,13 @@ describe('plain words', () => {
       'value["a"] > 1',
       'total > 100',
       'order.total<=-1.5',
+      'time.getHours() < 6',
+      'int(key) > 5',
+      'double(value) < 1.5',
+      'string(offset).endsWith("0")',
+      'offset % 10 < 2',
+      'key > "m"',
+      '5 < offset',
     ]
     for (const text of plain) expect(isPlain(text), text).to.equal(true)
     for (const text of expressions) expect(isPlain(text), text).to.equal(false)
