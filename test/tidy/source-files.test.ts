@@ -86,6 +86,12 @@ describe('tracked files', () => {
     expect(found).to.deep.equal([])
   })
 
+  it('give npm no path that it would take for a GitHub repository', () => {
+    const shorthand = /npm (install|publish) (-\S+ )*\w+\/[^\s/]+\.tgz/
+    const found = texts.flatMap((path) => badLines(path, readText(path), (line) => shorthand.test(line)))
+    expect(found).to.deep.equal([])
+  })
+
   it('name no package registry', () => {
     const found = texts.flatMap((path) => badLines(path, readText(path), (line) => registry.test(line)))
     expect(found).to.deep.equal([])

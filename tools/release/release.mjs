@@ -59,8 +59,8 @@ release/ holds StreamBus ${version}. Nothing was published. Next, by hand:
 
   .ci/run                                             everything passes on this tree
   git tag -s v${version} && git push origin v${version}
-  npm publish release/streambus-client-${version}.tgz
-  npm publish release/streambus-${version}.tgz
+  npm publish ./release/streambus-client-${version}.tgz
+  npm publish ./release/streambus-${version}.tgz
   and a release of the tag with RELEASE_NOTES.md as its text and the other files attached`
 }
 
