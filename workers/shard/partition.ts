@@ -371,6 +371,14 @@ export class Partition {
     return bytes
   }
 
+  /** Its oldest batch outside of segments is older than retention.ms. */
+  hasExpiredInJournal(nowMs: number): boolean {
+    const { extents, config } = this
+    if (this.isSettled || config.retentionMs < 0) return false
+    const timestamp = extents.maxTimestampAt(extents.settledCount)
+    return timestamp >= 0 && nowMs - timestamp > config.retentionMs
+  }
+
   get isSettled(): boolean {
     return this.extents.settledCount === this.extents.count
   }

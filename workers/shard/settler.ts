@@ -177,7 +177,7 @@ export class Settler {
 
   /** The head is to reach `position`, which is committed, though there may be little to settle; nobody waits for it. */
   settleUpTo(position: number): void {
-    this.wantedPosition = position
+    this.wantedPosition = Math.max(this.wantedPosition, position)
   }
 
   /** From now on nothing is appended to the partition; when all it has is on disk, it goes on in `ring`. */

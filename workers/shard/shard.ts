@@ -227,8 +227,13 @@ export class Shard implements PartitionHost {
     this.coordinators.trustClock(nowMs)
     if (this.failure !== undefined || this.gate.isStopping) return
     for (const partition of this.partitions.values()) {
+      // Only segments expire, and a quiet journal would never fill up enough to be settled.
+      if (partition.hasExpiredInJournal(nowMs)) this.settler.settleUpTo(this.journal.committedPosition)
       try {
+        const { segmentCount } = partition.log
         const start = partition.log.retentionStart(nowMs, partition.highWatermark)
+        // It has sealed an expired segment, which can go only once that is synced.
+        if (partition.log.segmentCount > segmentCount) this.settler.volatileFlush.add(partition, 0)
         // Where the journal is full, at the next check.
         if (start > partition.nextLogStartOffset) partition.moveLogStart(start)
         else this.settler.trim(partition)

@@ -30,6 +30,21 @@ describe('retention on a shard', () => {
     expect(one.bounds()).to.deep.equal([6, 10])
   })
 
+  it('expires records that a quiet broker has only in its journal', () => {
+    const one = new OneTopic(1, 1, {}, 4 << 20)
+    one.start({ flush: 'commit', 'retention.ms': '60000' })
+    one.produce()
+    const boundsAfter = (laterMs: number): number[] => {
+      for (let check = 0; check < 3; check++) {
+        one.broker.shards[0]!.shard.applyRetention(one.broker.nowMs + laterMs)
+        one.turns(100)
+      }
+      return one.bounds()
+    }
+    expect(boundsAfter(0)).to.deep.equal([0, 1])
+    expect(boundsAfter(60_000)).to.deep.equal([1, 1])
+  })
+
   it('touches no file before the recovery point on disk tells the log start', () => {
     const one = withOldSegments(1)
     one.fault = (operation, path) => (operation === 'rename' && path.includes('recovery-point') ? 'EIO' : undefined)
