@@ -310,6 +310,12 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'scenario/filters.test.ts > is told what is wrong with its filter',
     },
     {
+      what: 'Regular expressions of one filter',
+      limit: '2,000 instructions, 20 Unicode classes, and 50,000 characters in ranges that ignore case',
+      effect: 'The broker refuses the subscription with `INVALID_FILTER`.',
+      test: 'unit/filter/expressions.test.ts > refuse regular expressions that take long to compile',
+    },
+    {
       what: 'Steps that a filter takes for one record',
       limit: '100,000, and 100 for each byte of the record; at most 2,500,000',
       effect: 'The broker ends the subscription with `INVALID_FILTER`.',

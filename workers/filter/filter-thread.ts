@@ -9,6 +9,7 @@ import { FilterProgress, type FilterSettings, type ToFilter } from '../../native
 import { BatchSearch } from './batch-search.js'
 import { compileFilter } from './compile-filter.js'
 import { type Filter, FilterError } from './filter.js'
+import { OpeningLines } from './opening-lines.js'
 import { SenderTurns } from './sender-turns.js'
 import { UnpackedBatches } from './unpacked-batches.js'
 import { Watch, type WatchContext } from './watch.js'
@@ -36,6 +37,7 @@ export class FilterThread {
   private readonly filters = new Map<string, Shared<Filter>>()
   private readonly turns = new Map<number, Shared<SenderTurns>>()
   private readonly unpacked = new UnpackedBatches()
+  private readonly openings: OpeningLines
 
   constructor(settings: FilterSettings, loop: EventLoop, send: WatchContext['send']) {
     const { doorbell, shards, reader, dataFolderBytes, maxInFlightBytes, metrics } = settings
@@ -59,10 +61,15 @@ export class FilterThread {
     const othersSearch = (sender: number): boolean =>
       Array.from(this.watches.values()).some((other) => other.sender !== sender && other.watch.isSearching)
     this.context = { loop, subscriptions: this.router.subscriptions, send, worksFor, othersSearch }
+    this.openings = new OpeningLines(loop, (message) => this.handle(message))
     this.router.start()
   }
 
   receive(message: ToFilter): void {
+    this.openings.receive(message)
+  }
+
+  private handle(message: ToFilter): void {
     if (message.kind === 'open') return this.open(message)
     const found = this.watches.get(message.id)
     // It may have ended at the same time.

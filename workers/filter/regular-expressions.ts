@@ -7,6 +7,7 @@ import { RE2JS } from 're2js'
 import type { Candidate } from './candidate.js'
 import { FilterError } from './filter.js'
 import { nothing } from './nothing.js'
+import { PatternCost, tooLarge } from './pattern-cost.js'
 
 /** Of all regular expressions in one filter. */
 const mostInstructions = 2000
@@ -20,20 +21,23 @@ const leastAutomatonBytes = 8 * 1024
 /** Without its automaton the package goes back and forth in short texts. It bounds that itself. */
 const mostBacktracking = 262_144
 
+/** In numbers of its tables; an instruction takes about as much memory as 50. */
+const mostShortcutSize = 4000
+
 export type Matcher = (record: Candidate, text: unknown) => unknown
 
 export class RegularExpressions {
   private instructions = 0
   private count = 0
+  private readonly cost = new PatternCost()
 
   /** Throws FilterError. */
   matcher(pattern: string): Matcher {
-    const regex = compiled(pattern)
+    this.cost.add(pattern)
+    const regex = compilePattern(pattern)
     const instructions = regex.programSize()
     this.instructions += instructions
-    if (this.instructions > mostInstructions) {
-      throw new FilterError('the regular expression is too large: repeat fewer times')
-    }
+    if (this.instructions > mostInstructions) throw tooLarge('repeat fewer times')
     const engine = regex.re2Input
     const automaton = engine.dfa
     automaton.memBudget = Math.max(leastAutomatonBytes, automatonBytes >> this.count++)
@@ -56,6 +60,16 @@ export class RegularExpressions {
       return isFound
     }
   }
+}
+
+/** Throws FilterError. */
+export function compilePattern(pattern: string): RE2JS {
+  const regex = compiled(pattern)
+  // A shortcut for expressions that begin with ^ copies each class for each repeat: 8 MiB for ^\pL{900}$.
+  const engine = regex.re2Input as { onepass: { inst: { runes?: ArrayLike<number> | null }[] } | null }
+  const tableSize = engine.onepass?.inst.reduce((sum, { runes }) => sum + 50 + (runes?.length ?? 0), 0) ?? 0
+  if (tableSize > mostShortcutSize) engine.onepass = null
+  return regex
 }
 
 function compiled(pattern: string): RE2JS {

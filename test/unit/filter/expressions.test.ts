@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { compileFilter } from '../../../workers/filter/compile-filter.js'
 import { batchOf, offsetsOf, type TestRecord } from '../../support/filter-fixture.js'
 import { Random } from '../../support/random.js'
+import { compilePattern } from '../../../workers/filter/regular-expressions.js'
 
 const order: TestRecord = {
   key: 'alice',
@@ -221,6 +222,28 @@ describe('expressions in filters', () => {
   it('need linear time for regular expressions', () => {
     const value = { text: `${'a'.repeat(10_000)}!` }
     expect(matches('value.text.matches("(a+)+$")', { value })).to.equal(false)
+  })
+
+  it('refuse regular expressions that take long to compile', () => {
+    const filterOf = (pattern: string) => `text.matches(${JSON.stringify(pattern)})`
+    const costly = {
+      '(?i)[B-\u{1E942}]': 'smaller ranges',
+      '(?si:[\\\\x{1E900}-\\x{1E942}])': 'smaller ranges',
+      [`[${'\\pL'.repeat(21)}]`]: 'at most 20 times',
+      // The last bracket is a mistake, which the package would report if it were asked.
+      [`(${'ab'.repeat(900)}){1000}(`]: 'repeat fewer times',
+      [`(${'ab'.repeat(900)})\\Q\\E{2,1000}(`]: 'repeat fewer times',
+      [`${'a{1000}'.repeat(200)}(`]: 'repeat fewer times',
+    }
+    for (const [pattern, remedy] of Object.entries(costly))
+      expect(() => compileFilter(filterOf(pattern))).to.throw(remedy)
+    const usual = ['(?i)^[a-zа-я一-龥]+$', '^\\pL{2,40} \\pL{2,40}$', '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}']
+    for (const pattern of usual) compileFilter(filterOf(pattern))
+  })
+
+  it('keep no large tables for a regular expression', () => {
+    expect(compilePattern('^\\pL{900}x$').re2Input.onepass).to.equal(null)
+    expect(matches('value.text.matches("^\\\\pL{30}$")', { value: { text: 'ä'.repeat(30) } })).to.equal(true)
   })
 
   it('end for regular expressions that have no small automaton', () => {

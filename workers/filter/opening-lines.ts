@@ -1,0 +1,45 @@
+/**
+ * New filters of one principal wait while it has had more than its share of the thread for compiling them.
+ * Runs on: filter worker. Touches: nothing. The gateway bounds how many a principal has, waiting or not.
+ */
+import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
+import type { ToFilter } from '../../native-free-core/mailbox/filter-messages.js'
+
+/** Usual filters take a fraction of this. */
+const cheapMs = 2
+
+export class OpeningLines {
+  private readonly loop: Pick<EventLoop, 'nowMs' | 'after'>
+  private readonly handle: (message: ToFilter) => void
+  /** For each sender that rests: the messages for its filters that are not open yet, by filter. */
+  private readonly lines = new Map<number, Map<number, ToFilter[]>>()
+
+  constructor(loop: Pick<EventLoop, 'nowMs' | 'after'>, handle: (message: ToFilter) => void) {
+    this.loop = loop
+    this.handle = handle
+  }
+
+  receive(message: ToFilter): void {
+    if (message.kind === 'open') return this.open(message)
+    const line = Array.from(this.lines.values()).find((one) => one.has(message.id))
+    if (line === undefined) this.handle(message)
+    else if (message.kind === 'close') line.delete(message.id)
+    else line.get(message.id)!.push(message)
+  }
+
+  private open(message: Extract<ToFilter, { kind: 'open' }>): void {
+    const { loop, lines } = this
+    const { id, sender } = message
+    if (lines.has(sender)) return void lines.get(sender)!.set(id, [message])
+    const startMs = loop.nowMs()
+    this.handle(message)
+    const tookMs = loop.nowMs() - startMs
+    if (tookMs <= cheapMs) return
+    const line = new Map<number, ToFilter[]>()
+    lines.set(sender, line)
+    loop.after(tookMs, () => {
+      lines.delete(sender)
+      for (const waiting of Array.from(line.values()).flat()) this.receive(waiting)
+    })
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Refuses regular expressions that would take long to compile. The package can't be interrupted, so this estimates its
+ * work from the text, and never too low.
+ * Runs on: filter worker. Touches: nothing.
+ */
+import { FilterError } from './filter.js'
+
+/** Before the package has simplified them: the exact limit is checked afterwards. */
+const mostInstructions = 50_000
+/** Each of them is a table of up to 700 ranges. */
+const mostUnicodeClasses = 20
+/** The package looks up the other case of every character in a range. This is enough for all usual Chinese ones. */
+const mostFoldedCharacters = 50_000
+
+/** Adds up the expressions of one filter. */
+export class PatternCost {
+  private unicodeClasses = 0
+  private foldedCharacters = 0
+
+  /** Throws FilterError. */
+  add(pattern: string): void {
+    if (instructionsOf(pattern) > mostInstructions) throw tooLarge('repeat fewer times')
+    this.unicodeClasses += pattern.match(/\\p/gi)?.length ?? 0
+    if (this.unicodeClasses > mostUnicodeClasses) throw tooLarge(`use \\p at most ${mostUnicodeClasses} times`)
+    if (/\(\?\w*i/.test(pattern)) this.foldedCharacters += charactersInRanges(pattern)
+    if (this.foldedCharacters > mostFoldedCharacters) throw tooLarge('use smaller ranges, or match the case')
+  }
+}
+
+export function tooLarge(remedy: string): FilterError {
+  return new FilterError(`the regular expression is too large: ${remedy}`)
+}
+
+/** As if each repeated group held the whole expression. RE2 allows nested repeats up to 1,000 in all. */
+function instructionsOf(pattern: string): number {
+  let size = pattern.length
+  let factor = 1
+  for (const [, before, digits] of pattern.matchAll(/(\)|\\E|(?<!\\)\\x)?\{(?:\d+,)?(\d+),?\}/g)) {
+    const count = Math.min(Math.max(Number(digits), 1), 1000)
+    if (before === undefined) size += count
+    else if (before !== '\\x') factor *= count
+  }
+  return size * Math.min(factor, 1000)
+}
+
+function charactersInRanges(pattern: string): number {
+  const characters = Array.from(pattern.matchAll(/\\x\{([\da-f]+)\}|\\?(.)/gisu), ([, hex, plain]) =>
+    hex === undefined ? plain!.codePointAt(0)! : Math.min(Number.parseInt(hex, 16), 0x10ffff),
+  )
+  const hyphen = 0x2d
+  let count = 0
+  for (let index = 1; index < characters.length - 1; index++) {
+    if (characters[index] === hyphen) count += Math.max(0, characters[index + 1]! - characters[index - 1]!)
+  }
+  return count
+}
