@@ -183,7 +183,11 @@ describe('the console', function () {
         }
         consumer.run({ eachRecord }).catch(reject)
       })
-      await room.open('/groups')
+      await room.open('/topics?q=shared')
+      const cells = topicRows().getByRole('cell')
+      await cells.nth(5).getByText('10').waitFor()
+      expect(await cells.nth(7).textContent(), 'Oldest goes in').to.match(/^(7.d|6.d 23.h)$/)
+      await room.press('g', 'g')
       await room.see('keeps up')
       await room.press('ArrowDown', 'Enter')
       await room.page.locator('h1', { hasText: 'readers' }).waitFor()

@@ -404,8 +404,11 @@ export class Partition {
 
   /** For people to look at. */
   figures(): PartitionFigures {
-    const { logStartOffset, highWatermark, sizeBytes, appendedBytes, log } = this
-    return { logStartOffset, highWatermark, sizeBytes, appendedBytes, oldestMs: log.oldestTimestamp }
+    const { logStartOffset, highWatermark, sizeBytes, appendedBytes, log, extents } = this
+    let oldestMs = log.oldestTimestamp
+    // Until the first batch settles, the newest one stands in for the largest timestamp of the first segment.
+    if (oldestMs < 0 && extents.settledCount < extents.count) oldestMs = extents.maxTimestampAt(extents.count - 1)
+    return { logStartOffset, highWatermark, sizeBytes, appendedBytes, oldestMs }
   }
 
   /** True once in `intervalMs`: a search for silent producers reads all of them. */
