@@ -42,7 +42,8 @@ import {
   writeListConnectionsRequest,
   writeListTopicsRequest,
 } from '../../native-free-core/protocol/codecs.generated.js'
-import { type Client, StreamBusError } from '../../src/client/browser.js'
+import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import type { Client } from '../../src/client/exports.js'
 import type { ConnectionUser } from '../../src/client/connection.js'
 import { fetchOffsets } from '../../src/client/processing/group-calls.js'
 import { stopReasonOf } from '../../src/client/processing/offset-metadata.js'

@@ -4,6 +4,7 @@
  */
 import type { ComponentChildren } from 'preact'
 import type { ListTopicsResponse, TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
+import { type Answer, useAnswer } from '../store/answer.js'
 import { listTopics, type TopicSort, topicSorts } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
 import { useServerList } from '../store/server-list.js'
@@ -16,6 +17,7 @@ import { Notice, Title } from '../parts/notice.js'
 import { Spark } from '../parts/plot.js'
 import { ServerTable } from '../parts/server-table.js'
 import { countOf, countText, exactText, none, rateText, sizeText, spanText } from '../words.js'
+import { countGroups, type GroupCounts, groupCountText } from './group-counts.js'
 import { NewTopic } from './new-topic.js'
 import { NoTopics } from './no-topics.js'
 import { writtenShown } from './rates.js'
@@ -30,14 +32,23 @@ const columns: readonly (readonly [sort: TopicSort | undefined, head: string, lo
   ['records', 'Records', 'num low'],
   ['partitions', 'Partitions', 'num low'],
   ['expires', 'Oldest goes in', 'num low'],
+  [undefined, 'Groups', 'num low'],
 ]
 const ascending: readonly (TopicSort | undefined)[] = ['name', 'expires']
+const groupsRefreshMs = 30_000
 
 function keptText(retentionMs: number): string {
   return retentionMs < 0 ? 'kept for ever' : `kept ${spanText(retentionMs)}`
 }
 
-function cellsOf(topic: TopicSummary): ComponentChildren[] {
+function groupsCell({ value, error }: Answer<GroupCounts>, topic: string): ComponentChildren {
+  if (error !== undefined) return <span title={error.message}>?</span>
+  if (value === undefined) return ''
+  const text = groupCountText(value, topic)
+  return value.isWhole ? text : <span title="There are too many groups to count them all">{text}</span>
+}
+
+function cellsOf(topic: TopicSummary, groups: Answer<GroupCounts>): ComponentChildren[] {
   const { name, writtenPoints, readPerS, sizeBytes, records, partitions, retentionMs, expiresMs } = topic
   const isQuiet = writtenPoints.every((point) => point <= 0)
   return [
@@ -56,6 +67,7 @@ function cellsOf(topic: TopicSummary): ComponentChildren[] {
     countText(records),
     exactText(partitions),
     retentionMs < 0 ? 'never' : expiresMs < 0 ? none : spanText(Math.max(0, timeHere(expiresMs) - nowMs.value)),
+    groupsCell(groups, name),
   ]
 }
 
@@ -91,6 +103,7 @@ export function Topics() {
     (client, skip, limit, signal) => listTopics(client, { query: text.trim(), sort, skip, limit }, signal),
     listKey,
   )
+  const groups = useAnswer(countGroups, '', groupsRefreshMs).answer.value
   const found = list.newest.value
   const isPart = found !== undefined && found.total < found.all
   const count = isPart ? `${exactText(found.total)} of ${exactText(found.all)}` : countOf(found?.all ?? 0, 'topic')
@@ -120,7 +133,7 @@ export function Topics() {
         look="topics"
         head={<Head sort={sort} />}
         looks={columns.map(([, , look]) => look)}
-        cells={cellsOf}
+        cells={(topic) => cellsOf(topic, groups)}
         keyOf={({ name }) => name}
         listKey={listKey}
         empty={

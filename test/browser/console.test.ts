@@ -187,6 +187,7 @@ describe('the console', function () {
       const cells = topicRows().getByRole('cell')
       await cells.nth(5).getByText('10').waitFor()
       expect(await cells.nth(7).textContent(), 'Oldest goes in').to.match(/^(7.d|6.d 23.h)$/)
+      await cells.nth(8).getByText('1', { exact: true }).waitFor()
       await room.press('g', 'g')
       await room.see('keeps up')
       await room.press('ArrowDown', 'Enter')
