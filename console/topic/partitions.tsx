@@ -4,13 +4,18 @@
  */
 import { useRef } from 'preact/hooks'
 import type { PartitionDetail } from '../../native-free-core/protocol/codecs.generated.js'
+import { nowMs } from '../frame/clock.js'
 import { Answered } from '../parts/notice.js'
-import { List, Meter } from '../parts/table.js'
+import { Spark } from '../parts/plot.js'
+import { isPhone, List, Meter } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
+import { timeHere } from '../store/live.js'
 import { exactText, none, percentText, rateText, sizeText } from '../words.js'
+import { PartitionHour } from './partition-hour.js'
 import { TopicError } from './topic-error.js'
 
 const refreshMs = 1000
+const hourRefreshMs = 10_000
 /** Rates are of this time. */
 const rateMs = 10_000
 
@@ -21,6 +26,7 @@ const columns: readonly (readonly [head: string, look?: string])[] = [
   ['Next offset', 'num'],
   ['Size', 'num'],
   ['Written', 'num'],
+  ['Last hour, by timestamp', 'chart low'],
   ['Share of the size', 'low'],
   ['Segments', 'num low'],
 ]
@@ -47,6 +53,29 @@ class Rates {
     if (first === undefined || last === undefined || first === last) return -1
     return ((last.ends[index]! - (first.ends[index] ?? 0)) * 1000) / (last.timeMs - first.timeMs)
   }
+}
+
+/** Each row asks for itself, so only the rows in sight cost the broker anything. */
+function LastHour({ topic, detail }: { topic: string; detail: PartitionDetail }) {
+  const hour = useRef(new PartitionHour())
+  const newest = useRef(detail)
+  newest.current = detail
+  const { value: rates, error } = useAnswer(
+    (client, signal) => {
+      const brokerNowMs = nowMs.peek() - timeHere(0)
+      const options = { partitions: [detail.partition], signal }
+      return hour.current.rates(newest.current, brokerNowMs, async (timestampMs) => {
+        const [found] = await client.admin().listOffsets(topic, { timestampMs }, options)
+        return found!
+      })
+    },
+    topic,
+    hourRefreshMs,
+  ).answer.value
+  if (error !== undefined) return <span title={error.message}>?</span>
+  if (rates === undefined) return null
+  if (rates.every((rate) => rate < 0)) return <span title="Records of this hour may have been deleted">{none}</span>
+  return rates.every((rate) => rate === 0) ? <span class="faint">quiet</span> : <Spark points={rates} />
 }
 
 export function Partitions({ topic }: { topic: string }) {
@@ -88,6 +117,7 @@ export function Partitions({ topic }: { topic: string }) {
                 exactText(one.highWatermark),
                 sizeText(one.sizeBytes),
                 rateText(rates.current.of(index)),
+                !isPhone() && <LastHour key={one.partitionId} topic={topic} detail={one} />,
                 sizeBytes === 0 ? (
                   none
                 ) : (
