@@ -31,7 +31,8 @@ export class SenderTurns {
 
   /** A filter looked at what arrived without asking for a turn. */
   tookWithoutTurn(ms: number, nowMs: number): void {
-    this.evenAtMs = Math.max(this.evenAtMs, nowMs) + ms
+    // Others had none of the time that has just passed, so it pays off nothing.
+    this.evenAtMs = Math.max(this.evenAtMs + ms, nowMs) + ms
   }
 
   needsTurn(nowMs: number): boolean {

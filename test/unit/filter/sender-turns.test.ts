@@ -5,6 +5,17 @@
 import { expect } from 'chai'
 import { SenderTurns } from '../../../workers/filter/sender-turns.js'
 
+/** Counts the looks, up to 1,000, that pass before one needs a turn. */
+function looksWithoutTurn(lookMs: number, pauseMs: number): number {
+  const turns = new SenderTurns()
+  let count = 0
+  for (let nowMs = 1000; count < 1000 && !turns.needsTurn(nowMs); nowMs += lookMs + pauseMs) {
+    turns.tookWithoutTurn(lookMs, nowMs + lookMs)
+    count++
+  }
+  return count
+}
+
 describe("a principal's filters", () => {
   it('work a few at a time, and pass over those that have ended meanwhile', () => {
     const turns = new SenderTurns(2)
@@ -31,6 +42,16 @@ describe("a principal's filters", () => {
     expect(turns.needsTurn(1015)).to.equal(false)
     turns.tookWithoutTurn(50, 1065)
     expect(turns.needsTurn(1065)).to.equal(true)
-    expect(turns.needsTurn(1095)).to.equal(false)
+    expect(turns.needsTurn(1109)).to.equal(true)
+    expect(turns.needsTurn(1110)).to.equal(false)
+  })
+
+  it('need a turn once short looks in a row add up to more than 20 ms', () => {
+    expect(looksWithoutTurn(2, 0)).to.equal(11)
+    expect(looksWithoutTurn(15, 0)).to.equal(2)
+  })
+
+  it('need no turn while they leave half of the time to others', () => {
+    expect(looksWithoutTurn(2, 2)).to.equal(1000)
   })
 })
