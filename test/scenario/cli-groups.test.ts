@@ -243,6 +243,13 @@ describe('groups on the command line', function () {
     expect(await work('mail')).to.have.members([`${topic}:1`, `${topic}:3`, `${topic}:5`])
     expect(await work('other')).to.deep.equal([])
     expect(await work('mail')).to.deep.equal([])
+    const reset = await run(['group', 'reset-offsets', 'mail', '--to', 'earliest'])
+    expect(reset.stdout).to.contain('\n6 records will be read again')
+    expect(reset.stderr).to.contain(`--topic ${dead}`)
+    expect(await work('mail')).to.have.lengthOf(6)
+    // A group that reads nothing but letters moves like any other.
+    await client.admin().resetOffsets('alarm', 'latest', { topic: dead })
+    expect(await succeed('group', 'reset-offsets', 'alarm', '--to', 'earliest')).to.contain('in 1 partition')
   })
 
   it('a letter that fails again waits again', async () => {

@@ -5,14 +5,15 @@
 import { lagSentence } from '../../../native-free-core/client/lag-track.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { jsonText, visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import type { OffsetReset, StartPoint } from '../../client/index.js'
+import type { Client, OffsetReset, StartPoint } from '../../client/index.js'
+import { letterTopicsOf } from '../../client/processing/letters.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { behindText, groupLines, toTheRight } from '../groups/group-lines.js'
 import { explained, groupRows, requireGroup } from '../groups/group-requests.js'
 import { type GroupView, lookOnce, looks, showGroup } from '../groups/group-watch.js'
-import { countOf, onInterrupt, printJson, printLine, printOutcome, printTable, tell } from '../output.js'
+import { countOf, notice, onInterrupt, printJson, printLine, printOutcome, printTable, tell } from '../output.js'
 import { coloursFor } from '../terminal/colours.js'
 import { endBySignal } from '../terminal/live-view.js'
 import { countText } from '../terminal/quantities.js'
@@ -111,10 +112,12 @@ export async function resetOffsets(invocation: Invocation, group: string, option
   const { to, topic, partition: partitions, create = false, dryRun = false } = options
   const resets = await withClient(invocation, async (client) => {
     if (!create) await requireGroup(client, group, ' To create it at this position, add --create and --topic.')
-    const move = (isDry: boolean) => {
-      const moved = client.admin().resetOffsets(group, to, { topic, partitions, dryRun: isDry })
-      return explained(client, group, topic === undefined ? moved : withSuggestion(invocation, client, topic, moved))
+    const topics = topic === undefined ? await topicsToMove(invocation, client, group) : [topic]
+    const moveIn = (name: string | undefined, isDry: boolean) => {
+      const moved = client.admin().resetOffsets(group, to, { topic: name, partitions, dryRun: isDry })
+      return explained(client, group, name === undefined ? moved : withSuggestion(invocation, client, name, moved))
     }
+    const move = async (isDry: boolean) => (await Promise.all(topics.map((name) => moveIn(name, isDry)))).flat()
     const planned = await move(true)
     refuseOneForMany(options, planned)
     if (dryRun) return planned
@@ -129,6 +132,20 @@ export async function resetOffsets(invocation: Invocation, group: string, option
   printLine(
     dryRun ? 'nothing was changed (--dry-run)' : `moved group ${group} in ${countOf(resets.length, 'partition')}`,
   )
+}
+
+/** Leaves out dead letters: those that were sent back would come a second time. Undefined stands for all topics. */
+async function topicsToMove(invocation: Invocation, client: Client, group: string): Promise<(string | undefined)[]> {
+  const { partitions } = await explained(client, group, client.admin().describeGroup(group))
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
+  const letters = await letterTopicsOf(client, topics)
+  for (const name of letters) {
+    notice(
+      invocation,
+      `${name} is left out because it holds dead letters; to move the group there, use --topic ${name}`,
+    )
+  }
+  return letters.length === 0 ? [undefined] : topics.filter((name) => !letters.includes(name))
 }
 
 function refuseOneForMany({ to }: ResetOptions, planned: readonly OffsetReset[]): void {

@@ -84,6 +84,33 @@ interface ReadingClient {
   consumer(options: ConsumerOptions): Consumer
 }
 
+/**
+ * The topics of a group that hold its dead letters, judged by their newest records. A group that reads nothing but
+ * letters, for example to raise alarms, has none: they are its input.
+ */
+export async function letterTopicsOf(
+  client: ReadingClient,
+  topics: readonly string[],
+  signal?: AbortSignal,
+): Promise<readonly string[]> {
+  if (topics.length < 2) return []
+  const found: string[] = []
+  for (const topic of topics) {
+    // A record that can't be read must not prevent the reset that skips it.
+    if (await holdsLetters(client, topic, signal).catch(() => false)) found.push(topic)
+  }
+  return found.length === topics.length ? [] : found
+}
+
+export async function holdsLetters(client: ReadingClient, topic: string, signal?: AbortSignal): Promise<boolean> {
+  for await (const record of client.consumer({ topic, from: { last: 1 }, untilEnd: true, signal }).records()) {
+    const origin = record.header(`${deadLetterPrefix}topic`)
+    // Somebody may have copied a letter to its first topic, headers and all.
+    return origin !== undefined && new TextDecoder().decode(origin) !== topic
+  }
+  return false
+}
+
 /** Those that wait now. The order is that of each partition. Copy a record to keep it. */
 export async function* waitingLetters(
   client: ReadingClient,
