@@ -4,6 +4,7 @@
  */
 import type { ComponentChildren } from 'preact'
 import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
+import { letterTopicsOf } from '../../src/client/processing/letters.js'
 import { hrefOf } from '../frame/address.js'
 import { nowMs } from '../frame/clock.js'
 import { me } from '../frame/session.js'
@@ -27,7 +28,7 @@ import { countOf, spanText, timeText } from '../words.js'
 import { DeleteGroup } from './delete-group.js'
 import type { LagTrack } from './lag.js'
 import { Lag } from './lag-text.js'
-import { Letters } from './letters.js'
+import { Letters, mostTopics } from './letters.js'
 import { ResetGroup } from './reset-group.js'
 import { Stopped } from './stopped.js'
 import { lookAt, trackOf } from './watch.js'
@@ -170,11 +171,26 @@ function Members({ state: { description, partitions } }: { state: GroupState }) 
 
 function Nobody({ name, state: { description, partitions } }: { name: string; state: GroupState }) {
   const { emptySinceMs } = description
-  const topics = [...new Set(partitions.map(({ topic }) => topic))].join(' ')
+  // An empty topic may be one for dead letters: only records show that.
+  const filled = partitions.filter(({ logStartOffset, endOffset }) => logStartOffset < endOffset)
+  const topics = [...new Set(filled.map(({ topic }) => topic))].slice(0, mostTopics)
+  const asked = useAnswer(async (client, signal) => {
+    const letters = await letterTopicsOf(client, topics, signal)
+    // `consume` would take the letters that were sent back, and the group's program would never get them.
+    return { letters, others: topics.filter((topic) => !letters.includes(topic)) }
+  }, topics.join(' '))
+  const { letters = [], others = [] } = asked.answer.value.value ?? {}
+  const unread = partitions.reduce((sum, one) => sum + (letters.includes(one.topic) ? one.lagRecords : 0), 0)
   const since = emptySinceMs > 0 ? ` since ${timeText(timeHere(emptySinceMs), 'm')}` : ''
   return (
     <Notice title={`Nobody reads for this group${since}`} text="Its position is kept. A new member goes on from there.">
-      {topics !== '' && <Command text={commandLine(`consume ${topics} --group ${quoted(name)}`)} />}
+      {unread > 0 && (
+        <p>
+          Its lag includes {countOf(unread, 'record')} in {letters.join(', ')}. On its next run, your program processes
+          the dead letters that were sent back and skips the others.
+        </p>
+      )}
+      {others.length > 0 && <Command text={commandLine(`consume ${others.join(' ')} --group ${quoted(name)}`)} />}
     </Notice>
   )
 }
@@ -216,6 +232,7 @@ export function Group({ name }: { name: string }) {
   }
   const memberCount = value?.description.members.length ?? 0
   const track = trackOf(name)
+  const topics = [...new Set(value?.partitions.map(({ topic }) => topic))]
   const facts = value !== undefined && (
     <>
       {value.partitions.length > 0 && <span>reads {topicLinks(value.partitions)}</span>}
@@ -228,7 +245,7 @@ export function Group({ name }: { name: string }) {
     <>
       <Title text={name} facts={facts}>
         {value !== undefined && value.partitions.length > 0 && mayMove && (
-          <Button onClick={() => showDialog(<ResetGroup name={name} memberCount={memberCount} />)}>
+          <Button onClick={() => showDialog(<ResetGroup name={name} topics={topics} memberCount={memberCount} />)}>
             Reset position
           </Button>
         )}
@@ -247,7 +264,7 @@ export function Group({ name }: { name: string }) {
             <p class="why">{whyOf(state)}</p>
             <Stopped group={name} stopped={state.stopped} partitions={state.partitions} />
             <LagChart track={track} />
-            <Letters group={name} topics={[...new Set(state.partitions.map(({ topic }) => topic))]} />
+            <Letters group={name} topics={topics} />
             {memberCount > 0 ? <Members state={state} /> : <Nobody name={name} state={state} />}
           </>
         )}

@@ -4,8 +4,13 @@
  */
 import { useSignal } from '@preact/signals'
 import type { Client } from '../../src/client/browser.js'
-import { deadLetterPrefix } from '../../src/client/processing/dead-letters.js'
-import { type LetterCause, LetterCauses, sendBack, waitingLetters } from '../../src/client/processing/letters.js'
+import {
+  holdsLetters,
+  type LetterCause,
+  LetterCauses,
+  sendBack,
+  waitingLetters,
+} from '../../src/client/processing/letters.js'
 import { hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
@@ -18,7 +23,7 @@ import { mayProduce } from '../topic/rights.js'
 import { countOf, exactText, spanText } from '../words.js'
 
 /** Groups that read by pattern may have thousands. */
-const mostTopics = 20
+export const mostTopics = 20
 /** More are counted by the command line. */
 const mostLetters = 10_000
 const mostCauses = 10
@@ -27,14 +32,6 @@ interface LetterTopic {
   readonly topic: string
   readonly count: number
   readonly causes: readonly LetterCause[]
-}
-
-/** Consumers of the group read their dead letters, too: its newest record tells such a topic from the others. */
-async function holdsLetters(current: Client, topic: string, signal: AbortSignal): Promise<boolean> {
-  for await (const record of current.consumer({ topic, from: { last: 1 }, untilEnd: true, signal }).records()) {
-    return record.header(`${deadLetterPrefix}topic`) !== undefined
-  }
-  return false
 }
 
 async function lettersOf(

@@ -5,6 +5,7 @@
 import { useSignal } from '@preact/signals'
 import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
 import type { Client } from '../../src/client/browser.js'
+import { letterTopicsOf } from '../../src/client/processing/letters.js'
 import { client } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'
@@ -31,8 +32,25 @@ interface Move {
   readonly to: number
 }
 
-async function movesTo(current: Client, group: string, place: Place, signal: AbortSignal): Promise<readonly Move[]> {
+/** `only` is a topic, or empty for all but the dead letters: those that were sent back would come a second time. */
+async function partitionsToMove(
+  current: Client,
+  group: string,
+  only: string,
+  signal: AbortSignal,
+): Promise<readonly PartitionLag[]> {
   const { partitions } = await groupLag(current, group, signal)
+  if (only !== '') return partitions.filter(({ topic }) => topic === only)
+  const letters = await letterTopicsOf(current, [...new Set(partitions.map(({ topic }) => topic))], signal)
+  return partitions.filter(({ topic }) => !letters.includes(topic))
+}
+
+async function movesTo(
+  current: Client,
+  partitions: readonly PartitionLag[],
+  place: Place,
+  signal: AbortSignal,
+): Promise<readonly Move[]> {
   const found = new Map<string, number>()
   if (place === '-10m' || place === '-1h') {
     for (const topic of new Set(partitions.map((one) => one.topic))) {
@@ -78,11 +96,23 @@ function Preview({ moves }: { moves: readonly Move[] }) {
   )
 }
 
-export function ResetGroup({ name, memberCount }: { name: string; memberCount: number }) {
+interface ResetGroupProps {
+  readonly name: string
+  readonly topics: readonly string[]
+  readonly memberCount: number
+}
+
+export function ResetGroup({ name, topics, memberCount }: ResetGroupProps) {
+  const topic = useSignal('')
   const place = useSignal<Place>('-10m')
   const error = useSignal<unknown>(undefined)
   const chosen = place.value
-  const asked = useAnswer((current, signal) => movesTo(current, name, chosen, signal), chosen)
+  const only = topic.value
+  const asked = useAnswer(
+    async (current, signal) => movesTo(current, await partitionsToMove(current, name, only, signal), chosen, signal),
+    `${chosen} ${only}`,
+  )
+  const where = only === '' ? `--to ${chosen}` : `--topic ${quoted(only)} --to ${chosen}`
   const moves = asked.answer.value.value
   const reset = async () => {
     if (moves === undefined || memberCount > 0) return
@@ -120,11 +150,30 @@ export function ResetGroup({ name, memberCount }: { name: string; memberCount: n
             </option>
           ))}
         </select>
+        {topics.length > 1 && (
+          <>
+            <label for="moved">In</label>
+            <select
+              id="moved"
+              value={only}
+              onChange={(event) => {
+                topic.value = event.currentTarget.value
+              }}
+            >
+              <option value="">all topics except dead letters</option>
+              {topics.map((one) => (
+                <option key={one} value={one}>
+                  {one}
+                </option>
+              ))}
+            </select>
+          </>
+        )}
       </div>
       <Answered of={asked} what="The positions" rows={3}>
         {(value) => <Preview moves={value} />}
       </Answered>
-      <Command text={commandLine(`group reset-offsets ${quoted(name)} --to ${chosen} --dry-run`)} />
+      <Command text={commandLine(`group reset-offsets ${quoted(name)} ${where} --dry-run`)} />
       {memberCount > 0 && (
         <p class="warn">
           {memberCount === 1
