@@ -15,12 +15,15 @@ import { type GroupRow, lookAtAll } from './watch.js'
 
 const refreshMs = 2000
 
-function rowOf({ group, memberCount, track, topics = [] }: GroupRow) {
+function rowOf({ group, memberCount, track, stopped, topics = [] }: GroupRow) {
   return [
     <a key="" class="name" href={hrefOf(['groups', group])}>
       {group}
     </a>,
-    <Lag key="" track={track} memberCount={memberCount} />,
+    <span key="">
+      {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
+      <Lag track={track} memberCount={memberCount} />
+    </span>,
     exactText(track.last?.behindRecords ?? 0),
     memberCount === 0 ? 'none' : exactText(memberCount),
     topics.map((topic, index) => [

@@ -4,7 +4,7 @@
  */
 import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
 import { type Client, StreamBusError } from '../../src/client/browser.js'
-import { groupLag, groupLags, listGroups } from '../store/broker.js'
+import { groupLag, groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
 import { LagTrack, readingOf } from './lag.js'
 
@@ -14,6 +14,7 @@ export interface GroupRow {
   readonly track: LagTrack
   /** Undefined: nobody has looked. */
   readonly topics: readonly string[] | undefined
+  readonly stopped: readonly StoppedPartition[]
 }
 
 const mostGroups = 200
@@ -79,17 +80,24 @@ export interface GroupRows {
 export async function lookAtAll(client: Client, prefix: string, signal: AbortSignal): Promise<GroupRows> {
   const { groups, next } = await listGroups(client, { prefix, after: '', limit: mostGroups }, signal)
   if (groups.length > mostLive) await lookAtWorst(client, prefix, mostGroups, signal)
-  const rows = groups
-    .map(({ group, members }): GroupRow => ({ group, memberCount: members, track: trackOf(group), topics: undefined }))
-    .sort(inOrder)
-  const live = await Promise.all(
-    rows.slice(0, mostLive).map(async (row) => {
-      const partitions = await lookAt(client, row.group, signal)
-      return partitions && { ...row, topics: [...new Set(partitions.map(({ topic }) => topic))] }
-    }),
-  )
+  const rows = groups.map(({ group, members }) => rowOf(group, members)).sort(inOrder)
+  const live = await Promise.all(rows.slice(0, mostLive).map((row) => withPartitions(client, row, signal)))
   const known = live.filter((row) => row !== undefined).sort(inOrder)
   return { rows: [...known, ...rows.slice(mostLive)], hasMore: next !== '' }
+}
+
+function rowOf(group: string, memberCount: number): GroupRow {
+  return { group, memberCount, track: trackOf(group), topics: undefined, stopped: [] }
+}
+
+/** Adds what only the group's partitions show. Undefined: it was deleted meanwhile. */
+async function withPartitions(client: Client, row: GroupRow, signal: AbortSignal): Promise<GroupRow | undefined> {
+  const partitions = await lookAt(client, row.group, signal)
+  if (partitions === undefined) return undefined
+  const behind = new Set(partitions.filter(({ lagRecords }) => lagRecords > 0).map(({ topicId }) => topicId))
+  const stopped = behind.size === 0 ? [] : await stoppedPartitions(client, row.group, signal)
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
+  return { ...row, topics, stopped: stopped.filter(({ topicId }) => behind.has(topicId)) }
 }
 
 function inOrder(a: GroupRow, b: GroupRow): number {
@@ -98,21 +106,17 @@ function inOrder(a: GroupRow, b: GroupRow): number {
   return isRead(b) - isRead(a) || behind(b) - behind(a) || (a.group < b.group ? -1 : 1)
 }
 
-/** Groups that have members and are late all the same, the furthest behind first. */
+/** Groups that have members and have stopped or are late all the same, the furthest behind first. */
 export async function lookForLate(client: Client, signal: AbortSignal): Promise<readonly GroupRow[]> {
-  const worst = await lookAtWorst(client, '', mostGroups, signal)
+  const [worst, members] = await Promise.all([lookAtWorst(client, '', mostGroups, signal), membersOf(client, signal)])
   const late = worst.filter((group) => trackOf(group).needsLook)
-  if (late.length === 0) return []
-  const members = await membersOf(client, signal)
-  const read = late.filter((group) => members.has(group)).slice(0, mostWorst)
+  // A partition stops long before its group counts as late.
+  const read = [...new Set([...late, ...worst, ...members.keys()])].filter((group) => members.has(group))
   // The broker's own look at them knows no partitions, which tell whether a group catches up.
   const rows = await Promise.all(
-    read.map(async (group): Promise<GroupRow> => {
-      await lookAt(client, group, signal)
-      return { group, memberCount: members.get(group)!, track: trackOf(group), topics: undefined }
-    }),
+    read.slice(0, mostWorst).map((group) => withPartitions(client, rowOf(group, members.get(group)!), signal)),
   )
-  return rows.filter(({ track }) => track.needsLook)
+  return rows.filter((row) => row !== undefined).filter(({ track, stopped }) => stopped.length > 0 || track.needsLook)
 }
 
 /** How many members each group has that has any. */

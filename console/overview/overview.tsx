@@ -17,7 +17,7 @@ import { lagSentence } from '../groups/lag.js'
 import { type GroupRow, lookForLate } from '../groups/watch.js'
 import { NoTopics } from '../topics/no-topics.js'
 import { writtenShown } from '../topics/rates.js'
-import { exactText, latencyText, percentText, rateText, roughSpanText, sizeText, timeText } from '../words.js'
+import { countOf, exactText, latencyText, percentText, rateText, roughSpanText, sizeText, timeText } from '../words.js'
 import { type BrokerState, type Concern, diskFullInMs, verdictOf } from './verdict.js'
 
 const busiestCount = 12
@@ -83,13 +83,18 @@ function VerdictOfHour() {
 /** Sentences of the broker end with a full stop, and ours are put together. */
 const withoutStop = (text: string) => text.replace(/\.$/, '')
 
-function concernOf({ group, track, memberCount }: GroupRow): Concern {
+function concernOf({ group, track, memberCount, stopped }: GroupRow): Concern {
+  const href = hrefOf(['groups', group])
+  if (stopped.length > 0) {
+    const fact = `${countOf(stopped.length, 'partition')} stopped`
+    return { name: group, href, fact, detail: stopped[0]!.reason, sinceMs: 0, hasStopped: true }
+  }
   const [who, is, has] = memberCount === 1 ? ['member', 'is', 'has'] : [`${memberCount} members`, 'are', 'have']
   const isGrowing = track.trend?.direction === 'growing'
   const detail = `Its ${who} ${isGrowing ? `${is} slower than what comes` : `${has} not caught up`}`
   return {
     name: group,
-    href: hrefOf(['groups', group]),
+    href,
     fact: lagSentence(track, memberCount).text,
     detail,
     sinceMs: 0,

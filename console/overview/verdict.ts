@@ -36,6 +36,8 @@ export interface Concern {
   readonly detail: string
   /** 0: not known. */
   readonly sinceMs: number
+  /** It is a group, and a record that fails has stopped one of its partitions. */
+  readonly hasStopped?: boolean
 }
 
 export interface Verdict {
@@ -55,7 +57,7 @@ export function diskFullInMs(samples: readonly HistorySample[]): number {
 }
 
 /**
- * `samples`: of the last hour, the oldest first. `groups`: those that are late.
+ * `samples`: of the last hour, the oldest first. `groups`: those that are late or have stopped.
  */
 export function verdictOf(
   samples: readonly HistorySample[],
@@ -66,6 +68,11 @@ export function verdictOf(
   const concerns = [...stateConcerns(state, nowMs), ...groups, ...sampleConcerns(samples)]
   const call = concerns.length === 0 ? '' : `${numberWord(concerns.length)} ${looks(concerns.length)}`
   if (state?.problem) return { sentence: 'The broker is not ready.', call, concerns }
+  const stopped = groups.filter(({ hasStopped }) => hasStopped)
+  if (stopped.length > 0) {
+    const who = stopped.length === 1 ? `${stopped[0]!.name} has` : `${numberWord(stopped.length)} groups have`
+    return { sentence: `${who} stopped at a record that fails.`, call, concerns }
+  }
   const [group] = groups
   if (group !== undefined) {
     const sentence =
