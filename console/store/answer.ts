@@ -66,6 +66,8 @@ class Asking<Value> {
 
   private async go(current: Client, ask: Ask<Value>, everyMs: number, signal: AbortSignal): Promise<void> {
     let retryMs = firstRetryMs
+    // A pause holds back updates, but a new question gets its answer.
+    let isAnswered = false
     while (!signal.aborted) {
       let waitMs = everyMs
       if (!document.hidden) {
@@ -73,7 +75,8 @@ class Asking<Value> {
           const value = await ask(current, signal)
           if (signal.aborted) return
           retryMs = firstRetryMs
-          if (!isStill.peek() || this.answer.peek().value === undefined) this.answer.value = { ...nothing, value }
+          if (!isStill.peek() || !isAnswered) this.answer.value = { ...nothing, value }
+          isAnswered = true
         } catch (thrown) {
           if (signal.aborted) return
           const error = StreamBusError.from(thrown)
