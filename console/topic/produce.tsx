@@ -5,6 +5,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import type { Client, Producer } from '../../src/client/exports.js'
+import { againHeader, deadLetterPrefix } from '../../src/client/processing/dead-letters.js'
 import { address, hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
@@ -61,8 +62,20 @@ function editableText(record: ShownRecord | undefined): string {
         .join('')
 }
 
+/** The group that failed on a dead letter; empty for other records. */
+function failedGroupOf(record: ShownRecord | undefined): string {
+  const fact = (name: string) => {
+    const value = record?.headers.find((header) => header.name === deadLetterPrefix + name)?.value
+    return (value && textOf(value)) ?? ''
+  }
+  return fact('topic') === record?.topic ? '' : fact('group')
+}
+
 function headersText(record: ShownRecord | undefined): string {
   const known = record?.headers.map(({ name, value }) => `${name}=${(value && textOf(value)) ?? ''}`)
+  const group = failedGroupOf(record)
+  // Without this header, a copy of a dead letter is only one more letter.
+  if (group !== '' && !record?.headers.some(({ name }) => name === againHeader)) known?.push(`${againHeader}=${group}`)
   return known === undefined || known.length === 0 ? 'source=console' : known.join(', ')
 }
 
@@ -92,7 +105,9 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
   const key = useSignal((like?.key && textOf(like.key)) ?? '')
   const value = useSignal(editableText(like))
   const headers = useSignal(headersText(like))
-  const partition = useSignal('')
+  // A copy marks a letter as sent back only within its partition.
+  const partition = useSignal(failedGroupOf(like) === '' ? '' : String(like!.partition))
+  const addressee = headersOf(headers.value).find(([name]) => name === againHeader)?.[1]
   const sent = useSignal<readonly Sent[]>([])
   const error = useSignal<unknown>(undefined)
   const isBusy = useSignal(false)
@@ -204,6 +219,7 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
         <label for="partition">Partition</label>
         <select
           id="partition"
+          value={partition.value}
           onChange={(event) => {
             partition.value = event.currentTarget.value
           }}
@@ -221,6 +237,7 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
             {isDoubted ? 'Send it as text' : 'Send'}
           </button>
           <kbd>Ctrl Enter</kbd>
+          {addressee !== undefined && <p>Only group {addressee} gets this record, in place of the dead letter.</p>}
           {isDoubted && error.value === undefined && (
             <p class="bad" role="alert">
               Not sent yet: the value is not valid JSON.
