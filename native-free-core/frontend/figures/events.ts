@@ -42,6 +42,7 @@ const tales: Readonly<Record<string, Tell>> = {
   }),
   AlterTopicConfig: ({ resourceName: topic, details: { configs } }) => told(changesOf(configs), ` of ${topic}`),
   DeleteRecords: ({ resourceName: topic, details: { partition, beforeOffset } }) => {
+    if (beforeOffset === 0) return undefined
     const which =
       beforeOffset === -1 ? 'all records' : `the records before ${Number(beforeOffset).toLocaleString('en')}`
     const what = `${which} of ${topic} ${String(partition)}`

@@ -183,6 +183,7 @@ describe('events', () => {
 
   it('are not made of requests that were refused or changed nothing', () => {
     expect(eventOf({ ...entryOf('DeleteTopic', {}), outcome: 'denied' }, startMs)).to.equal(undefined)
+    expect(eventOf(entryOf('DeleteRecords', { partition: 0, beforeOffset: 0 }), startMs)).to.equal(undefined)
     expect(eventOf(entryOf('Authenticate', {}, ''), startMs)).to.equal(undefined)
     expect(eventOf(entryOf('constructor', {}, ''), startMs)).to.equal(undefined)
   })
