@@ -6,7 +6,7 @@
  *   join -----> partitions with their positions: they are read at once
  *   sync -----> "I hold these"; answer: new ones, and those to give up
  *                 to give up: finish what is in hand -> onRevoked -> store the position -> sync without them
- *   fenced ---> the group went on without this member: onLost -> join again
+ *   fenced ---> the group went on without this member: onLost -> finish what is in hand -> join again
  *
  * A sync follows whenever the coordinator says that something has changed, by a push or with a heartbeat. The
  * partitions that stay are read on all the time.
@@ -364,6 +364,9 @@ export class GroupMember implements ConsumerDriver {
   }
 
   private async joinAgain(error: StreamBusError): Promise<void> {
+    const { feed } = this.consumer
+    // Without partitions, it would seem to have read everything.
+    feed.setMayEnd(false)
     this.heartbeat.stop()
     this.warn(fencedWarning(this.settings.group, error))
     await this.lose([...this.held])
@@ -371,7 +374,9 @@ export class GroupMember implements ConsumerDriver {
     this.fencedBy = undefined
     this.memberId = newMemberId()
     this.memberEpoch = 0
-    await this.join()
+    // A program that still hangs would block the partitions that it is given next.
+    await Promise.all(this.leaving.values())
+    await (feed.isClosed ? this.leave() : this.join())
   }
 
   private async tell(what: 'onAssigned' | 'onRevoked' | 'onLost', parts: readonly TopicPartition[]): Promise<void> {

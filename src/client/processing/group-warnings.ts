@@ -9,10 +9,10 @@ import type { GroupSettings } from './group-settings.js'
 
 /** The group went on without the member. */
 export function fencedWarning(group: string, cause: StreamBusError): StreamBusError {
-  const message = `group "${group}" went on without this consumer, which joins again: ${cause.message}`
+  const message = `group "${group}" went on without this consumer: ${cause.message}`
   const remedy =
-    'Records that it did not finish in time come again. If the program works on a record for longer than ' +
-    'progressTimeoutMs, raise that.'
+    'It joins again when the records in progress are finished; restart the program if it hangs. Those records come ' +
+    'again. If a record needs longer than progressTimeoutMs, raise that.'
   return new StreamBusError(cause.name, message, { cause, remedy })
 }
 

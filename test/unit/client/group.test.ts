@@ -333,6 +333,58 @@ describe('a group', () => {
     })
   })
 
+  describe('with a call that hangs', () => {
+    let release: () => void
+    let isReleased: Promise<void>
+
+    beforeEach(() => {
+      isReleased = new Promise((resolve) => {
+        release = resolve
+      })
+    })
+
+    afterEach(() => release())
+
+    /** Resolves when the group has dropped a member that hangs in its first record. */
+    async function dropHanging(options: Partial<ConsumerOptions> = {}) {
+      await fill('orders', 2, 2)
+      const seen = new Set<string>()
+      const consumer = member({ sessionTimeoutMs: 3000, ...options })
+      const running = consumer.run({
+        eachRecord: (record) => {
+          seen.add(placeOf(record))
+          return isReleased
+        },
+      })
+      await until(() => seen.size === 1)
+      const joinCount = broker.requestCounts.get(Api.JoinGroup)
+      const warningCount = warnings.length
+      broker.coordinator.pass(20_000)
+      await until(() => warnings.length > warningCount)
+      // The broker has received what was sent before.
+      await client.admin().listBrokers()
+      expect(broker.requestCounts.get(Api.JoinGroup)).to.equal(joinCount)
+      return { consumer, running, seen }
+    }
+
+    it('joins again only when the call has ended, and reads to the end then', async () => {
+      const { running, seen } = await dropHanging({ untilEnd: true })
+      release()
+      await running
+      expect(seen.size).to.equal(4)
+    })
+
+    it('leaves all partitions to others, and does not join again once it is closed', async () => {
+      const { consumer, running } = await dropHanging()
+      expect(await readAll()).to.have.length(4)
+      const joinCount = broker.requestCounts.get(Api.JoinGroup)
+      await consumer.close()
+      release()
+      await running
+      expect(broker.requestCounts.get(Api.JoinGroup)).to.equal(joinCount)
+    })
+  })
+
   describe('with a record that fails', () => {
     const failing = (offset: number, seen: string[]) => (record: ConsumedRecord) => {
       if (record.partition === 0 && record.offset === offset) throw new Error('no such account')
