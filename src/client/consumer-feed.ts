@@ -36,6 +36,7 @@ import type { OnUnreadable } from './batch-reader.js'
 import { withCallerStack } from './caller-stack.js'
 import type { Connection, ConnectionUser } from './connection.js'
 import { type BatchTools, ConsumedBatch } from './consumed-batch.js'
+import type { CallTimes } from './processing/call-times.js'
 import { type OffsetLookUp, type StartPoint, startOffsets } from './start-point.js'
 import { listOffsetsCall, type Topics, unknownPartition } from './topics.js'
 
@@ -53,6 +54,8 @@ export interface FeedOptions {
 
 /** Decides what is read where the program does not. */
 export interface FeedDriver {
+  /** Where a run notes its calls, if they have a time limit. */
+  readonly callTimes?: CallTimes
   /** The program takes a record or batch: it has finished what it had of that partition. */
   taking(): void
   /** Whether the partitions are still ours. If not sure, it calls `hold` until it is. */

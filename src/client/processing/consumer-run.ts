@@ -245,11 +245,27 @@ export class ConsumerRun {
   }
 
   private async outcomeOf(result: Promise<unknown>, taken: Taken, item: Item): Promise<boolean> {
+    // Not through `timed`, which would cost each record another promise.
+    const times = this.feed.driver?.callTimes
+    const call = times?.begin(performance.now()) ?? 0
     try {
       await result
       return true
     } catch (error) {
       return this.tryAgain(taken, item, error)
+    } finally {
+      times?.end(call)
+    }
+  }
+
+  /** Waits for the program. The time counts towards `progressTimeoutMs`. */
+  private async timed<Result>(result: Result): Promise<Awaited<Result>> {
+    const times = this.feed.driver?.callTimes
+    const call = times?.begin(performance.now()) ?? 0
+    try {
+      return await result
+    } finally {
+      times?.end(call)
     }
   }
 
@@ -261,7 +277,7 @@ export class ConsumerRun {
       const waitMs = backoffMs(attempt - 1, backoff, Math.random())
       if (!(await this.pause(taken, waitMs))) return false
       try {
-        await this.callback(item as never)
+        await this.timed(this.callback(item as never))
         return true
       } catch (thrown) {
         error = thrown
@@ -302,7 +318,7 @@ export class ConsumerRun {
     attempts: number,
     records: Iterable<ConsumedRecord> | undefined,
   ): Promise<boolean> {
-    const decision = await this.options.onError?.(error, at)
+    const decision = await this.timed(this.options.onError?.(error, at))
     if (decision === 'skip') return true
     if (decision === 'stop') throw error
     let reason = error

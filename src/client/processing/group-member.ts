@@ -22,6 +22,7 @@ import {
 import type { Call, ConnectionUser } from '../connection.js'
 import type { FeedPart, FeedPlace, Taken } from '../consumer-feed.js'
 import type { ConsumedPlace, TopicPartition } from '../consumer-options.js'
+import { CallTimes } from './call-times.js'
 import { type ConsumerDriver, type DrivenConsumer, warn } from './consumer-driver.js'
 import { commitOffsets, joinGroup, leaveGroup, syncGroup } from './group-calls.js'
 import { GroupPartitions, keyOf } from './group-partitions.js'
@@ -51,6 +52,7 @@ const settledPollMs = 100
 const sureShare = 0.8
 
 export class GroupMember implements ConsumerDriver {
+  readonly callTimes = new CallTimes()
   private readonly consumer: DrivenConsumer
   private readonly settings: GroupSettings
   private readonly requests: PatientRequests
@@ -112,6 +114,8 @@ export class GroupMember implements ConsumerDriver {
       tick: (nowMs) => {
         this.nowMs = nowMs
         this.heartbeat.tick(nowMs, !feed.parts.some((part) => part.isInHand))
+        const longestMs = this.callTimes.longestMs(performance.now())
+        if (longestMs > this.settings.request.leaseMs) this.heartbeat.reportHanging(longestMs)
         this.storeSometimes(nowMs)
       },
       pushed: (api, body) => {

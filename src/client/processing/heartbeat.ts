@@ -44,6 +44,7 @@ export class Heartbeat {
   /** What the thread knows. */
   private notedAtMs = 0
   private isNotedAsWaiting = false
+  private isReporting = false
 
   constructor(connection: Connection, listener: HeartbeatListener) {
     this.connection = connection
@@ -127,6 +128,15 @@ export class Heartbeat {
     if (!connection.isReady) return
     this.sentAtMs = nowMs
     void this.send(member, nowMs - this.progressAtMs)
+  }
+
+  /** Reports a call that has run for too long. The thread can't see it while other calls make progress. */
+  reportHanging(forMs: number): void {
+    if (this.member === undefined || this.isReporting || !this.connection.isReady) return
+    this.isReporting = true
+    void this.send(this.member, forMs).then(() => {
+      this.isReporting = false
+    })
   }
 
   /** Never rejects. */

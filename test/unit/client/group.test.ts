@@ -374,6 +374,31 @@ describe('a group', () => {
       expect(seen.size).to.equal(4)
     })
 
+    for (const orderBy of ['key', 'partition'] as const) {
+      it(`loses its partitions although calls for another ${orderBy} go on`, async () => {
+        await fill('orders', 2, 1)
+        const lost: TopicPartition[] = []
+        const consumer = member({ progressTimeoutMs: 1500, onLost: (partitions) => void lost.push(...partitions) })
+        const running = consumer.run({
+          concurrency: 10,
+          orderBy,
+          eachRecord: async (record) => {
+            if (placeOf(record) === 'orders-0/0') await isReleased
+          },
+        })
+        while (lost.length === 0) {
+          await fill('orders', 2, 2)
+          await new Promise((resolve) => setTimeout(resolve, 50))
+        }
+        expect(namesOf(lost)).to.deep.equal(['orders-0', 'orders-1'])
+        expect(warnings[0]!.message).to.include('went on without this consumer')
+        expect(await readAll()).to.include('orders-0/0')
+        await consumer.close()
+        release()
+        await running
+      })
+    }
+
     it('leaves all partitions to others, and does not join again once it is closed', async () => {
       const { consumer, running } = await dropHanging()
       expect(await readAll()).to.have.length(4)
