@@ -12,7 +12,7 @@ import { type Broker, startBroker } from '../../src/broker/start-broker.js'
 import { type Client, connect, type ConsumedRecord } from '../../src/client/index.js'
 import { type CliOptions, type CliResult, runCli } from '../support/run-cli.js'
 
-const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
+const small = { journalMemoryBytes: 8 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
 
 describe('groups on the command line', function () {
   this.slow(5_000)
@@ -194,6 +194,24 @@ describe('groups on the command line', function () {
     expect(typo.stderr).to.equal('error: there is no group "move"\n  Did you mean "moved"?\n')
     expect(await succeed('group', 'delete', 'moved')).to.equal('deleted group moved\n')
     expect(await admin.listGroups({ prefix: 'moved' })).to.deep.equal([])
+  })
+
+  it('a record of nearly max.message.bytes becomes a dead letter, and can be sent back', async () => {
+    const topic = await newTopic(1, 1)
+    const deadLetters = `${topic}.dead`
+    const sizeBytes = 1_048_500
+    await client.producer().send({ topic, value: new Uint8Array(sizeBytes) })
+    const work = (eachRecord: (record: ConsumedRecord) => unknown) =>
+      client
+        .consumer({ topic, group: 'large', untilEnd: true, onWarning: () => {} })
+        .run({ eachRecord, retry: false, deadLetters })
+    await work(({ offset }) => {
+      if (offset === 1) throw new Error('no such customer')
+    })
+    await succeed('dead-letters', 'redrive', deadLetters)
+    const sizes: unknown[] = []
+    await work(({ value }) => sizes.push(value?.length))
+    expect(sizes).to.deep.equal([sizeBytes])
   })
 
   it('dead letters are counted by cause, shown, and sent back to the group that failed alone', async () => {

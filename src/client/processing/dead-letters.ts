@@ -19,6 +19,11 @@ export const deadLetterPrefix = 'dead-letter-'
 export const againHeader = `${deadLetterPrefix}again`
 /** Stacks and long messages are in the program's log. */
 const maxReasonLength = 1000
+/**
+ * The most that a topic may allow. The limit of the record's own topic is not enough: a letter has more headers, and
+ * the record may have been compressed there.
+ */
+const maxLetterBytes = 16 * 1024 * 1024
 
 /** What of the client is needed. */
 export interface DeadLetterClient {
@@ -45,7 +50,7 @@ export class DeadLetters {
    * still to do, so it does not expire.
    */
   async prepare(): Promise<void> {
-    const configs = { 'retention.ms': -1 }
+    const configs = { 'retention.ms': -1, 'max.message.bytes': maxLetterBytes }
     await this.client.admin().createTopic({ name: this.topic, ifNotExists: true, configs })
   }
 
