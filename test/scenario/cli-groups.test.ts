@@ -158,6 +158,21 @@ describe('groups on the command line', function () {
     expect(await succeed('consume', topic, '-g', 'stuck', '-q', '--until-end')).to.equal('0:2\n')
   })
 
+  it('describe advises a restart if the record that stopped a partition is deleted, and it works', async () => {
+    const topic = await newTopic(1, 4)
+    const consumer = client.consumer({ topic, group: 'expired', onWarning: () => void consumer.close() })
+    const eachRecord = ({ offset }: ConsumedRecord) => {
+      if (offset === 1) throw new TypeError('no such customer')
+    }
+    await consumer.run({ eachRecord, retry: false })
+    await client.admin().deleteRecords(topic, 0, 3)
+    const described = await succeed('group', 'describe', 'expired')
+    expect(described).to.contain('2 records from there on have been deleted').and.not.contain('reset-offsets')
+    expect(described).to.contain('Restart the consumers: they continue at offset 3.')
+    expect(await succeed('consume', topic, '-g', 'expired', '-q', '--until-end')).to.equal('0:3\n')
+    expect((await client.admin().describeGroup('expired')).partitions[0]!.stopped).to.equal(undefined)
+  })
+
   it('reset-offsets shows what it would do, then does it; delete forgets the group', async () => {
     const topic = await newTopic(2, 5)
     const admin = client.admin()

@@ -2,7 +2,7 @@
  * What `group describe` shows: how far behind in a sentence, why, then a line for each partition; 80 columns.
  * Runs on: main. Touches: nothing.
  */
-import { lagSentence, type LagTrack, plainWords } from '../../../native-free-core/client/lag-track.js'
+import { type LagSentence, lagSentence, type LagTrack, plainWords } from '../../../native-free-core/client/lag-track.js'
 import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription } from '../../client/index.js'
 import { type Cell, tableLines } from '../columns.js'
 import { quoted } from '../command-line.js'
@@ -28,7 +28,7 @@ const mostStopped = 3
 
 export function groupLines(group: GroupDescription, track: LagTrack, look: GroupLook): string[] {
   const { bold, yellow } = look.colours
-  const { tone, text } = lagSentence(track, group.members.length > 0)
+  const { tone, text } = headline(group, track)
   const sentence = `${printable(group.group)}: ${text}`
   return [
     bold(tone === 'warn' ? yellow(sentence) : sentence),
@@ -38,6 +38,15 @@ export function groupLines(group: GroupDescription, track: LagTrack, look: Group
     ...partitionTable(group, look),
     ...idleLine(group),
   ]
+}
+
+/** A stopped partition may have no lag: its record is new, or retention has deleted what waited. */
+function headline({ members, partitions }: GroupDescription, track: LagTrack): LagSentence {
+  const isRead = members.length > 0
+  const sentence = lagSentence(track, isRead)
+  const count = partitions.filter((one) => one.stopped !== undefined).length
+  if (count === 0 || !isRead || sentence.tone !== 'calm') return sentence
+  return { tone: 'warn', text: `${countText(count)} ${count === 1 ? 'partition has' : 'partitions have'} stopped` }
 }
 
 /** What people know it by: its fixed name, or its program, with enough of the id to tell several apart. */
@@ -60,18 +69,34 @@ function busyLines({ members, partitions }: GroupDescription): string[] {
 /** What to type so that the group goes on. */
 function stoppedLines({ group, partitions }: GroupDescription, { colours, typed }: GroupLook): string[] {
   const stopped = partitions.filter((one) => one.stopped !== undefined)
-  const lines = stopped.slice(0, mostStopped).flatMap(({ topic, partition, committedOffset, stopped: why }) => {
-    const place = `--topic ${quoted(topic)} --partition ${partition} --to ${committedOffset + 1}`
+  const lines = stopped.slice(0, mostStopped).flatMap((one) => {
+    const { topic, partition, committedOffset, stopped: why } = one
     return [
       '',
       colours.red(`${printable(topic)} partition ${partition} has stopped at offset ${committedOffset}:`),
       `  ${printable(why ?? '')}`,
-      '  Fix the cause and restart the consumers. To skip the record, stop them and run:',
-      `  ${typed} group reset-offsets ${quoted(group)} ${place}`,
+      ...remedyLines(group, one, typed),
     ]
   })
   const more = stopped.length - mostStopped
   return more > 0 ? [...lines, '', `${more} more partitions have stopped; --json names all`] : lines
+}
+
+function remedyLines(group: string, stopped: GroupPartitionDescription, typed: string): string[] {
+  const { topic, partition, committedOffset, logStartOffset } = stopped
+  const deletedCount = logStartOffset - committedOffset
+  if (deletedCount > 0) {
+    const records = deletedCount === 1 ? 'That record has' : `${countText(deletedCount)} records from there on have`
+    return [
+      `  ${records} been deleted in the meantime.`,
+      `  Restart the consumers: they continue at offset ${logStartOffset}.`,
+    ]
+  }
+  const place = `--topic ${quoted(topic)} --partition ${partition} --to ${committedOffset + 1}`
+  return [
+    '  Fix the cause and restart the consumers. To skip the record, stop them and run:',
+    `  ${typed} group reset-offsets ${quoted(group)} ${place}`,
+  ]
 }
 
 /** `12 s`; `0` where nothing waits. */

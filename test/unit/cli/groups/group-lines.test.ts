@@ -75,6 +75,12 @@ describe('group describe', () => {
     expect(text).to.contain('\n  streambus group reset-offsets shop --topic orders --partition 3 --to 101\n')
   })
 
+  it('never says that a group with a stopped partition keeps up', () => {
+    const stopped = [partition(0, 0, 0, 'a-id'), partition(1, 400, 1, 'a-id')].map((one) => ({ ...one, stopped: 'no' }))
+    expect(linesOf(group([member('a')], stopped.slice(0, 1)))[0]).to.equal('shop: 1 partition has stopped')
+    expect(linesOf(group([member('a')], stopped))[0]).to.equal('shop: 2 partitions have stopped')
+  })
+
   it('counts what does not fit, and names members without a partition', () => {
     const many = Array.from({ length: 9 }, (_, index) => partition(index, index * 1000, index))
     const lines = linesOf(group([{ ...member('idle'), partitions: [] }], many))
