@@ -19,6 +19,7 @@ import type { Tap } from '../../native-free-core/frontend/figures/attachments.js
 import type { SeenConnection } from '../../native-free-core/frontend/figures/connection-state.js'
 import { everyCodec } from '../../native-free-core/frontend/plain-batches.js'
 import type { Guard } from '../../native-free-core/frontend/guard.js'
+import { endForbiddenFetches } from '../../native-free-core/frontend/operations/fetch.js'
 import { endForbidden } from '../../native-free-core/frontend/operations/subscribe.js'
 import { nobody, type Principal, senderOf } from '../../native-free-core/frontend/principal.js'
 import type { ProduceOutcome } from '../../native-free-core/frontend/shard-proxy.js'
@@ -196,7 +197,10 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     }
     const wasAuthenticated = this.isAuthenticated
     this.principal = principal
-    if (wasAuthenticated) return endForbidden(this.guard, this)
+    if (wasAuthenticated) {
+      endForbiddenFetches(this.guard, this, this.fetches)
+      return endForbidden(this.guard, this)
+    }
     this.socket.trust()
     this.origin.onAuthenticated(this)
   }

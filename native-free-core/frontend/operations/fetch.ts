@@ -21,6 +21,18 @@ const row = rowOf('Fetch')
 /** Before the batches: the message's head, then high watermark, log start offset and length. */
 const headBytes = messageHeaderBytes + 8 + 8 + 4
 
+/** Ends the unanswered fetches of topics that the caller may no longer read. */
+export function endForbiddenFetches(guard: Guard, caller: Caller, fetches: Iterable<Fetch>): void {
+  const { authorize, cluster, router } = guard.context
+  for (const one of fetches) {
+    const name = cluster.image().partitionById(one.partitionId)?.topic.name ?? ''
+    if (authorize(caller.principal, row.operation, row.resource, name)) continue
+    guard.logRefusal(caller, row, name)
+    router.fetches.cancel(one)
+    one.sink.onFetchError(errorTable.TOPIC_AUTHORIZATION_FAILED.code, -1, -1)
+  }
+}
+
 export const fetch = {
   name: 'Fetch',
   json: {

@@ -272,6 +272,28 @@ for (const frontEnd of frontEnds) {
         expect(fixture.gateway.subscriptionCount).to.equal(0)
       })
 
+      for (const [lost, narrowed] of [
+        ['topic', entry('reader', ['consume'], ['elsewhere.'])],
+        ['role', entry('reader', ['produce'], ['t'])],
+      ] as const) {
+        it(`ends the waiting fetches of a token that lost its ${lost}, and no others`, async () => {
+          await open()
+          const { client: admin } = await fixture.authenticate(tokens.admin.token)
+          const { client } = await fixture.authenticate(tokens.reader.token)
+          const { client: text } = await fixture.authenticate(tokens.reader.token, json)
+          const waiting = { offset: 0, minBytes: 1, maxWaitMs: 30_000 }
+          const allowed = admin.fetch({ ...fetchAll, ...waiting })
+          const refused = client.fetch({ ...fetchAll, ...waiting })
+          const refusedText = text.json({ op: 'fetch', topic: 't', partition: 0, ...waiting })
+          await Promise.all([admin.ask('Ping'), client.ask('Ping'), text.json({ op: 'ping' })])
+          fixture.gateway.replaceTokens(new TokenTable([entry('admin', ['admin'], []), narrowed], tokenHashing))
+          await admin.produce(0, batchOf(1))
+          expect((await refused).error?.code).to.equal(codeOf('TOPIC_AUTHORIZATION_FAILED'))
+          expect((await refusedText)['error']).to.include({ name: 'TOPIC_AUTHORIZATION_FAILED' })
+          expect((await allowed).error).to.equal(undefined)
+        })
+      }
+
       it('takes another token on an open connection', async () => {
         await open()
         const { client } = await fixture.authenticate(tokens.reader.token)
