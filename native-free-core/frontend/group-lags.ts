@@ -27,6 +27,12 @@ const mostPartitions = 5
 type Lag = Pick<PartitionLag, 'lagMs' | 'lagRecords'>
 const worstFirst = (one: Lag, other: Lag): number => other.lagMs - one.lagMs || other.lagRecords - one.lagRecords
 
+const noLag: Lag = { lagRecords: 0, lagMs: 0 }
+
+function sumOf(one: Lag, other: Lag): Lag {
+  return { lagRecords: one.lagRecords + other.lagRecords, lagMs: Math.max(one.lagMs, other.lagMs) }
+}
+
 /** How far behind a member of a group is, in the partitions that it owns. */
 export interface MemberLag {
   readonly group: string
@@ -43,6 +49,8 @@ export class GroupLags {
   private readonly guard: Guard
   private known = new Map<string, GroupLagSummary>()
   private readonly partitions = new WeakMap<GroupLagSummary, readonly PartitionLag[]>()
+  /** The lag in each topic in which a group is behind. */
+  private readonly topics = new WeakMap<GroupLagSummary, ReadonlyMap<string, Lag>>()
   /** Those that are late, by their id. */
   private late = new Map<string, MemberLag>()
   /** Members that connections speak for. */
@@ -56,13 +64,24 @@ export class GroupLags {
     this.guard = guard
   }
 
-  /** Those that `isWanted` accepts, the furthest behind first. */
-  worst(limit: number, isWanted: (group: string) => boolean = () => true): GroupLagSummary[] {
+  /** Those that `isWanted` accepts, the furthest behind first. Only topics that `isVisible` accepts count. */
+  worst(
+    limit: number,
+    isWanted: (group: string) => boolean = () => true,
+    isVisible?: (topic: string) => boolean,
+  ): GroupLagSummary[] {
     this.wake()
     return Array.from(this.known.values())
       .filter(({ group }) => isWanted(group))
+      .map((summary) => (isVisible === undefined ? summary : this.visiblePart(summary, isVisible)))
       .sort(worstFirst)
       .slice(0, limit)
+  }
+
+  private visiblePart(summary: GroupLagSummary, isVisible: (topic: string) => boolean): GroupLagSummary {
+    let sum = noLag
+    for (const [topic, lag] of this.topics.get(summary) ?? []) if (isVisible(topic)) sum = sumOf(sum, lag)
+    return { ...summary, ...sum }
   }
 
   /** The partitions that are furthest behind in a group that `worst` has returned. */
@@ -159,6 +178,9 @@ export class GroupLags {
     const summary = { group, lagRecords, lagMs, sampledMs: this.guard.context.loop.timeMs() }
     const behind = partitions.filter((one) => one.lagRecords > 0)
     this.partitions.set(summary, behind.sort(worstFirst).slice(0, mostPartitions))
+    const topics = new Map<string, Lag>()
+    for (const one of behind) topics.set(one.topic, sumOf(topics.get(one.topic) ?? noLag, one))
+    this.topics.set(summary, topics)
     return summary
   }
 }

@@ -15,6 +15,7 @@ import { ByteReader } from '../bytes/byte-reader.js'
 import { ByteWriter } from '../bytes/byte-writer.js'
 import { type GroupProgress, groupProgressApi, writeGroupProgress } from '../coordinator/group-progress.js'
 import type { Effects, Machine, MachineReply, MachineRequest, TopicView, WalkedSlice } from '../coordinator/machine.js'
+import { partialDescriptionApi, partialDescriptionRequest } from '../coordinator/partial-description.js'
 import type { SharedRoom } from '../coordinator/shared-room.js'
 import { errorTable } from '../errors/error-table.js'
 import { StreamBusError } from '../errors/streambus-error.js'
@@ -22,7 +23,7 @@ import { type RecordBatchView, RecordReader } from '../log/record-batch.js'
 import * as codecs from '../protocol/codecs.generated.js'
 import { Deadlines } from './deadlines.js'
 import type { Group } from './group.js'
-import { describeGroup, kindOf, stateOf } from './group-description.js'
+import { describeGroup, kindOf, stateOf, type Viewer } from './group-description.js'
 import { decodeRecord } from './group-records.js'
 import { GroupStore } from './group-store.js'
 import { LongWork, type Work } from './long-work.js'
@@ -201,6 +202,12 @@ export class GroupCoordinator implements Machine {
         this.work.doSoon(this.describeAndReply(group, request.ticket))
         return undefined
       }
+      case partialDescriptionApi: {
+        const { group, prefixes } = partialDescriptionRequest.read(body)
+        const viewer = { principal: request.principal, prefixes }
+        this.work.doSoon(this.describeAndReply(this.store.named(group), request.ticket, viewer))
+        return undefined
+      }
       case groupProgressApi:
         return this.encoded(writeGroupProgress, this.progress(codecs.readDescribeGroupRequest(body).group))
       case codecs.Api.ListGroups:
@@ -239,8 +246,8 @@ export class GroupCoordinator implements Machine {
     return { offsets: this.offsets.fetch({ group: id, topicIds: [] }), members }
   }
 
-  private *describeAndReply(group: Group, ticket: number): Work {
-    const json = yield* describeGroup(group, this.topics, this.clock.steadyMs, new Pace())
+  private *describeAndReply(group: Group, ticket: number, viewer?: Viewer): Work {
+    const json = yield* describeGroup(group, this.topics, this.clock.steadyMs, new Pace(), viewer)
     const body = this.encoded(codecs.writeDescribeGroupResponse, { json })
     this.replies.push({ ticket, code: 0, message: '', body })
   }

@@ -5,6 +5,7 @@
 import { encodeUtf8 } from '../bytes/utf8.js'
 import { fixedLimits } from '../config/fixed-limits.js'
 import type { TopicView } from '../coordinator/machine.js'
+import { isReservedTopicName } from '../metadata/internal-topics.js'
 import type { Group } from './group.js'
 import type { Pace } from './pace.js'
 import { type Member, textBytesOf } from './member.js'
@@ -27,16 +28,36 @@ export function kindOf({ membership }: Group): 'consumer' | 'name' | 'offsets' {
   return membership.epoch === 0 ? 'offsets' : 'consumer'
 }
 
-/** In pieces: members that come or go meanwhile may be in it or not. */
+/** A principal that may see only the topics with these prefixes. */
+export interface Viewer {
+  readonly principal: string
+  readonly prefixes: readonly string[]
+}
+
+function seesTopic({ prefixes }: Viewer, name: string): boolean {
+  return prefixes.some((prefix) => (prefix === '*' ? !isReservedTopicName(name) : name.startsWith(prefix)))
+}
+
+/** The pattern of another principal may spell out the name of any topic. */
+function seesPattern({ principal, prefixes }: Viewer, { facts }: Member): boolean {
+  return facts.principal === principal || prefixes.includes('*')
+}
+
+/** In pieces: members that come or go meanwhile may be in it or not. Without a viewer, it shows everything. */
 export function* describeGroup(
   group: Group,
   topics: TopicView,
   steadyMs: number,
   pace: Pace,
+  viewer?: Viewer,
 ): Generator<undefined, Uint8Array> {
   const { id, membership } = group
+  const isVisible = (topic: string): boolean => viewer === undefined || seesTopic(viewer, topic)
   const rowsOf = (set: PartitionSet): object[] =>
-    set.rows().map(({ topicId, partitions }) => ({ topic: topics.topicById(topicId)?.name ?? topicId, partitions }))
+    set
+      .rows()
+      .map(({ topicId, partitions }) => ({ topic: topics.topicById(topicId)?.name ?? topicId, partitions }))
+      .filter(({ topic }) => isVisible(topic))
   let textBytes = 0
   const described = (member: Member): object => {
     const { target, assigned } = member
@@ -54,8 +75,8 @@ export function* describeGroup(
       address: facts.address,
       principal: facts.principal,
       labels: Object.fromEntries(facts.labels.map(({ name, value }) => [name, value])),
-      topics: facts.topics,
-      pattern: facts.pattern,
+      topics: facts.topics.filter(isVisible),
+      pattern: viewer === undefined || seesPattern(viewer, member) ? facts.pattern : '',
       epoch: member.epoch,
       isAway: member.isAway,
       assigned: rowsOf(assigned),
@@ -79,7 +100,7 @@ export function* describeGroup(
     epoch: membership.epoch,
     targetEpoch: membership.targetEpoch,
     emptySinceMs: membership.emptySinceMs,
-    committedOffsets: group.offsets.size,
+    committedOffsets: group.offsets.sizeOf(isVisible),
   }
   return encodeUtf8(`${JSON.stringify(facts).slice(0, -1)},"members":[${members.join()}]}`)
 }

@@ -36,6 +36,13 @@ export class OffsetTable {
     return this.count
   }
 
+  /** Counts the offsets of the topics that `isWanted` accepts. */
+  sizeOf(isWanted: (topicName: string) => boolean): number {
+    let count = 0
+    for (const [topicName, { size }] of this.topics) if (isWanted(topicName)) count += size
+    return count
+  }
+
   /** Characters of all texts. */
   get metadataLength(): number {
     return this.textLength

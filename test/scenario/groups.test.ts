@@ -323,4 +323,46 @@ describe('consumer groups on a broker', () => {
     expect((await shop.ask('FetchOffsets', { group: 'shop-3', topicIds: [] })).offsets).to.have.lengthOf(1)
     for (const one of [shop, other]) one.raw.ws.terminate()
   })
+
+  it('show only its own topics to each principal that shares them', async () => {
+    const tokensFile = join(folder, 'shared.yaml')
+    const roles = ['admin', 'consume', 'produce']
+    const tokens = roles.map(() => createToken())
+    const entries = roles.map((role, index) => ({
+      name: role,
+      tokenHash: `sha256:${tokens[index]!.tokenHash}`,
+      roles: [role],
+      ...(role === 'admin' ? {} : { topics: ['open', 'shop'] }),
+    }))
+    writeFileSync(tokensFile, JSON.stringify(entries), { mode: 0o600 })
+    await crash({ tokensFile, dataFolder: join(folder, 'shared') })
+    client = await GroupClient.open(broker, tokens[0]!.token)
+    const admin = await connect({ server: `127.0.0.1:${broker.port}`, token: tokens[0]!.token })
+    const ids: string[] = []
+    for (const name of ['open', 'secret']) {
+      ids.push((await admin.admin().createTopic({ name, partitions: 1 })).topicId)
+      await admin.producer().send({ topic: name, value: name })
+      await commit('shop', [{ ...offset(0, 0), topicId: ids.at(-1)!, metadata: name }])
+    }
+    await admin.close()
+    await client.join('a', { topics: ['open', 'secret'], pattern: 'secret.*', sessionTimeoutMs: 120_000 })
+    for (const [index, role] of roles.entries()) {
+      const asker = await GroupClient.open(broker, tokens[index]!.token)
+      const topics = role === 'admin' ? ['open', 'secret'] : ['open']
+      const text = Buffer.from((await asker.ask('DescribeGroup', { group: 'shop' })).json).toString()
+      expect(text.includes('secret'), text).to.equal(role === 'admin')
+      expect(JSON.parse(text)).to.deep.nested.include({
+        committedOffsets: topics.length,
+        'members[0].topics': topics,
+        'members[0].assigned.length': topics.length,
+      })
+      for (const topicIds of [[], ids]) {
+        const { offsets } = await asker.ask('FetchOffsets', { group: 'shop', topicIds })
+        expect(offsets.map(({ metadata }) => metadata)).to.deep.equal(topics)
+      }
+      const lag = await until(async () => (await asker.ask('GroupLags', { prefix: '', limit: 0 })).groups[0])
+      expect(lag.lagRecords).to.equal(topics.length)
+      asker.raw.ws.terminate()
+    }
+  })
 })

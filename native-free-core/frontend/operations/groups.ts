@@ -6,6 +6,7 @@
 import { ByteReader } from '../../bytes/byte-reader.js'
 import { ByteWriter } from '../../bytes/byte-writer.js'
 import { decodeUtf8 } from '../../bytes/utf8.js'
+import { partialDescriptionApi, partialDescriptionRequest } from '../../coordinator/partial-description.js'
 import { StreamBusError } from '../../errors/streambus-error.js'
 import type { PartitionPlace } from '../../metadata/metadata-image.js'
 import { refusals } from '../../group/refusals.js'
@@ -233,10 +234,23 @@ export const commitOffsets: GroupOperation<codecs.CommitOffsetsRequest> = ofMemb
   },
 })
 
+const fetchAllOffsets = ofOneGroup('FetchOffsets', FetchOffsets.request, ({ groups }) =>
+  groups.isEmpty ? encoded(FetchOffsets.response, { offsets: [] }) : undefined,
+)
+
 export const fetchOffsets: GroupOperation<codecs.FetchOffsetsRequest> = {
-  ...ofOneGroup('FetchOffsets', FetchOffsets.request, ({ groups }) =>
-    groups.isEmpty ? encoded(FetchOffsets.response, { offsets: [] }) : undefined,
-  ),
+  ...fetchAllOffsets,
+  async run(guard, caller, asked) {
+    const answer = await fetchAllOffsets.run(guard, caller, asked)
+    if (caller.principal.isAdmin) return answer
+    const { authorize, cluster } = guard.context
+    const { offsets } = FetchOffsets.response.read(new ByteReader(answer))
+    const visible = offsets.filter(({ topicId }) => {
+      const name = cluster.image().topicById(topicId)?.name
+      return name !== undefined && authorize(caller.principal, 'describe', 'topic', name)
+    })
+    return visible.length === offsets.length ? answer : encoded(FetchOffsets.response, { offsets: visible })
+  },
   json: {
     rules: { group, topic },
     read(fields, guard, caller) {
@@ -267,7 +281,11 @@ export const describeGroup: GroupOperation<codecs.DescribeGroupRequest> = {
     refuseUnknownGroup(guard, caller, request)
     // A large group takes milliseconds of its shard. One at a time: requests of others come in between.
     return guard.descriptions.run(senderOf(caller), () => {
-      const answer = guard.groups.askInOrder(caller, describeRow.api, request.group, body)
+      const { isAdmin, topics: prefixes } = caller.principal
+      const [api, question] = isAdmin
+        ? [describeRow.api, body]
+        : [partialDescriptionApi, encoded(partialDescriptionRequest, { ...request, prefixes })]
+      const answer = guard.groups.askInOrder(caller, api, request.group, question)
       guard.context.router.flushShards()
       return answer
     })
@@ -327,7 +345,8 @@ export const groupLags: Operation<codecs.GroupLagsRequest, codecs.GroupLagsRespo
     const { authorize } = guard.context
     const isWanted = (group: string): boolean =>
       group.startsWith(prefix) && authorize(caller.principal, lagsRow.operation, lagsRow.resource, group)
-    const groups = guard.lags.worst(Math.min(limit || mostLags, mostLags), isWanted)
+    const isVisible = (name: string): boolean => authorize(caller.principal, 'describe', 'topic', name)
+    const groups = guard.lags.worst(Math.min(limit || mostLags, mostLags), isWanted, isVisible)
     return { groups, isWhole: guard.lags.isWhole || guard.groups.isEmpty }
   },
 }
