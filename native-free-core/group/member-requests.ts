@@ -12,7 +12,7 @@ import type { Group } from './group.js'
 import type { GroupStore } from './group-store.js'
 import { checkGroupName, factsOf } from './join-facts.js'
 import type { LongWork } from './long-work.js'
-import { type Member, type MemberFacts, textBytesOf } from './member.js'
+import { mayRead, type Member, type MemberFacts, textBytesOf } from './member.js'
 import type { News } from './news.js'
 import { PartitionMap } from './partition-map.js'
 import type { PatternCache } from './pattern-cache.js'
@@ -58,7 +58,7 @@ export class MemberRequests {
   }
 
   /** Throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, FENCED_MEMBER_EPOCH or GROUP_AUTHORIZATION_FAILED. */
-  find({ group: id, memberId, memberEpoch }: MemberNamed, principal: string): Found {
+  find({ group: id, memberId, memberEpoch }: MemberNamed, { principal, readable }: MachineRequest): Found {
     const group = this.parts.store.get(id)
     if (group?.isDeleting === true) throw refusals.beingDeleted(id)
     const member = group?.membership.members.get(memberId)
@@ -70,7 +70,27 @@ export class MemberRequests {
     if (member.facts.principal !== principal) throw refusals.otherPrincipal(id, memberId)
     if (memberEpoch > member.epoch) throw refusals.fencedMember(id, memberId, memberEpoch, member.epoch)
     member.lastSeenMs = this.parts.clock.steadyMs
+    if (!isSameList(readable, member.facts.readable)) this.changeRights(group, member, readable)
     return { group, member }
+  }
+
+  /** Fences a member that reads a forbidden topic. If it were asked to give it up, it could stall for days. */
+  private changeRights(group: Group, member: Member, readable: readonly string[]): void {
+    if (this.holdsForbidden(member, readable) || member.facts.topics.some((topic) => !mayRead(readable, topic))) {
+      this.remove(group, member)
+      throw refusals.lostRights(group.id, member.id)
+    }
+    group.membership.join(member.id, { ...member.facts, readable: [...readable] })
+    this.parts.work.assign(group, false)
+  }
+
+  private holdsForbidden({ assigned, revoking }: Member, readable: readonly string[]): boolean {
+    return [...assigned.rows(), ...revoking.rows()].some(({ topicId }) => this.isForbidden(topicId, readable))
+  }
+
+  private isForbidden(topicId: Uuid, readable: readonly string[]): boolean {
+    const topic = this.parts.topics.topicById(topicId)
+    return topic !== undefined && !mayRead(readable, topic.name)
   }
 
   join(request: MachineRequest, join: codecs.JoinGroupRequest): codecs.JoinGroupResponse {
@@ -86,6 +106,7 @@ export class MemberRequests {
       throw refusals.otherPrincipal(join.group, join.memberId)
     }
     const group = store.ensure(join.group)
+    if (same !== undefined && this.holdsForbidden(same, facts.readable)) group.membership.remove(same)
     const member = group.membership.join(join.memberId, facts)
     if (join.instanceId === onlyInstance) group.membership.keepForever()
     member.owner = request.owner
@@ -122,7 +143,7 @@ export class MemberRequests {
   }
 
   sync(request: MachineRequest, sync: codecs.SyncGroupRequest): codecs.SyncGroupResponse {
-    const { group, member } = this.find(sync, request.principal)
+    const { group, member } = this.find(sync, request)
     const { membership } = group
     member.owner = request.owner
     const held = new PartitionMap<true>()
@@ -156,8 +177,11 @@ export class MemberRequests {
     const isKnown = (topicId: Uuid, partition: number): boolean => held?.has(topicId, partition) === true
     const mayTake = (topicId: Uuid, partition: number): boolean =>
       isKnown(topicId, partition) || room.take(topicId, partition)
+    // The target may be older than the member's rights.
+    const mayGet = (topicId: Uuid, partition: number): boolean =>
+      !this.isForbidden(topicId, member.facts.readable) && mayTake(topicId, partition)
     // A member that missed an answer doesn't know what it should hold: only what it lists counts.
-    group.membership.reconcile(member, heldEpoch === member.epoch ? held : undefined, mayTake)
+    group.membership.reconcile(member, heldEpoch === member.epoch ? held : undefined, mayGet)
     room.clear()
     const assigned: codecs.AssignedPartition[] = []
     for (const { topicId, partitions } of member.assigned.rows()) {
@@ -177,7 +201,7 @@ export class MemberRequests {
   }
 
   heartbeat(request: MachineRequest, heartbeat: codecs.GroupHeartbeatRequest): codecs.GroupHeartbeatResponse {
-    const { group, member } = this.find(heartbeat, request.principal)
+    const { group, member } = this.find(heartbeat, request)
     const { leaseMs } = member.facts
     member.idleMs = heartbeat.idleMs
     if (leaseMs > 0 && heartbeat.idleMs > leaseMs) {
@@ -194,7 +218,7 @@ export class MemberRequests {
     const present = this.parts.store.get(leave.group)?.membership.members.get(leave.memberId)
     // It asks again because the answer was lost, or its session has ended: it is out, as it wants to be.
     if (present === undefined || present.isAway) return
-    const { group, member } = this.find(leave, request.principal)
+    const { group, member } = this.find(leave, request)
     if (member.facts.instanceId === '') this.remove(group, member, true)
     else group.membership.leave(member)
   }
@@ -207,6 +231,12 @@ export class MemberRequests {
     work.assign(group, mayBeNow)
     store.deleteIfVoid(group)
   }
+}
+
+function isSameList(one: readonly string[], other: readonly string[]): boolean {
+  if (one.length !== other.length) return false
+  for (let index = 0; index < one.length; index++) if (one[index] !== other[index]) return false
+  return true
 }
 
 /** Counts new partitions of an answer, and the texts with their offsets. */

@@ -93,6 +93,11 @@ export class Member {
   }
 }
 
+/** Whether one of the prefixes covers the topic. Front ends check the rights to the broker's own topics. */
+export function mayRead(readable: readonly string[], topic: string): boolean {
+  return readable.some((prefix) => prefix === '*' || topic.startsWith(prefix))
+}
+
 /** Roughly what the texts of a member take on the heap. */
 export function textBytesOf({ topics, labels, clientName, pattern }: MemberFacts): number {
   const texts = topics.reduce((sum, topic) => sum + topic.length + 20, clientName.length + pattern.length)

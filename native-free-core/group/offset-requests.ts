@@ -26,7 +26,7 @@ export class OffsetRequests {
   commit(request: MachineRequest, commit: codecs.CommitOffsetsRequest): codecs.PartitionProblem[] {
     const { store } = this.parts
     const isMember = commit.memberId !== ''
-    const member = isMember ? this.members.find(commit, request.principal).member : undefined
+    const member = isMember ? this.members.find(commit, request).member : undefined
     if (!isMember) this.checkReset(commit.group, request.principal)
     const problems: codecs.PartitionProblem[] = []
     for (const one of commit.offsets) {

@@ -7,7 +7,7 @@ import type { Uuid } from '../bytes/uuid.js'
 import { fixedLimits } from '../config/fixed-limits.js'
 import type { TopicView } from '../coordinator/machine.js'
 import type { TopicImage } from '../metadata/metadata-image.js'
-import type { MemberFacts } from './member.js'
+import { mayRead, type MemberFacts } from './member.js'
 import type { Pace } from './pace.js'
 import { refusals } from './refusals.js'
 import { maxPatternStates, PatternProblem, TopicPattern } from './topic-pattern.js'
@@ -103,10 +103,9 @@ export class PatternCache {
     // It was checked when its member joined, perhaps by a release that accepted more.
     if (!this.isValid(pattern)) return found
     let compiled: TopicPattern | undefined
-    const mayRead = (name: string): boolean => readable.some((prefix) => prefix === '*' || name.startsWith(prefix))
     for (const topic of this.topics.topics) {
       if (pace.isDue(1)) yield
-      if (topic.isInternal === true || !mayRead(topic.name)) continue
+      if (topic.isInternal === true || !mayRead(readable, topic.name)) continue
       const number = this.numberOf(topic)
       let answer = this.knownOf(pattern, number)[number]!
       if (answer === unknown) {

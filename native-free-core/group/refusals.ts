@@ -52,6 +52,12 @@ export const refusals = {
   otherPrincipal: (group: string, memberId: string): StreamBusError =>
     new StreamBusError('GROUP_AUTHORIZATION_FAILED', `member ${shown(memberId)} of group ${shown(group)} is another's`),
 
+  lostRights: (group: string, memberId: string): StreamBusError =>
+    new StreamBusError(
+      'FENCED_MEMBER_EPOCH',
+      `member ${shown(memberId)} of group ${shown(group)} has a topic that its principal may no longer read`,
+    ),
+
   noProgress: (group: string, memberId: string, idleMs: number, leaseMs: number): StreamBusError =>
     new StreamBusError(
       'FENCED_MEMBER_EPOCH',

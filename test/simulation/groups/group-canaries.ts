@@ -62,12 +62,12 @@ export const groupCanaries: readonly GroupCanary[] = [
         patch(EpochMembership.prototype, 'mayCommit', () => () => true),
         patch(MemberRequests.prototype, 'find', (real) => {
           const find = real as Method
-          return function (this: MemberRequests, of: { readonly group: string }, principal: unknown): unknown {
+          return function (this: MemberRequests, of: { readonly group: string }, request: unknown): unknown {
             const { store } = (this as unknown as { readonly parts: CoordinatorParts }).parts
             const group = store.get(of.group)
             const [member] = group?.membership.members.values() ?? []
             if ('offsets' in of && member !== undefined) return { group, member }
-            return find.call(this, of, principal)
+            return find.call(this, of, request)
           }
         }),
       ]

@@ -312,6 +312,50 @@ describe('GroupCoordinator', () => {
       expect(a.sync().assigned.length).to.equal(2)
     })
 
+    for (const [how, join] of [
+      ['pattern', { topics: [], pattern: '.*' }],
+      ['name', {}],
+    ] as const) {
+      for (const request of ['heartbeat', 'sync', 'commit'] as const) {
+        it(`that a member reads by ${how} are free at its next ${request} after it lost the right`, () => {
+          const [a, b] = [new Client('a'), new Client('b')]
+          a.join(join)
+          b.join()
+          fixture.readable = ['other']
+          expect(() => a[request](0, 1))
+            .to.throw(/no longer read/)
+            .with.property('name', 'FENCED_MEMBER_EPOCH')
+          fixture.readable = ['*']
+          fixture.settle()
+          expect(b.sync().assigned.length).to.equal(4)
+        })
+      }
+    }
+
+    it('are free when a member that lost the right joins again', () => {
+      const a = new Client('a')
+      a.join({ topics: [], pattern: '.*' })
+      fixture.readable = ['other']
+      expect(a.join({ topics: [], pattern: '.*' })).to.deep.equal([])
+      fixture.readable = ['*']
+      expect(new Client('b').join().length).to.equal(4)
+    })
+
+    it('are found by a pattern with the rights that the principal has now', () => {
+      const a = new Client('a')
+      a.join({ topics: [], pattern: '.*' })
+      fixture.readable = ['orders']
+      fixture.topics.set('secret', 1)
+      fixture.topicsChanged()
+      expect(a.sync().assigned.length).to.equal(4)
+      fixture.settle()
+      expect(a.sync().isStable).to.equal(true)
+      fixture.readable = ['orders', 'secret']
+      a.heartbeat()
+      fixture.settle()
+      expect(a.sync().assigned.length).to.equal(5)
+    })
+
     it('are refused in a pattern that is no regular expression', () => {
       expect(() => new Client('a').join({ pattern: '(' })).to.throw(/"\(" can't be used/)
     })
