@@ -105,6 +105,10 @@ export class MemberRequests {
     if (same !== undefined && same.facts.principal !== request.principal) {
       throw refusals.otherPrincipal(join.group, join.memberId)
     }
+    const holder = known?.membership.withInstance(join.instanceId)
+    if (holder !== undefined && holder.facts.principal !== request.principal) {
+      throw refusals.instanceOfOther(join.group, join.instanceId)
+    }
     const group = store.ensure(join.group)
     if (same !== undefined && this.holdsForbidden(same, facts.readable)) group.membership.remove(same)
     const member = group.membership.join(join.memberId, facts)

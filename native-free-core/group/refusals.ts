@@ -52,6 +52,12 @@ export const refusals = {
   otherPrincipal: (group: string, memberId: string): StreamBusError =>
     new StreamBusError('GROUP_AUTHORIZATION_FAILED', `member ${shown(memberId)} of group ${shown(group)} is another's`),
 
+  instanceOfOther: (group: string, instanceId: string): StreamBusError =>
+    new StreamBusError(
+      'GROUP_AUTHORIZATION_FAILED',
+      `the instance id ${shown(instanceId)} of group ${shown(group)} belongs to another principal`,
+    ),
+
   lostRights: (group: string, memberId: string): StreamBusError =>
     new StreamBusError(
       'FENCED_MEMBER_EPOCH',

@@ -208,6 +208,21 @@ describe('GroupCoordinator', () => {
       }
     })
 
+    it('keep their instance id when another principal asks for it', () => {
+      const a = new Client('a')
+      a.join({ instanceId: 'pod-1' })
+      fixture.principal = 'thief'
+      expect(() => new Client('b').join({ instanceId: 'pod-1' }))
+        .to.throw(/"pod-1" .* another principal/)
+        .with.property('name', 'GROUP_AUTHORIZATION_FAILED')
+      expect(fixture.writtenBytes).to.equal(0)
+      fixture.principal = 'p'
+      expect(a.sync().assigned.length).to.equal(4)
+      fixture.pass(10_001)
+      fixture.principal = 'heir'
+      expect(new Client('b').join({ instanceId: 'pod-1' }).length).to.equal(4)
+    })
+
     it('have a whole session after a restart of the coordinator, and their partitions', () => {
       const a = new Client('a')
       a.join()
