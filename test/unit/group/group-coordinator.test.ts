@@ -208,6 +208,21 @@ describe('GroupCoordinator', () => {
       }
     })
 
+    it('keep their instance id when another principal asks for it', () => {
+      const a = new Client('a')
+      a.join({ instanceId: 'pod-1' })
+      fixture.principal = 'thief'
+      expect(() => new Client('b').join({ instanceId: 'pod-1' }))
+        .to.throw(/"pod-1" .* another principal/)
+        .with.property('name', 'GROUP_AUTHORIZATION_FAILED')
+      expect(fixture.writtenBytes).to.equal(0)
+      fixture.principal = 'p'
+      expect(a.sync().assigned.length).to.equal(4)
+      fixture.pass(10_001)
+      fixture.principal = 'heir'
+      expect(new Client('b').join({ instanceId: 'pod-1' }).length).to.equal(4)
+    })
+
     it('have a whole session after a restart of the coordinator, and their partitions', () => {
       const a = new Client('a')
       a.join()
@@ -310,6 +325,50 @@ describe('GroupCoordinator', () => {
       fixture.topics.set('orders.es', 1)
       fixture.topicsChanged()
       expect(a.sync().assigned.length).to.equal(2)
+    })
+
+    for (const [how, join] of [
+      ['pattern', { topics: [], pattern: '.*' }],
+      ['name', {}],
+    ] as const) {
+      for (const request of ['heartbeat', 'sync', 'commit'] as const) {
+        it(`that a member reads by ${how} are free at its next ${request} after it lost the right`, () => {
+          const [a, b] = [new Client('a'), new Client('b')]
+          a.join(join)
+          b.join()
+          fixture.readable = ['other']
+          expect(() => a[request](0, 1))
+            .to.throw(/no longer read/)
+            .with.property('name', 'FENCED_MEMBER_EPOCH')
+          fixture.readable = ['*']
+          fixture.settle()
+          expect(b.sync().assigned.length).to.equal(4)
+        })
+      }
+    }
+
+    it('are free when a member that lost the right joins again', () => {
+      const a = new Client('a')
+      a.join({ topics: [], pattern: '.*' })
+      fixture.readable = ['other']
+      expect(a.join({ topics: [], pattern: '.*' })).to.deep.equal([])
+      fixture.readable = ['*']
+      expect(new Client('b').join().length).to.equal(4)
+    })
+
+    it('are found by a pattern with the rights that the principal has now', () => {
+      const a = new Client('a')
+      a.join({ topics: [], pattern: '.*' })
+      fixture.readable = ['orders']
+      fixture.topics.set('secret', 1)
+      fixture.topicsChanged()
+      expect(a.sync().assigned.length).to.equal(4)
+      fixture.settle()
+      expect(a.sync().isStable).to.equal(true)
+      fixture.readable = ['orders', 'secret']
+      a.heartbeat()
+      fixture.settle()
+      expect(a.sync().assigned.length).to.equal(5)
     })
 
     it('are refused in a pattern that is no regular expression', () => {
