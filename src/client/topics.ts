@@ -17,6 +17,7 @@ import {
 } from '../../native-free-core/protocol/codecs.generated.js'
 import type { Call, CallOptions, Connection } from './connection.js'
 import { orAborted } from './waiter.js'
+import { checkStartPoint, startOffsets } from './start-point.js'
 
 export function metadataCall(request: MetadataRequest): Call<MetadataResponse> {
   return {
@@ -37,6 +38,8 @@ export function listOffsetsCall(request: ListOffsetsRequest): Call<ListOffsetsRe
 }
 
 export class Topics {
+  /** For the part of the client that pages load later: an import would give it a second copy of this code. */
+  readonly startPoints = { check: checkStartPoint, offsets: startOffsets }
   private readonly connection: Connection
   private readonly known = new Map<string, TopicInfo>()
   private readonly asked = new Map<string, Promise<TopicInfo>>()

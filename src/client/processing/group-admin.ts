@@ -33,7 +33,7 @@ import type {
   ResetOffsetsOptions,
   WatchLagOptions,
 } from '../group-types.js'
-import { checkStartPoint, specialTimestamps, type StartPoint, startOffsets } from '../start-point.js'
+import { specialTimestamps, type StartPoint } from '../start-point.js'
 import { listOffsetsCall, type Topics, unknownPartition } from '../topics.js'
 import { delay } from '../waiter.js'
 import { call, commitOffsets, fetchOffsets } from './group-calls.js'
@@ -125,7 +125,7 @@ export class GroupAdmin {
 
   async reset(group: string, to: StartPoint, options: ResetOffsetsOptions): Promise<readonly OffsetReset[]> {
     checkOptions('resetOffsets()', options, resetNames)
-    checkStartPoint(to)
+    this.topics.startPoints.check(to)
     const { topic, partitions, dryRun = false, signal } = options
     const { offsets: committed } = await this.connection.request(fetchOffsets({ group, topicIds: [] }), { signal })
     const names = topic === undefined ? await this.topicsOf(group, { signal }) : [topic]
@@ -164,7 +164,7 @@ export class GroupAdmin {
       if (place === undefined) throw unknownPartition(info, partition)
       return this.connection.request(listOffsetsCall({ partitionId: place.partitionId, timestampMs }), options)
     }
-    const offsets = await startOffsets(to, partitions, async (partition, timestampMs) => lookUp(partition, timestampMs))
+    const offsets = await this.topics.startPoints.offsets(to, partitions, async (one, timeMs) => lookUp(one, timeMs))
     return Promise.all(
       partitions.map(async (partition) => {
         const [{ offset: logStartOffset }, { offset: endOffset }] = await Promise.all([

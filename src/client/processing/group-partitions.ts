@@ -10,7 +10,7 @@ import type {
 } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Call } from '../connection.js'
 import type { FeedPlace } from '../consumer-feed.js'
-import { type OffsetLookUp, specialTimestamps, startOffsets } from '../start-point.js'
+import { type OffsetLookUp, specialTimestamps } from '../start-point.js'
 import { metadataCall, unknownTopic } from '../topics.js'
 import type { DrivenConsumer } from './consumer-driver.js'
 import { fetchOffsets } from './group-calls.js'
@@ -77,7 +77,7 @@ export class GroupPartitions {
     const neverRead = added.filter(({ topicId }) => !wasRead.has(topicId))
     const ids = neverRead.map(({ topicId, partition }) => this.infos.get(topicId)!.partitions[partition]!.partitionId)
     const lookUp: OffsetLookUp = (id, timestampMs) => feed.lookUp(id, timestampMs)
-    const found = await startOffsets(from, ids, lookUp)
+    const found = await this.consumer.topics.startPoints.offsets(from, ids, lookUp)
     const resolving = ids.map(async (id, index) => {
       const start = found.get(id)!
       // The end as an offset, so that the group can store it.

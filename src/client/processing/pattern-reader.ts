@@ -6,7 +6,7 @@
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import type { TopicInfo } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { ConnectionUser } from '../connection.js'
-import { type OffsetLookUp, startOffsets } from '../start-point.js'
+import type { OffsetLookUp } from '../start-point.js'
 import { metadataCall } from '../topics.js'
 import { type ConsumerDriver, type DrivenConsumer, warn } from './consumer-driver.js'
 
@@ -61,7 +61,7 @@ export class PatternReader implements ConsumerDriver {
     const places = topics.filter(({ name }) => this.isMatch(name)).flatMap((info) => this.newPartitionsOf(info))
     const ids = places.map(({ info, partition }) => info.partitions[partition]!.partitionId)
     const lookUp: OffsetLookUp = (id, timestampMs) => feed.lookUp(id, timestampMs)
-    const offsets = await startOffsets(from, ids, lookUp)
+    const offsets = await this.consumer.topics.startPoints.offsets(from, ids, lookUp)
     feed.add(places.map((place, index) => ({ ...place, startOffset: offsets.get(ids[index]!)! })))
   }
 
