@@ -60,6 +60,8 @@ export class GroupProxy {
   /** Of connections whose last request waits for a check: resolves when it has been sent or refused. */
   private readonly held = new WeakMap<GroupAsker, Promise<undefined>>()
   private readonly identities = new WeakMap<GroupAsker, Identity>()
+  /** Requests that wait for the topic share one promise, which keeps them in order. Later ones line up behind them. */
+  private line: { readonly topic: Promise<TopicImage>; count: number } | undefined
   private nextNumber = 1
   private sweepAt = sweepAfter
 
@@ -82,7 +84,15 @@ export class GroupProxy {
     const send = ({ partitions }: TopicImage): Promise<Uint8Array> =>
       this.send(caller, partitions[groupPartitionOf(group, partitions.length)]!.partitionId, api, body)
     const topic = this.isReady ? this.context.cluster.image().topicByName(topicName) : undefined
-    return topic === undefined ? this.stateTopic().then((created) => this.awake(send(created))) : send(topic)
+    if (topic !== undefined && this.line === undefined) return send(topic)
+    const line = (this.line ??= { topic: this.stateTopic(), count: 0 })
+    const leave = (): void => {
+      if (--line.count === 0) this.line = undefined
+    }
+    line.count++
+    const answer = line.topic.then((created) => this.awake(send(created)))
+    line.topic.then(leave, leave)
+    return answer
   }
 
   /**

@@ -7,6 +7,27 @@ import { expect } from 'chai'
 import { type GroupAsker, GroupProxy } from '../../../native-free-core/frontend/group-proxy.js'
 
 describe('the group proxy', () => {
+  it('lets no request pass those that wait for the topic of the groups, whenever it comes', async () => {
+    const topic = { isInternal: true, partitions: [{ partitionId: 0 }] }
+    const context = {
+      router: { flushShards: () => undefined },
+      cluster: { image: () => ({ topicByName: () => topic }) },
+    }
+    for (let delay = 0; delay < 8; delay++) {
+      const proxy = new GroupProxy(context as never, undefined as never)
+      const sent: number[] = []
+      proxy['send'] = (_caller, _partitionId, _api, body) => {
+        sent.push(body[0]!)
+        return Promise.resolve(body)
+      }
+      const ask = (number: number) => proxy.ask({} as GroupAsker, 26, 'shop', Uint8Array.of(number))
+      const first = ask(1)
+      for (let step = 0; step < delay; step++) await Promise.resolve()
+      await Promise.all([first, ask(2)])
+      expect(sent, `after ${delay} steps`).to.deep.equal([1, 2])
+    }
+  })
+
   it('keeps the order of two commits when one between them is refused', async () => {
     const proxy = new GroupProxy({ router: { flushShards: () => undefined } } as never, undefined as never)
     const sent: number[] = []
