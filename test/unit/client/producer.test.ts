@@ -138,8 +138,14 @@ describe('producer', () => {
       const reports: DeliveryReport[] = []
       const producer = client.producer({ deliveryTimeoutMs: 300, onDelivery: (report) => reports.push(report) })
       const startMs = performance.now()
+      // In one millisecond: otherwise the producer may look at its deadlines just between theirs.
+      const { now } = Date
+      const nowMs = now()
+      Date.now = () => nowMs
       producer.write({ topic: 't', value: 'written' })
-      const error = await failureOf(producer.send({ topic: 't', value: 'sent' }))
+      const sent = producer.send({ topic: 't', value: 'sent' })
+      Date.now = now
+      const error = await failureOf(sent)
       expect(error.name).to.equal('REQUEST_TIMED_OUT')
       expect(error.message).to.match(/^2 records for t were not sent within 300 ms: the broker did not tell/)
       // A request may take 30 seconds.
