@@ -81,7 +81,7 @@ const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
     SetPartitions,
     'answerPull',
     (_partitions, real, request: PullRequest, index) => {
-      return real({ ...request, imageVersion: Number.POSITIVE_INFINITY }, index)
+      return real({ ...request, bounds: request.bounds.slice(1) }, index)
     },
   ),
   'lost-snapshot-is-not-reported': around(SetNode, 'tick', (node, real) => {
@@ -105,6 +105,9 @@ const rareMistakes = {
     real()
   }),
   'gaps-forget-producers': () => patchGetter(ProducerState.prototype, 'ids', () => []),
+  'snapshot-ignores-old-image': around(SetPartitions, 'answerPull', (_self, real, request: PullRequest, index) => {
+    return real({ ...request, imageVersion: Number.POSITIVE_INFINITY }, index)
+  }),
   'replaced-leader-refuses': around(Partition, 'refuseSequence', (_partition, _real, code) => code),
 }
 export type RareMistake = keyof typeof rareMistakes

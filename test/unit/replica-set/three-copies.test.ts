@@ -190,6 +190,19 @@ describe('a partition with three copies', () => {
     expect(three.produce(leader, batchOf(0, 60_000)).code).to.equal(0)
   })
 
+  holds('waits for its metadata before a copy counts as caught up', ['snapshot-ignores-old-image'], (three) => {
+    const { leader } = three
+    const away = three.followers[0]!
+    away.crash('power cut', forEver)
+    away.oldImageUntilMs = forEver
+    const { partitionId } = three.createTopic('newer', 1).partitions[0]!
+    three.fill(leader, partitionId)
+    away.downUntilMs = 0
+    three.wait(3000)
+    three.becomeWell()
+    expect(away.partitions.get(partitionId)!.highWatermark).to.equal(26)
+  })
+
   holds('is not opened as a partition with one copy', [], ({ leader, image, random }) => {
     leader.crash('kill', forEver)
     const alone = { disk: leader.disk, random, image, shardCount: 1, journalBytes }
