@@ -90,7 +90,7 @@ export class CommittingClient extends SimClient {
       (body) => writeCommitOffsetsRequest(body, { group, memberId: '', memberEpoch: -1, offsets }),
       ({ isLost, error, body }) => {
         if (isLost) return void committed.late.add(commit)
-        if (error !== undefined) return this.excuse(error.code, what)
+        if (error !== undefined) return this.excuse(error.code, what, partition)
         const [problem] = readCommitOffsetsResponse(body).problems
         if (problem !== undefined) return checkExcuse(problem.code, what, this.excuses, partition)
         if (commit > committed.overtaken) committed.known = Math.max(committed.known, commit)
@@ -131,10 +131,10 @@ export class CommittingClient extends SimClient {
     )
   }
 
-  private excuse(code: number, what: string): void {
+  private excuse(code: number, what: string, partition?: SimPartition): void {
     const { hadDiskErrors, isStopping } = this.excuses
     // Its shard writes nothing any more, or the topic for groups could not be created.
     if (errorNameOf(code) === 'COORDINATOR_NOT_AVAILABLE' && (hadDiskErrors || isStopping)) return
-    checkExcuse(code, what, this.excuses)
+    checkExcuse(code, what, this.excuses, partition)
   }
 }
