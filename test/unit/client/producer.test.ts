@@ -437,6 +437,8 @@ describe('producer', () => {
         for (const number of numbersTo(40)) {
           sent.push(producer.send({ topic: 't', value: String(number) }))
           await pass(lingerMs + 1)
+          // The producer's timer may come after ours. The first five need not wait, so each arrives by itself.
+          while (number < 5 && topic.partitions[0]!.batches.length < number + 2) await pass(1)
         }
         broker.releaseAnswers()
         await Promise.all(sent)
