@@ -259,6 +259,8 @@ describe('the console', function () {
         },
       })
     await work()
+    // The run may have met its own letters before it ended.
+    await room.client.admin().resetOffsets('mailer', 'earliest', { topic: 'mails.dead' })
     await room.open('/groups/mailer')
     await room.see('2 dead letters in mails.dead')
     await room.see('Error: no customer 2')
