@@ -3,6 +3,7 @@
  * leaves it out.
  * Runs on: main, the command line, the console. Touches: types only.
  */
+import type { LinkFault } from './peers.js'
 
 export interface ClusterDocument {
   /** -1: none. */
@@ -13,10 +14,22 @@ export interface ClusterDocument {
   /** How many more partitions have to move, for a drain or for another number of copies. */
   readonly waitingMoves?: number
   readonly isRebalancing?: boolean
+  /** The broker that answers reaches no majority, so all else here may be out of date. */
+  readonly isCutOff?: boolean
+  /** Between brokers that both run. */
+  readonly brokenLinks?: readonly BrokenLink[]
   /** The worst first. Empty: all is well. */
   readonly problems: readonly ClusterProblem[]
   /** What happened lately, oldest first: brokers that went and came, new leaders. */
   readonly events: readonly { readonly timeMs: number; readonly text: string }[]
+}
+
+export interface BrokenLink {
+  readonly from: number
+  readonly to: number
+  readonly fault: LinkFault
+  /** The broker that passes their traffic on. Absent: none does. */
+  readonly via?: number
 }
 
 export interface BrokerStatus {
@@ -26,6 +39,10 @@ export interface BrokerStatus {
   readonly rack: string
   readonly release: string
   readonly state: 'up' | 'catching up' | 'draining' | 'drained' | 'down'
+  /** Why it is down, if that is known. */
+  readonly fault?: LinkFault
+  /** How far its clock is ahead of the majority's; negative if behind. Absent: they agree, or it is not known. */
+  readonly clockAheadMs?: number
   /** How long it has been up, or down. */
   readonly forMs: number
   /** From the broker that answers. */

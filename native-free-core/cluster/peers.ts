@@ -3,12 +3,26 @@
  * Runs on: main. Touches: types only.
  */
 
+/**
+ * Why there is no direct connection to a broker.
+ * - not running: its host answers, and nothing listens on its port.
+ * - unreachable: no answer comes. Its host is off, the process hangs, or the network drops packets.
+ * - unknown name: its name does not resolve.
+ * - wrong secret: it answers, but has another `clusterSecret`.
+ * - refused: it answers, but won't talk to this broker, or something else answers at its address.
+ */
+export type LinkFault = 'not running' | 'unreachable' | 'unknown name' | 'wrong secret' | 'refused'
+
 export interface PeerLink {
   readonly brokerId: number
   /** It is authenticated and admitted, and has answered within the last second. */
   readonly isUp: boolean
   /** NaN: not measured yet. */
   readonly roundTripMs: number
+  /** Absent: the direct connection works, or nothing is known yet. */
+  readonly fault?: LinkFault | undefined
+  /** The broker that passes the traffic on while the direct connection fails. The link is up meanwhile. */
+  readonly via?: number | undefined
 }
 
 /** Messages are JSON, arrive in order, and may be lost. */
