@@ -14,6 +14,7 @@ import type { BrokerEvent, EventKind } from '../../native-free-core/frontend/fig
 import type { Figures } from '../../native-free-core/frontend/figures/figures.js'
 import { History, sampleIntervalMs, type Traffic } from '../../native-free-core/frontend/figures/history.js'
 import { HistoryLog } from '../../native-free-core/frontend/figures/history-log.js'
+import { OtherBrokers } from '../../native-free-core/frontend/figures/other-brokers.js'
 import type { ReadTallies } from '../../native-free-core/frontend/figures/read-tallies.js'
 import { Searches } from '../../native-free-core/frontend/figures/searches.js'
 import type { Names } from '../../native-free-core/frontend/figures/seen-messages.js'
@@ -63,6 +64,7 @@ export class Observer implements Figures {
   readonly connections: ConnectionList
   readonly attachments: Attachments
   readonly history = new History(eventLoop.timeMs)
+  readonly others = new OtherBrokers()
   readonly startedMs = eventLoop.timeMs()
   private readonly options: ObserverOptions
   private readonly sampler: BrokerSampler

@@ -6,6 +6,7 @@ import type { HistorySample } from '../../protocol/codecs.generated.js'
 import type { Attachments } from './attachments.js'
 import type { ConnectionList } from './connection-list.js'
 import type { History } from './history.js'
+import type { OtherBrokers } from './other-brokers.js'
 import type { Searches } from './searches.js'
 import type { TopicFigures } from './topic-figures.js'
 import type { TopicList } from './topic-list.js'
@@ -17,6 +18,7 @@ export interface Figures {
   readonly connections: ConnectionList
   readonly attachments: Attachments
   readonly history: History
+  readonly others: OtherBrokers
   /** Resolves when the history has what was before the start of the broker. */
   recall(): Promise<void>
   /** About the last second. */

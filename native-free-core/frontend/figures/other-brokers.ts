@@ -1,0 +1,122 @@
+/**
+ * Asks the other brokers of a cluster for figures that people look at, and reports which of them gave none.
+ * Runs on: main. Touches: the peers.
+ *
+ * A broker answers from its own figures and asks nobody else. Brokers trust each other, so the caller's name, roles and
+ * prefixes travel with the question, and the broker that answers applies the same rights.
+ */
+import { isText, listOf, maybe, objectOf, oneOf, type Shape } from '../../cluster/json-shape.js'
+import type { Peers } from '../../cluster/peers.js'
+import { StreamBusError } from '../../errors/streambus-error.js'
+import type { Guard } from '../guard.js'
+import { anonymous, Principal, type PrincipalFacts, roleNames } from '../principal.js'
+
+/** Request and answer are JSON. The request must limit the size of the answer. */
+export interface BrokerQuestion<Request = never, Answer = unknown> {
+  readonly subject: string
+  readonly isRequest: Shape
+  readonly isAnswer: Shape
+  answer(guard: Guard, principal: Principal, request: Request): Answer | Promise<Answer>
+}
+
+export interface MissingBroker {
+  readonly brokerId: number
+  readonly reason: 'down' | 'no answer' | 'older release'
+}
+
+export interface BrokerAnswers<Answer> {
+  /** By broker, without this one. */
+  readonly answers: ReadonlyMap<number, Answer>
+  readonly missing: readonly MissingBroker[]
+}
+
+export interface Company {
+  readonly guard: Guard
+  readonly peers: Pick<Peers, 'ask' | 'handle'>
+  isUp(brokerId: number): boolean
+  runsOtherRelease(brokerId: number): boolean
+}
+
+interface Envelope<Request> {
+  readonly caller: PrincipalFacts
+  readonly request: Request
+}
+
+/** Pages ask once a second, so a later answer is of no use. */
+const timeoutMs = 1000
+/** To one broker. Beyond that, it counts as not answering. */
+export const maxOpenQuestions = 64
+const isPrefixes = listOf((prefix) => typeof prefix === 'string')
+const isCaller = objectOf({
+  name: isText,
+  roles: listOf(oneOf(...roleNames)),
+  topics: isPrefixes,
+  groups: maybe(isPrefixes),
+})
+
+export class OtherBrokers {
+  private company: Company | undefined
+  /** Unanswered questions, by broker. */
+  private readonly open = new Map<number, number>()
+
+  /** In a cluster: from now on this broker asks the others, and answers these questions of theirs. */
+  join(company: Company, questions: readonly BrokerQuestion[]): void {
+    this.company = company
+    for (const question of questions) {
+      const isEnvelope = objectOf({ caller: isCaller, request: question.isRequest })
+      company.peers.handle(question.subject, (message) => {
+        if (!isEnvelope(message)) throw new StreamBusError('INVALID_REQUEST', `"${question.subject}" is malformed`)
+        // The shape was checked in the line above.
+        const { caller, request } = message as Envelope<never>
+        const isAnybody = caller.name === anonymous.name && caller.roles.includes('admin')
+        return question.answer(company.guard, isAnybody ? anonymous : new Principal(caller, ''), request)
+      })
+    }
+  }
+
+  /** Resolves within a second, and never rejects. A broker on its own gets no answers, and misses nobody. */
+  async ask<Request, Answer>(
+    question: BrokerQuestion<Request, Answer>,
+    { name, roles, topics, groups }: Principal,
+    request: Request,
+  ): Promise<BrokerAnswers<Answer>> {
+    const answers = new Map<number, Answer>()
+    const missing: MissingBroker[] = []
+    const { company } = this
+    if (company === undefined) return { answers, missing }
+    const { cluster } = company.guard.context
+    const envelope: Envelope<Request> = { caller: { name, roles, topics, groups }, request }
+    const others = cluster.image().brokers.filter(({ brokerId }) => brokerId !== cluster.brokerId)
+    const outcomes = await Promise.all(others.map(({ brokerId }) => this.askOne(company, brokerId, question, envelope)))
+    for (const [index, outcome] of outcomes.entries()) {
+      const { brokerId } = others[index]!
+      if (typeof outcome === 'string') missing.push({ brokerId, reason: outcome })
+      else answers.set(brokerId, outcome.answer)
+    }
+    return { answers, missing }
+  }
+
+  private async askOne<Request, Answer>(
+    company: Company,
+    brokerId: number,
+    { subject, isAnswer }: BrokerQuestion<Request, Answer>,
+    envelope: Envelope<Request>,
+  ): Promise<{ readonly answer: Answer } | MissingBroker['reason']> {
+    if (!company.isUp(brokerId)) return 'down'
+    const openCount = this.open.get(brokerId) ?? 0
+    if (openCount >= maxOpenQuestions) return 'no answer'
+    this.open.set(brokerId, openCount + 1)
+    try {
+      const answer = await company.peers.ask(brokerId, subject, envelope, timeoutMs)
+      // `isAnswer` checks what the type promises.
+      return isAnswer(answer) ? { answer: answer as Answer } : 'no answer'
+    } catch (error) {
+      // A broker that is still starting doesn't know the subject either.
+      const isUnknown = StreamBusError.from(error).message.includes(`does not answer "${subject}"`)
+      if (isUnknown && company.runsOtherRelease(brokerId)) return 'older release'
+      return company.isUp(brokerId) ? 'no answer' : 'down'
+    } finally {
+      this.open.set(brokerId, this.open.get(brokerId)! - 1)
+    }
+  }
+}
