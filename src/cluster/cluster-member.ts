@@ -24,6 +24,7 @@ import { Membership, type MembershipOptions } from './membership.js'
 import type { PeerProxy } from './peer-proxy.js'
 import { QuorumProxy } from './quorum-proxy.js'
 import { Renewal } from './renewal.js'
+import { shareFigures } from './share-figures.js'
 import { WaitingRoom } from './waiting-room.js'
 
 export interface MemberOptions
@@ -128,6 +129,7 @@ export class ClusterMember {
   /** It stops with the guard's router. */
   startForwarding(guard: Guard): void {
     new Forwarding(guard, this.control.leaders, this.peers)
+    shareFigures(guard, this.peers, this.control)
   }
 
   /** The gateway listens. */
