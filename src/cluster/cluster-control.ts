@@ -25,7 +25,7 @@ export class ClusterControl {
   readonly leaders = new LeaderTable()
   readonly admin: ClusterAdmin
   private readonly planner: PlannerLoop
-  private readonly events: ClusterEvents
+  readonly events: ClusterEvents
   private isStopped = false
   /** Since this broker first reached another. */
   private ticksInCompany = 0
