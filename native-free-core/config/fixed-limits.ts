@@ -110,6 +110,12 @@ export const fixedLimits = {
   requestElements: 10_000,
   /** Topics or connections in one answer of a list. */
   listItems: 500,
+  /** Connections that the pages of FindConnections hold in all. */
+  foundConnections: 1000,
+  /** Groups whose lag a broker samples, of those that it coordinates. */
+  sampledGroups: 100,
+  /** Groups of the cluster whose lag of the last hour a broker remembers. */
+  historyGroups: 500,
   /** Connections that admins are attached to. */
   attachments: 16,
   /** Searches through such lists that one principal may have waiting. */

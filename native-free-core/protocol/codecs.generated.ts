@@ -789,6 +789,131 @@ export function readConnectionSummary(reader: ByteReader): ConnectionSummary {
   }
 }
 
+/** Struct FoundConnection. */
+export interface FoundConnection {
+  /** The broker that it is connected to. */
+  readonly brokerId: number
+  /** WebSocket, Kafka or HTTP. Each numbers its connections separately. */
+  readonly protocol: string
+  /** For HTTP: the method and the path. Otherwise empty. */
+  readonly request: string
+  /** Its clientName is the client id for Kafka, and the User-Agent for HTTP. Their subprotocol is empty. */
+  readonly connection: ConnectionSummary
+}
+
+export function writeFoundConnection(writer: ByteWriter, value: FoundConnection): void {
+  writer.i32(value.brokerId)
+  writer.string(value.protocol)
+  writer.string(value.request)
+  writeConnectionSummary(writer, value.connection)
+}
+
+export function readFoundConnection(reader: ByteReader): FoundConnection {
+  return {
+    brokerId: reader.i32(),
+    protocol: reader.string(),
+    request: reader.string(),
+    connection: readConnectionSummary(reader),
+  }
+}
+
+/** Struct TopicCopies. */
+export interface TopicCopies {
+  /** The topic's name. */
+  readonly name: string
+  /** How many copies its worst partition should have. */
+  readonly copies: number
+  /** How many of them are in sync. */
+  readonly inSync: number
+  /** The number of partitions that have fewer copies in sync than they should. */
+  readonly short: number
+  /** The number of partitions without a leader. */
+  readonly leaderless: number
+}
+
+export function writeTopicCopies(writer: ByteWriter, value: TopicCopies): void {
+  writer.string(value.name)
+  writer.u32(value.copies)
+  writer.u32(value.inSync)
+  writer.u32(value.short)
+  writer.u32(value.leaderless)
+}
+
+export function readTopicCopies(reader: ByteReader): TopicCopies {
+  return {
+    name: reader.string(),
+    copies: reader.u32(),
+    inSync: reader.u32(),
+    short: reader.u32(),
+    leaderless: reader.u32(),
+  }
+}
+
+/** Struct PartitionCopy. */
+export interface PartitionCopy {
+  /** The broker that holds it. */
+  readonly brokerId: number
+  /** in sync, behind, joining, leaving, down or lost. */
+  readonly state: string
+}
+
+export function writePartitionCopy(writer: ByteWriter, value: PartitionCopy): void {
+  writer.i32(value.brokerId)
+  writer.string(value.state)
+}
+
+export function readPartitionCopy(reader: ByteReader): PartitionCopy {
+  return {
+    brokerId: reader.i32(),
+    state: reader.string(),
+  }
+}
+
+/** Struct PartitionSummary. */
+export interface PartitionSummary {
+  /** The partition's number in its topic. */
+  readonly partition: number
+  /** The partition's id from Metadata. It is never reused in a cluster. */
+  readonly partitionId: number
+  /** The broker that leads it. -1: none. */
+  readonly leader: number
+  /** Ordered by broker. */
+  readonly copies: readonly PartitionCopy[]
+  /** The first readable offset. -1, as the fields below: no copy has answered. */
+  readonly logStartOffset: number
+  /** The offset after the last record that its copies have agreed on. */
+  readonly highWatermark: number
+  /** The size of one copy. */
+  readonly sizeBytes: number
+  /** The number of segments of that copy. */
+  readonly segmentCount: number
+}
+
+export function writePartitionSummary(writer: ByteWriter, value: PartitionSummary): void {
+  writer.i32(value.partition)
+  writer.u32(value.partitionId)
+  writer.i32(value.leader)
+  writer.count(value.copies.length)
+  for (const item of value.copies) writePartitionCopy(writer, item)
+  writer.i64(value.logStartOffset)
+  writer.i64(value.highWatermark)
+  writer.i64(value.sizeBytes)
+  writer.i32(value.segmentCount)
+}
+
+export function readPartitionSummary(reader: ByteReader): PartitionSummary {
+  return {
+    partition: reader.i32(),
+    partitionId: reader.u32(),
+    leader: reader.i32(),
+    copies: readArray(reader, () => readPartitionCopy(reader)),
+    logStartOffset: reader.i64(),
+    highWatermark: reader.i64(),
+    sizeBytes: reader.i64(),
+    segmentCount: reader.i32(),
+  }
+}
+
 /** Struct SubscriptionSummary. */
 export interface SubscriptionSummary {
   /** The topic's name. */
@@ -2560,6 +2685,227 @@ export function readListConnectionsResponse(reader: ByteReader): ListConnections
   }
 }
 
+/** Like ListConnections, but for all brokers, and with Kafka connections and HTTP requests that stay open. Slow ones come first. Pages end after 1000 connections. */
+export interface FindConnectionsRequest {
+  /** What to look for, in upper or lower case. Empty: everything. */
+  readonly query: string
+  /** Leave out connections that keep up. */
+  readonly onlySlow: boolean
+  /** How many to leave out from the start of the list. */
+  readonly skip: number
+  /** How many to return at most: 1 to 500. */
+  readonly limit: number
+}
+
+export function writeFindConnectionsRequest(writer: ByteWriter, value: FindConnectionsRequest): void {
+  writer.string(value.query)
+  writer.bool(value.onlySlow)
+  writer.u32(value.skip)
+  writer.u32(value.limit)
+}
+
+export function readFindConnectionsRequest(reader: ByteReader): FindConnectionsRequest {
+  return {
+    query: reader.string(),
+    onlySlow: reader.bool(),
+    skip: reader.u32(),
+    limit: reader.u32(),
+  }
+}
+
+/** The answer to FindConnections. */
+export interface FindConnectionsResponse {
+  /** The number of connections that you may see. */
+  readonly open: number
+  /** How many of them are slow. */
+  readonly slow: number
+  /** The number of connections found. */
+  readonly found: number
+  /** How many of those the pages hold. */
+  readonly total: number
+  /** Brokers whose connections are missing, because they did not answer. */
+  readonly missingBrokers: readonly number[]
+  /** The page. */
+  readonly items: readonly FoundConnection[]
+}
+
+export function writeFindConnectionsResponse(writer: ByteWriter, value: FindConnectionsResponse): void {
+  writer.u32(value.open)
+  writer.u32(value.slow)
+  writer.u32(value.found)
+  writer.u32(value.total)
+  writer.count(value.missingBrokers.length)
+  for (const item of value.missingBrokers) writer.i32(item)
+  writer.count(value.items.length)
+  for (const item of value.items) writeFoundConnection(writer, item)
+}
+
+export function readFindConnectionsResponse(reader: ByteReader): FindConnectionsResponse {
+  return {
+    open: reader.u32(),
+    slow: reader.u32(),
+    found: reader.u32(),
+    total: reader.u32(),
+    missingBrokers: readArray(reader, () => reader.i32()),
+    items: readArray(reader, () => readFoundConnection(reader)),
+  }
+}
+
+/** Returns how many copies of each topic are in sync, by its worst partition. */
+export interface DescribeCopiesRequest {
+  /** The topics: 1 to 500. */
+  readonly names: readonly string[]
+}
+
+export function writeDescribeCopiesRequest(writer: ByteWriter, value: DescribeCopiesRequest): void {
+  writer.count(value.names.length)
+  for (const item of value.names) writer.string(item)
+}
+
+export function readDescribeCopiesRequest(reader: ByteReader): DescribeCopiesRequest {
+  return {
+    names: readArray(reader, () => reader.string()),
+  }
+}
+
+/** The answer to DescribeCopies. */
+export interface DescribeCopiesResponse {
+  /** Those that exist and that you may see. */
+  readonly topics: readonly TopicCopies[]
+}
+
+export function writeDescribeCopiesResponse(writer: ByteWriter, value: DescribeCopiesResponse): void {
+  writer.count(value.topics.length)
+  for (const item of value.topics) writeTopicCopies(writer, item)
+}
+
+export function readDescribeCopiesResponse(reader: ByteReader): DescribeCopiesResponse {
+  return {
+    topics: readArray(reader, () => readTopicCopies(reader)),
+  }
+}
+
+/** Returns a page of a topic's partitions with their copies. Unlike DescribeTopic, it does not wait for partitions that can't be reached. */
+export interface ListPartitionsRequest {
+  /** The topic's name. */
+  readonly name: string
+  /** How many to leave out from the start of the list. */
+  readonly skip: number
+  /** How many to return at most: 1 to 500. */
+  readonly limit: number
+}
+
+export function writeListPartitionsRequest(writer: ByteWriter, value: ListPartitionsRequest): void {
+  writer.string(value.name)
+  writer.u32(value.skip)
+  writer.u32(value.limit)
+}
+
+export function readListPartitionsRequest(reader: ByteReader): ListPartitionsRequest {
+  return {
+    name: reader.string(),
+    skip: reader.u32(),
+    limit: reader.u32(),
+  }
+}
+
+/** The answer to ListPartitions. */
+export interface ListPartitionsResponse {
+  /** The number of the topic's partitions. */
+  readonly total: number
+  /** The page. */
+  readonly items: readonly PartitionSummary[]
+}
+
+export function writeListPartitionsResponse(writer: ByteWriter, value: ListPartitionsResponse): void {
+  writer.u32(value.total)
+  writer.count(value.items.length)
+  for (const item of value.items) writePartitionSummary(writer, item)
+}
+
+export function readListPartitionsResponse(reader: ByteReader): ListPartitionsResponse {
+  return {
+    total: reader.u32(),
+    items: readArray(reader, () => readPartitionSummary(reader)),
+  }
+}
+
+/** Like GroupLag, but does not wait for partitions that can't be reached. */
+export interface PartialGroupLagRequest {
+  /** The group's name. */
+  readonly group: string
+}
+
+export function writePartialGroupLagRequest(writer: ByteWriter, value: PartialGroupLagRequest): void {
+  writer.string(value.group)
+}
+
+export function readPartialGroupLagRequest(reader: ByteReader): PartialGroupLagRequest {
+  return {
+    group: reader.string(),
+  }
+}
+
+/** The answer to PartialGroupLag. */
+export interface PartialGroupLagResponse {
+  /** As in GroupLag. For a partition that can't be reached, logStartOffset, endOffset, lagRecords and lagMs are -1. */
+  readonly partitions: readonly PartitionLag[]
+}
+
+export function writePartialGroupLagResponse(writer: ByteWriter, value: PartialGroupLagResponse): void {
+  writer.count(value.partitions.length)
+  for (const item of value.partitions) writePartitionLag(writer, item)
+}
+
+export function readPartialGroupLagResponse(reader: ByteReader): PartialGroupLagResponse {
+  return {
+    partitions: readArray(reader, () => readPartitionLag(reader)),
+  }
+}
+
+/** Returns a group's lag over the last hour. It is empty unless you may see all topics that the group read. */
+export interface GetGroupHistoryRequest {
+  /** The group's name. */
+  readonly group: string
+}
+
+export function writeGetGroupHistoryRequest(writer: ByteWriter, value: GetGroupHistoryRequest): void {
+  writer.string(value.group)
+}
+
+export function readGetGroupHistoryRequest(reader: ByteReader): GetGroupHistoryRequest {
+  return {
+    group: reader.string(),
+  }
+}
+
+/** The answer to GetGroupHistory. */
+export interface GetGroupHistoryResponse {
+  /** The time of each sample, in milliseconds since 1970. */
+  readonly timesMs: readonly number[]
+  /** The records that were not committed, for each sample. */
+  readonly lagRecords: readonly number[]
+  /** The age of the oldest of them, for each sample. */
+  readonly lagMs: readonly number[]
+}
+
+export function writeGetGroupHistoryResponse(writer: ByteWriter, value: GetGroupHistoryResponse): void {
+  writer.count(value.timesMs.length)
+  for (const item of value.timesMs) writer.i64(item)
+  writer.count(value.lagRecords.length)
+  for (const item of value.lagRecords) writer.i64(item)
+  writer.count(value.lagMs.length)
+  for (const item of value.lagMs) writer.i64(item)
+}
+
+export function readGetGroupHistoryResponse(reader: ByteReader): GetGroupHistoryResponse {
+  return {
+    timesMs: readArray(reader, () => reader.i64()),
+    lagRecords: readArray(reader, () => reader.i64()),
+    lagMs: readArray(reader, () => reader.i64()),
+  }
+}
+
 /** Returns one connection with its subscriptions. Admins may ask for all, others for those of their own principal. */
 export interface DescribeConnectionRequest {
   /** The connection's number on this broker. */
@@ -3324,6 +3670,11 @@ export const Api = {
   GetHistory: 42,
   GetTopicHistory: 43,
   ListConnections: 44,
+  FindConnections: 92,
+  DescribeCopies: 90,
+  ListPartitions: 91,
+  PartialGroupLag: 94,
+  GetGroupHistory: 93,
   DescribeConnection: 45,
   AttachConnection: 46,
   ConnectionFrames: 47,
@@ -3390,6 +3741,11 @@ export const codecs = {
   GetHistory: { request: { write: writeGetHistoryRequest, read: readGetHistoryRequest }, response: { write: writeGetHistoryResponse, read: readGetHistoryResponse } },
   GetTopicHistory: { request: { write: writeGetTopicHistoryRequest, read: readGetTopicHistoryRequest }, response: { write: writeGetTopicHistoryResponse, read: readGetTopicHistoryResponse } },
   ListConnections: { request: { write: writeListConnectionsRequest, read: readListConnectionsRequest }, response: { write: writeListConnectionsResponse, read: readListConnectionsResponse } },
+  FindConnections: { request: { write: writeFindConnectionsRequest, read: readFindConnectionsRequest }, response: { write: writeFindConnectionsResponse, read: readFindConnectionsResponse } },
+  DescribeCopies: { request: { write: writeDescribeCopiesRequest, read: readDescribeCopiesRequest }, response: { write: writeDescribeCopiesResponse, read: readDescribeCopiesResponse } },
+  ListPartitions: { request: { write: writeListPartitionsRequest, read: readListPartitionsRequest }, response: { write: writeListPartitionsResponse, read: readListPartitionsResponse } },
+  PartialGroupLag: { request: { write: writePartialGroupLagRequest, read: readPartialGroupLagRequest }, response: { write: writePartialGroupLagResponse, read: readPartialGroupLagResponse } },
+  GetGroupHistory: { request: { write: writeGetGroupHistoryRequest, read: readGetGroupHistoryRequest }, response: { write: writeGetGroupHistoryResponse, read: readGetGroupHistoryResponse } },
   DescribeConnection: { request: { write: writeDescribeConnectionRequest, read: readDescribeConnectionRequest }, response: { write: writeDescribeConnectionResponse, read: readDescribeConnectionResponse } },
   AttachConnection: { request: { write: writeAttachConnectionRequest, read: readAttachConnectionRequest }, response: { write: writeAttachConnectionResponse, read: readAttachConnectionResponse } },
   ConnectionFrames: { request: { write: writeConnectionFramesPush, read: readConnectionFramesPush }, response: undefined },

@@ -292,6 +292,42 @@ export const exampleMessages: Examples = {
     request: { query: 'shop', onlySlow: false, skip: 0, limit: 100 },
     response: { open: 40, slow: 1, total: 3, items: [connection] },
   },
+  FindConnections: {
+    request: { query: 'shop', onlySlow: false, skip: 0, limit: 100 },
+    response: {
+      open: 40,
+      slow: 1,
+      found: 3,
+      total: 3,
+      missingBrokers: [2],
+      items: [{ brokerId: 1, protocol: 'WebSocket', request: '', connection }],
+    },
+  },
+  DescribeCopies: {
+    request: { names: ['orders'] },
+    response: { topics: [{ name: 'orders', copies: 3, inSync: 2, short: 6, leaderless: 0 }] },
+  },
+  ListPartitions: {
+    request: { name: 'orders', skip: 0, limit: 100 },
+    response: {
+      total: 1,
+      items: [
+        {
+          ...partition,
+          copies: [{ brokerId: 0, state: 'in sync' }],
+          logStartOffset: 0,
+          highWatermark: 50,
+          sizeBytes: 4096,
+          segmentCount: 1,
+        },
+      ],
+    },
+  },
+  PartialGroupLag: { request: { group: 'shop' }, response: { partitions: [] } },
+  GetGroupHistory: {
+    request: { group: 'shop' },
+    response: { timesMs: [1_700_000_020_000], lagRecords: [8], lagMs: [1200] },
+  },
   DescribeConnection: {
     request: { connectionId: 12 },
     response: {

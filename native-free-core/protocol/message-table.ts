@@ -288,6 +288,34 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('state', 'string', 'How it goes, in two words: keeps up, no credit, network, own pace and others.'),
     field('why', 'string', 'Why it is slow, as a sentence without its full stop. Empty: it isn\'t.'),
   ],
+  FoundConnection: [
+    field('brokerId', 'i32', 'The broker that it is connected to.'),
+    field('protocol', 'string', 'WebSocket, Kafka or HTTP. Each numbers its connections separately.'),
+    field('request', 'string', 'For HTTP: the method and the path. Otherwise empty.'),
+    field('connection', 'ConnectionSummary', 'Its clientName is the client id for Kafka, and the User-Agent for HTTP. '
+      + 'Their subprotocol is empty.'),
+  ],
+  TopicCopies: [
+    topicName,
+    field('copies', 'u32', 'How many copies its worst partition should have.'),
+    field('inSync', 'u32', 'How many of them are in sync.'),
+    field('short', 'u32', 'The number of partitions that have fewer copies in sync than they should.'),
+    field('leaderless', 'u32', 'The number of partitions without a leader.'),
+  ],
+  PartitionCopy: [
+    field('brokerId', 'i32', 'The broker that holds it.'),
+    field('state', 'string', 'in sync, behind, joining, leaving, down or lost.'),
+  ],
+  PartitionSummary: [
+    partitionNumber,
+    partition,
+    field('leader', 'i32', 'The broker that leads it. -1: none.'),
+    field('copies', 'PartitionCopy[]', 'Ordered by broker.'),
+    field('logStartOffset', 'i64', 'The first readable offset. -1, as the fields below: no copy has answered.'),
+    field('highWatermark', 'i64', 'The offset after the last record that its copies have agreed on.'),
+    field('sizeBytes', 'i64', 'The size of one copy.'),
+    field('segmentCount', 'i32', 'The number of segments of that copy.'),
+  ],
   SubscriptionSummary: [
     field('topic', 'string', 'The topic\'s name.'),
     field('partition', 'i32', 'The partition\'s number in its topic.'),
@@ -797,6 +825,58 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       field('slow', 'u32', 'How many of them are slow.'),
       field('total', 'u32', 'The number of connections found.'),
       field('items', 'ConnectionSummary[]', 'The page.'),
+    ],
+    errors: ['THROTTLING_QUOTA_EXCEEDED'],
+  },
+  FindConnections: {
+    api: 92, kind: 'request', since: 3, operation: 'none', resource: 'none',
+    about: 'Like ListConnections, but for all brokers, and with Kafka connections and HTTP requests that stay open. '
+      + 'Slow ones come first. Pages end after 1000 connections.',
+    fields: [query, field('onlySlow', 'bool', 'Leave out connections that keep up.'), skip, limit],
+    response: [
+      field('open', 'u32', 'The number of connections that you may see.'),
+      field('slow', 'u32', 'How many of them are slow.'),
+      field('found', 'u32', 'The number of connections found.'),
+      field('total', 'u32', 'How many of those the pages hold.'),
+      field('missingBrokers', 'i32[]', 'Brokers whose connections are missing, because they did not answer.'),
+      field('items', 'FoundConnection[]', 'The page.'),
+    ],
+    errors: ['THROTTLING_QUOTA_EXCEEDED'],
+  },
+  DescribeCopies: {
+    api: 90, kind: 'request', since: 3, operation: 'describe', resource: 'topic',
+    about: 'Returns how many copies of each topic are in sync, by its worst partition.',
+    fields: [field('names', 'string[]', 'The topics: 1 to 500.')],
+    response: [field('topics', 'TopicCopies[]', 'Those that exist and that you may see.')],
+    errors: [],
+  },
+  ListPartitions: {
+    api: 91, kind: 'request', since: 3, operation: 'describe', resource: 'topic',
+    about: 'Returns a page of a topic\'s partitions with their copies. Unlike DescribeTopic, it does not wait for '
+      + 'partitions that can\'t be reached.',
+    fields: [topicName, skip, limit],
+    response: [
+      field('total', 'u32', 'The number of the topic\'s partitions.'),
+      field('items', 'PartitionSummary[]', 'The page.'),
+    ],
+    errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'THROTTLING_QUOTA_EXCEEDED'],
+  },
+  PartialGroupLag: {
+    api: 94, kind: 'request', since: 3, operation: 'describe', resource: 'group',
+    about: 'Like GroupLag, but does not wait for partitions that can\'t be reached.',
+    fields: [group],
+    response: [field('partitions', 'PartitionLag[]', 'As in GroupLag. For a partition that can\'t be reached, '
+      + 'logStartOffset, endOffset, lagRecords and lagMs are -1.')],
+    errors: ['GROUP_ID_NOT_FOUND', ...coordinator],
+  },
+  GetGroupHistory: {
+    api: 93, kind: 'request', since: 3, operation: 'describe', resource: 'group',
+    about: 'Returns a group\'s lag over the last hour. It is empty unless you may see all topics that the group read.',
+    fields: [group],
+    response: [
+      field('timesMs', 'i64[]', 'The time of each sample, in milliseconds since 1970.'),
+      field('lagRecords', 'i64[]', 'The records that were not committed, for each sample.'),
+      field('lagMs', 'i64[]', 'The age of the oldest of them, for each sample.'),
     ],
     errors: ['THROTTLING_QUOTA_EXCEEDED'],
   },
