@@ -3,6 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { isCount, isFlag, isNumber, isText, listOf, maybe, objectOf } from './json-shape.js'
+import type { LinkFault } from './peers.js'
 import type { ShardReport } from './shard-report.js'
 
 export interface HostAndPort {
@@ -16,7 +17,17 @@ export interface KafkaAddresses {
   readonly external?: HostAndPort
 }
 
+/** A broker to which the reporting one has no direct connection. */
+export interface FailingLink {
+  readonly brokerId: number
+  readonly fault: LinkFault
+  /** The broker that passes the traffic on. Absent: the link is down. */
+  readonly via?: number | undefined
+}
+
 export interface BrokerReport {
+  /** Absent: there is none, or the release is older than 0.11. */
+  readonly failingLinks?: readonly FailingLink[] | undefined
   /** Absent: it has no Kafka listener. */
   readonly kafka?: KafkaAddresses | undefined
   readonly storageId: string
@@ -73,6 +84,7 @@ const shard = objectOf({ followedVersion: isNumber, trouble: maybe(isText), copi
 const address = objectOf({ host: isText, port: isCount })
 
 export const isBrokerReport = objectOf({
+  failingLinks: maybe(listOf(objectOf({ brokerId: isCount, fault: isText, via: maybe(isCount) }))),
   kafka: maybe(objectOf({ internal: address, external: maybe(address) })),
   storageId: isText,
   release: isText,

@@ -123,7 +123,11 @@ export class ReportExchange {
     const { storageId, shardCount } = this.options
     const nowMs = this.options.nowMs()
     const lately = [...this.shards.values()].filter(({ seenMs }) => nowMs - seenMs <= silenceMs)
+    const failingLinks = this.options.peers
+      .links()
+      .flatMap(({ brokerId, fault, via }) => (fault === undefined ? [] : [{ brokerId, fault, via }]))
     return {
+      ...(failingLinks.length > 0 && { failingLinks }),
       ...(this.kafka && { kafka: this.kafka }),
       storageId,
       release: releaseVersion,
