@@ -31,6 +31,7 @@ import { ShardAdapter } from './shard-adapter.js'
 import type { ShardGauges, ShardMetrics } from './shard-metrics.js'
 import { StreamHosts } from './stream-hosts.js'
 import type { SyncPort } from './sync-port.js'
+import { UnopenedPartitions } from './unopened-partitions.js'
 import { WriteGate } from './write-gate.js'
 
 export interface ShardOptions {
@@ -62,7 +63,9 @@ export interface ShardOptions {
 }
 
 export class Shard implements PartitionHost {
+  /** Those that are open. */
   readonly partitions: Map<number, Partition>
+  readonly unopened = new UnopenedPartitions()
   readonly journal: Journal
   readonly volatileRing: Journal
   readonly settler: Settler
