@@ -1,5 +1,5 @@
 /**
- * The last hour of the broker: a sample every 20 seconds, the traffic of its topics, and what happened.
+ * The last hour of the broker, or of its cluster: a sample every 20 seconds, the traffic of topics, and what happened.
  * Runs on: front-end threads. Touches: nothing. HistoryLog keeps it on disk.
  *
  * Samples end at whole multiples of 20 seconds, so the same sample is at the same place in every chart. They are
@@ -17,8 +17,16 @@ export const hourMs = samplesPerHour * sampleIntervalMs
 /** Records written and read in a sample's span, by topic. */
 export type Traffic = readonly (readonly [topic: string, written: number, read: number])[]
 
+export interface Sample extends HistorySample {
+  /** A broker of the cluster is missing from it. */
+  readonly isPartial?: boolean
+}
+
+export type Figure = Exclude<keyof HistorySample, 'timeMs' | 'spanMs' | 'shards'>
+export const figureNames = Object.keys(partOf(0, 0, 0, 0)).filter((name) => !['timeMs', 'spanMs', 'shards'].includes(name))
+
 export interface Past {
-  readonly samples: readonly { readonly sample: HistorySample; readonly traffic: Traffic }[]
+  readonly samples: readonly { readonly sample: Sample; readonly traffic: Traffic }[]
   readonly events: readonly BrokerEvent[]
 }
 
@@ -34,7 +42,7 @@ const eventsPerSample = 20
 
 export class History {
   private readonly nowMs: () => number
-  private readonly samples: HistorySample[] = []
+  private readonly samples: Sample[] = []
   /** Of the next sample. */
   private count = 0
   private readonly series = new Map<string, Series>()
@@ -42,6 +50,8 @@ export class History {
   private readonly eventCounts = new Map<string, { readonly entry: AuditEntry; count: number }>()
   /** Called with each new event. */
   onEvent: (event: BrokerEvent) => void = () => undefined
+  /** In a cluster: passes an event of this broker on to the others, and returns it in the words that they get. */
+  share: (event: BrokerEvent) => BrokerEvent = (event) => event
 
   /** `nowMs`: milliseconds since 1970. */
   constructor(nowMs: () => number) {
@@ -50,13 +60,13 @@ export class History {
 
   // ---- samples
 
-  add(sample: HistorySample, traffic: Traffic): void {
+  add(sample: Sample, traffic: Traffic): void {
     this.put(sample, traffic)
     this.countMore()
     this.events = this.events.filter(({ timeMs }) => timeMs > this.nowMs() - hourMs)
   }
 
-  private put(sample: HistorySample, traffic: Traffic): void {
+  private put(sample: Sample, traffic: Traffic): void {
     const number = this.count++
     const slot = number % samplesPerHour
     this.samples[slot] = sample
@@ -64,8 +74,7 @@ export class History {
       series.written[slot] = series.read[slot] = 0
       if (number - series.lastBusy >= samplesPerHour) this.series.delete(topic)
     }
-    const busiest = traffic.length > fixedLimits.historyTopics ? mostOf(traffic, fixedLimits.historyTopics) : traffic
-    for (const [topic, written, read] of busiest) {
+    for (const [topic, written, read] of mostOf(traffic, fixedLimits.historyTopics)) {
       const series = this.series.get(topic) ?? this.newSeries(topic, number)
       series.written[slot] = written
       series.read[slot] = read
@@ -98,7 +107,7 @@ export class History {
     }
   }
 
-  samplesSince(sinceMs: number): HistorySample[] {
+  samplesSince(sinceMs: number): Sample[] {
     return Array.from(this.numbersSince(sinceMs), (number) => this.samples[number % samplesPerHour]!)
   }
 
@@ -139,8 +148,7 @@ export class History {
 
   /**
    * Returns what draws a topic: records written per second in `count` equal parts of the last hour, oldest first.
-   * Empty:
-   * there was no traffic.
+   * Empty: there was no traffic.
    */
   points(count: number): (topic: string) => readonly number[] {
     const newest = Math.round(this.nowMs() / sampleIntervalMs)
@@ -172,7 +180,13 @@ export class History {
     return this.events.filter(({ timeMs }) => timeMs > fromMs)
   }
 
+  /** On this broker. */
   happened(event: BrokerEvent): void {
+    this.learned(this.share(event))
+  }
+
+  /** On another broker, or to the cluster. */
+  learned(event: BrokerEvent): void {
     this.remember(event)
     this.onEvent(event)
   }
@@ -203,11 +217,11 @@ export class History {
 
   // ---- what was before the start
 
-  /** All that is remembered, to be kept on disk. */
-  past(): Past {
+  /** All that is remembered. `topicCount`: only the busiest topics of each sample. */
+  past(topicCount = Number.POSITIVE_INFINITY): Past {
     const samples = Array.from(this.numbersSince(0), (number) => {
       const slot = number % samplesPerHour
-      return { sample: this.samples[slot]!, traffic: this.trafficIn(slot) }
+      return { sample: this.samples[slot]!, traffic: mostOf(this.trafficIn(slot), topicCount) }
     })
     return { samples, events: this.events }
   }
@@ -220,11 +234,11 @@ export class History {
     return traffic
   }
 
-  /** Puts what was read from disk before what has happened since the start. */
+  /** Puts what was read from disk, or from another broker, before what has happened since the start. */
   restore(before: Past): void {
     const since = this.past()
     this.events = []
-    for (const event of [...before.events, ...since.events]) this.remember(event)
+    for (const event of [...before.events, ...since.events].sort((a, b) => a.timeMs - b.timeMs)) this.remember(event)
     this.series.clear()
     this.count = 0
     for (const { sample, traffic } of [...before.samples, ...since.samples]) this.put(sample, traffic)
@@ -232,6 +246,7 @@ export class History {
 }
 
 function mostOf(traffic: Traffic, count: number): Traffic {
+  if (traffic.length <= count) return traffic
   return [...traffic].sort(([, a, b], [, c, d]) => c + d - (a + b)).slice(0, count)
 }
 
