@@ -181,6 +181,9 @@ export const brokerConfigTable = {
     whileRunning),
   retentionCheckIntervalMs: integerRow(300_000, 10, dayMs, 'ms',
     'How often the broker deletes expired records.', whileRunning),
+  maxExpiryHoldMs: integerRow(dayMs, 0, 30 * dayMs, 'ms',
+    'When the time leaps ahead by more than an hour, also between two runs, nothing expires for an eighth of the leap, '
+    + 'but for at most this long. Set it to 0 to confirm that the clock is right.', whileRunning),
   producerIdExpirationMs: integerRow(dayMs, 1000, 365 * dayMs, 'ms',
     'A partition forgets an idempotent producer after this silence. It can\'t recognise duplicates of a forgotten '
     + 'producer, so keep this well above the deliveryTimeoutMs of your producers.', whileRunning),
