@@ -11,6 +11,7 @@ import type { Journal } from '../../shared/journal.js'
 import type { OpenCommit } from '../open-commit.js'
 import type { Partition } from '../partition.js'
 import type { Settler } from '../settler.js'
+import type { UnopenedPartitions } from '../unopened-partitions.js'
 import type { WriteGate } from '../write-gate.js'
 import type { PullAnswers } from './missing-changes.js'
 import type { PullBudget } from './pull-budget.js'
@@ -46,6 +47,7 @@ export interface PeerReceiver {
 /** What sets use of their shard. */
 export interface SetHost {
   readonly partitions: ReadonlyMap<number, Partition>
+  readonly unopened: UnopenedPartitions
   readonly journal: Journal
   readonly commit: OpenCommit
   readonly settler: Settler
