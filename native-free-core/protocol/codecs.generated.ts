@@ -681,6 +681,66 @@ export function readHistorySample(reader: ByteReader): HistorySample {
   }
 }
 
+/** Struct BrokerFigures. */
+export interface BrokerFigures {
+  /** The broker. */
+  readonly brokerId: number
+  /** Where clients reach it. */
+  readonly host: string
+  /** Its port. */
+  readonly port: number
+  /** Why the totals lack its figures: down, no answer, older release. Empty: they have them. */
+  readonly missing: string
+  /** The size of all its copies, up to 20 seconds ago. -1: it is missing, or you may not describe the cluster. */
+  readonly storedBytes: number
+  /** Its last second. All figures are 0 or -1 if storedBytes is -1. */
+  readonly now: HistorySample
+}
+
+export function writeBrokerFigures(writer: ByteWriter, value: BrokerFigures): void {
+  writer.i32(value.brokerId)
+  writer.string(value.host)
+  writer.u16(value.port)
+  writer.string(value.missing)
+  writer.i64(value.storedBytes)
+  writeHistorySample(writer, value.now)
+}
+
+export function readBrokerFigures(reader: ByteReader): BrokerFigures {
+  return {
+    brokerId: reader.i32(),
+    host: reader.string(),
+    port: reader.u16(),
+    missing: reader.string(),
+    storedBytes: reader.i64(),
+    now: readHistorySample(reader),
+  }
+}
+
+/** Struct Outage. */
+export interface Outage {
+  /** When it began, in milliseconds since 1970. */
+  readonly fromMs: number
+  /** When it ended. -1: it goes on. */
+  readonly toMs: number
+  /** What was wrong, such as "Broker 1 down". */
+  readonly text: string
+}
+
+export function writeOutage(writer: ByteWriter, value: Outage): void {
+  writer.i64(value.fromMs)
+  writer.i64(value.toMs)
+  writer.string(value.text)
+}
+
+export function readOutage(reader: ByteReader): Outage {
+  return {
+    fromMs: reader.i64(),
+    toMs: reader.i64(),
+    text: reader.string(),
+  }
+}
+
 /** Struct HistoryEvent. */
 export interface HistoryEvent {
   /** When it happened, in milliseconds since 1970. */
@@ -2535,7 +2595,7 @@ export function readListTopicsResponse(reader: ByteReader): ListTopicsResponse {
   }
 }
 
-/** Returns figures of the last hour, one sample for 20 seconds, and what happened. Without the right to describe the cluster you get the rates of your own topics only. */
+/** Returns figures of the last hour, one sample for 20 seconds, and what happened. In a cluster they are totals of all brokers. Without the right to describe the cluster you get the rates of your own topics only. */
 export interface GetHistoryRequest {
   /** Return what is newer than this, in milliseconds since 1970. 0: the last hour. */
   readonly sinceMs: number
@@ -2553,7 +2613,7 @@ export function readGetHistoryRequest(reader: ByteReader): GetHistoryRequest {
 
 /** The answer to GetHistory. */
 export interface GetHistoryResponse {
-  /** The figures cover the whole broker. Otherwise the rates are those of your topics, and all else is 0 or -1. */
+  /** The figures cover all topics. Otherwise the rates are those of your topics, and all else is 0 or -1. */
   readonly isWhole: boolean
   /** About the last second. */
   readonly now: HistorySample
@@ -2578,6 +2638,47 @@ export function readGetHistoryResponse(reader: ByteReader): GetHistoryResponse {
     now: readHistorySample(reader),
     samples: readArray(reader, () => readHistorySample(reader)),
     events: readArray(reader, () => readHistoryEvent(reader)),
+  }
+}
+
+/** Returns what each broker adds to the totals of GetHistory and ListTopics, and which brokers are missing from them. Figures and outages need the right to describe the cluster. */
+export type GetBrokerFiguresRequest = Readonly<Record<never, never>>
+
+export function writeGetBrokerFiguresRequest(_writer: ByteWriter, _value: GetBrokerFiguresRequest): void {
+}
+
+export function readGetBrokerFiguresRequest(_reader: ByteReader): GetBrokerFiguresRequest {
+  return {}
+}
+
+/** The answer to GetBrokerFigures. */
+export interface GetBrokerFiguresResponse {
+  /** The broker that answers. */
+  readonly brokerId: number
+  /** Ordered by number. */
+  readonly brokers: readonly BrokerFigures[]
+  /** The ends of the samples of GetHistory that lack a broker. */
+  readonly partialSamplesMs: readonly number[]
+  /** Of the last hour: brokers that were down, broken links, wrong clocks. */
+  readonly outages: readonly Outage[]
+}
+
+export function writeGetBrokerFiguresResponse(writer: ByteWriter, value: GetBrokerFiguresResponse): void {
+  writer.i32(value.brokerId)
+  writer.count(value.brokers.length)
+  for (const item of value.brokers) writeBrokerFigures(writer, item)
+  writer.count(value.partialSamplesMs.length)
+  for (const item of value.partialSamplesMs) writer.i64(item)
+  writer.count(value.outages.length)
+  for (const item of value.outages) writeOutage(writer, item)
+}
+
+export function readGetBrokerFiguresResponse(reader: ByteReader): GetBrokerFiguresResponse {
+  return {
+    brokerId: reader.i32(),
+    brokers: readArray(reader, () => readBrokerFigures(reader)),
+    partialSamplesMs: readArray(reader, () => reader.i64()),
+    outages: readArray(reader, () => readOutage(reader)),
   }
 }
 
@@ -3668,6 +3769,7 @@ export const Api = {
   DescribeSession: 40,
   ListTopics: 41,
   GetHistory: 42,
+  GetBrokerFigures: 51,
   GetTopicHistory: 43,
   ListConnections: 44,
   FindConnections: 92,
@@ -3739,6 +3841,7 @@ export const codecs = {
   DescribeSession: { request: { write: writeDescribeSessionRequest, read: readDescribeSessionRequest }, response: { write: writeDescribeSessionResponse, read: readDescribeSessionResponse } },
   ListTopics: { request: { write: writeListTopicsRequest, read: readListTopicsRequest }, response: { write: writeListTopicsResponse, read: readListTopicsResponse } },
   GetHistory: { request: { write: writeGetHistoryRequest, read: readGetHistoryRequest }, response: { write: writeGetHistoryResponse, read: readGetHistoryResponse } },
+  GetBrokerFigures: { request: { write: writeGetBrokerFiguresRequest, read: readGetBrokerFiguresRequest }, response: { write: writeGetBrokerFiguresResponse, read: readGetBrokerFiguresResponse } },
   GetTopicHistory: { request: { write: writeGetTopicHistoryRequest, read: readGetTopicHistoryRequest }, response: { write: writeGetTopicHistoryResponse, read: readGetTopicHistoryResponse } },
   ListConnections: { request: { write: writeListConnectionsRequest, read: readListConnectionsRequest }, response: { write: writeListConnectionsResponse, read: readListConnectionsResponse } },
   FindConnections: { request: { write: writeFindConnectionsRequest, read: readFindConnectionsRequest }, response: { write: writeFindConnectionsResponse, read: readFindConnectionsResponse } },

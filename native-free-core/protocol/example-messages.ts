@@ -284,6 +284,15 @@ export const exampleMessages: Examples = {
       ],
     },
   },
+  GetBrokerFigures: {
+    request: {},
+    response: {
+      brokerId: 0,
+      brokers: [{ brokerId: 0, host: 'localhost', port: 9400, missing: '', storedBytes: 1_048_576, now: sample }],
+      partialSamplesMs: [1_700_000_020_000],
+      outages: [{ fromMs: 1_700_000_005_000, toMs: 1_700_000_031_000, text: 'Broker 1 down' }],
+    },
+  },
   GetTopicHistory: {
     request: { name: 'orders', sinceMs: 0 },
     response: { timesMs: [1_700_000_020_000], writtenPerS: [2.5], readPerS: [5] },

@@ -261,6 +261,20 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('diskFreeBytes', 'i64', 'Free space on the data folder\'s disk at the end of the span.'),
     field('shards', 'ShardSample[]', 'The shards, ordered by number.'),
   ],
+  BrokerFigures: [
+    field('brokerId', 'i32', 'The broker.'),
+    field('host', 'string', 'Where clients reach it.'),
+    field('port', 'u16', 'Its port.'),
+    field('missing', 'string', 'Why the totals lack its figures: down, no answer, older release. Empty: they have them.'),
+    field('storedBytes', 'i64', 'The size of all its copies, up to 20 seconds ago. -1: it is missing, or you may not '
+      + 'describe the cluster.'),
+    field('now', 'HistorySample', 'Its last second. All figures are 0 or -1 if storedBytes is -1.'),
+  ],
+  Outage: [
+    field('fromMs', 'i64', 'When it began, in milliseconds since 1970.'),
+    field('toMs', 'i64', 'When it ended. -1: it goes on.'),
+    field('text', 'string', 'What was wrong, such as "Broker 1 down".'),
+  ],
   HistoryEvent: [
     field('timeMs', 'i64', 'When it happened, in milliseconds since 1970.'),
     field('kind', 'string', 'change: somebody changed something. good: something works again. warn, bad: look at it.'),
@@ -792,15 +806,28 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
   },
   GetHistory: {
     api: 42, kind: 'request', since: 2, operation: 'none', resource: 'none',
-    about: 'Returns figures of the last hour, one sample for 20 seconds, and what happened. Without the right to '
-      + 'describe the cluster you get the rates of your own topics only.',
+    about: 'Returns figures of the last hour, one sample for 20 seconds, and what happened. In a cluster they are '
+      + 'totals of all brokers. Without the right to describe the cluster you get the rates of your own topics only.',
     fields: [sinceMs],
     response: [
-      field('isWhole', 'bool', 'The figures cover the whole broker. Otherwise the rates are those of your topics, and '
+      field('isWhole', 'bool', 'The figures cover all topics. Otherwise the rates are those of your topics, and '
         + 'all else is 0 or -1.'),
       field('now', 'HistorySample', 'About the last second.'),
       field('samples', 'HistorySample[]', 'Ordered by time. There are none for the time when the broker was down.'),
       field('events', 'HistoryEvent[]', 'Ordered by time.'),
+    ],
+    errors: [],
+  },
+  GetBrokerFigures: {
+    api: 51, kind: 'request', since: 3, operation: 'none', resource: 'none',
+    about: 'Returns what each broker adds to the totals of GetHistory and ListTopics, and which brokers are missing '
+      + 'from them. Figures and outages need the right to describe the cluster.',
+    fields: [],
+    response: [
+      field('brokerId', 'i32', 'The broker that answers.'),
+      field('brokers', 'BrokerFigures[]', 'Ordered by number.'),
+      field('partialSamplesMs', 'i64[]', 'The ends of the samples of GetHistory that lack a broker.'),
+      field('outages', 'Outage[]', 'Of the last hour: brokers that were down, broken links, wrong clocks.'),
     ],
     errors: [],
   },

@@ -3,7 +3,7 @@
  * and the commands of operators work from that.
  * Runs on: main. Touches: the peers, a timer.
  */
-import type { KafkaAddresses } from '../../native-free-core/cluster/broker-report.js'
+import type { BrokerReport, KafkaAddresses } from '../../native-free-core/cluster/broker-report.js'
 import type { ClusterDocument } from '../../native-free-core/cluster/cluster-document.js'
 import { ClusterState } from '../../native-free-core/cluster/cluster-state.js'
 import { LeaderTable } from '../../native-free-core/cluster/leader-table.js'
@@ -72,6 +72,11 @@ export class ClusterControl {
 
   kafkaAddressesOf(brokerId: number): KafkaAddresses | undefined {
     return this.exchange.reports.get(brokerId)?.report?.kafka
+  }
+
+  /** Undefined: the broker is down. */
+  reportOf(brokerId: number): BrokerReport | undefined {
+    return this.exchange.reports.get(brokerId)?.report
   }
 
   isUp(brokerId: number): boolean {

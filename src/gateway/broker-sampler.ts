@@ -3,12 +3,13 @@
  * Runs on: main. Touches: the metrics of all threads (reads), a monitor of main's event loop.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
+import type { BrokerSample } from '../../native-free-core/frontend/figures/add-samples.js'
 import type { ShardProxy } from '../../native-free-core/frontend/shard-proxy.js'
 import { countsBetween, type Histogram, percentileMs } from '../../native-free-core/metrics/histogram.js'
 import { type MetricName, requestKinds } from '../../native-free-core/metrics/metric-table.js'
 import type { ThreadMetrics } from '../../native-free-core/metrics/prometheus.js'
 import { metricIndex } from '../../native-free-core/metrics/shared-metrics.js'
-import type { HistorySample, ShardSample } from '../../native-free-core/protocol/codecs.generated.js'
+import type { ShardSample } from '../../native-free-core/protocol/codecs.generated.js'
 import { delayMs, delayResolutionMs, type MainGauges } from './main-gauges.js'
 import { diskLevelsOf, histogram, type ThreadValues, total, valuesOf } from './status-document.js'
 
@@ -48,7 +49,7 @@ export class BrokerSampler {
   private sampledBefore: Reading
   /** At the last look of somebody who watches. */
   private looked: Reading
-  private latest: HistorySample | undefined
+  private latest: BrokerSample | undefined
   /** Of the last sample, about: the upper bound of its bucket. 0: there was none. */
   slowestCommitMs = 0
 
@@ -66,7 +67,7 @@ export class BrokerSampler {
   }
 
   /** Since the last sample. */
-  take(): HistorySample {
+  take(): BrokerSample {
     const reading = this.read()
     const sample = this.between(this.sampled, reading, delayMs(this.delay, 99))
     this.delay.reset()
@@ -77,7 +78,7 @@ export class BrokerSampler {
   }
 
   /** Since the last look, if that was a second ago: however many ask, they get the same. */
-  now(): HistorySample {
+  now(): BrokerSample {
     if (this.latest !== undefined && this.sources.nowMs() - this.looked.atMs < leastSpanMs) return this.latest
     const reading = this.read()
     // Threads publish their counts ten times a second, so a rate over a short span would be wrong.
@@ -111,7 +112,7 @@ export class BrokerSampler {
     }
   }
 
-  private between(before: Reading, after: Reading, lateP99Ms: number): HistorySample {
+  private between(before: Reading, after: Reading, lateP99Ms: number): BrokerSample {
     const spanMs = Math.max(1, Math.round(after.atMs - before.atMs))
     const perS = (from: number, to: number): number => (Math.max(0, to - from) * 1000) / spanMs
     const produce = countsBetween(before.produce, after.produce)
@@ -129,7 +130,9 @@ export class BrokerSampler {
       produceP99Ms: known(percentileMs(produce, 99)),
       commitP50Ms: known(percentileMs(commit, 50)),
       commitP99Ms: known(percentileMs(commit, 99)),
-      connections: this.sources.connectionCount(),
+      produce,
+      commit,
+      connections: this.sources.connectionCount() + total(after.values, 'streambus_kafka_connections'),
       ringShare: Math.max(0, ...rings),
       lateP99Ms,
       collectionShare: perS(before.collectionSeconds, after.collectionSeconds),
