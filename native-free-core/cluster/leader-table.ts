@@ -3,11 +3,12 @@
  * Runs on: main. Touches: its listeners.
  */
 import type { ClusterState } from './cluster-state.js'
-import type { Leaders, SetLeader } from './leaders.js'
+import type { Leaders, Minority, SetLeader } from './leaders.js'
 
 const nobody: SetLeader = { brokerId: -1, term: 0, inSync: [] }
 
 export class LeaderTable implements Leaders {
+  minority: Minority | undefined
   private leaders: readonly SetLeader[] = []
   private state: ClusterState | undefined
   private readonly listeners: (() => void)[] = []
@@ -22,6 +23,11 @@ export class LeaderTable implements Leaders {
 
   onChange(listener: () => void): void {
     this.listeners.push(listener)
+  }
+
+  setMinority(minority: Minority | undefined): void {
+    this.minority = minority
+    for (const listener of this.listeners) listener()
   }
 
   update(state: ClusterState): void {

@@ -129,6 +129,7 @@ export const clientActionRows: Readonly<Record<ErrorName, ActionRow>> = {
   SUBSCRIPTION_EXISTS: act('give up', 'Your client has a bug.'),
   SHUTTING_DOWN: act('reconnect'),
   STARTING: act('reconnect'),
+  NO_MAJORITY: act('reconnect'),
   DISK_RESERVE_REACHED: act('retry'),
   JOURNAL_DAMAGED: act('fix broker'),
   SEGMENT_DAMAGED: act('give up', "The records at this offset can't be read. Later ones may be readable."),

@@ -1026,7 +1026,8 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       + 'after each change.',
     fields: [
       field('brokers', 'BrokerInfo[]', 'The cluster\'s brokers.'),
-      field('unreachable', 'i32[]', 'The brokers that don\'t answer this one.'),
+      field('unreachable', 'i32[]', 'The brokers that don\'t answer this one. A broker without a majority lists '
+        + 'itself and those that it still reaches instead.'),
       field('isInSync', 'bool', 'This broker reaches a majority, and all its copies are in sync.'),
       placementVersion,
       field('sets', 'SetLeaderInfo[]', 'The replica sets, ordered by id from 0.'),

@@ -53,6 +53,10 @@ export class ClusterControl {
     })
   }
 
+  get peers(): ControlOptions['peers'] {
+    return this.options.peers
+  }
+
   takeReport(report: ShardReport): void {
     this.exchange.takeReport(report)
   }
@@ -104,12 +108,13 @@ export class ClusterControl {
   }
 
   document(): ClusterDocument {
-    return describeCluster(this.state(), {
+    const document = describeCluster(this.state(), {
       metadataLeader: this.options.metadataLeader(),
       events: this.events.list(),
       links: this.options.peers.links(),
       replaceAfterMs: this.options.config.replaceAfterMs,
     })
+    return { ...document, isCutOff: this.leaders.minority !== undefined }
   }
 
   stop(): void {
