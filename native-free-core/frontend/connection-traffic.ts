@@ -10,6 +10,7 @@ export interface TrafficRates {
 }
 
 const leastSpanMs = 900
+const mostSpanMs = 20_000
 
 export class ConnectionTraffic {
   /** Records to the client. */
@@ -24,6 +25,11 @@ export class ConnectionTraffic {
 
   constructor(nowMs: number) {
     this.lookedMs = nowMs
+  }
+
+  /** Call it regularly, so that whoever looks next sees rates of the last seconds, not of hours. */
+  refresh(nowMs: number): void {
+    if (nowMs - this.lookedMs >= mostSpanMs) this.look(nowMs)
   }
 
   /** Since the last look, if that was a second ago. */

@@ -13,6 +13,7 @@ import * as codecs from '../protocol/codecs.generated.js'
 import { aliasOf } from '../text/name-alias.js'
 import type { GroupAsker } from './group-proxy.js'
 import type { Guard } from './guard.js'
+import { theBroker } from './principal.js'
 
 /** A partition that a group reads, as far as its coordinator knows it. */
 interface Progress {
@@ -30,12 +31,34 @@ interface Standing {
   readonly firstUnreadMs: number
 }
 
-export async function lagOf(guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
+type AskShard = (guard: Guard, some: readonly Progress[]) => Promise<Standing[]>
+
+/** The broker itself, when it looks at its groups. */
+export const watcher: GroupAsker = {
+  principal: theBroker,
+  remoteAddress: '',
+  isClosed: false,
+  groupChanged: () => undefined,
+}
+
+const unreachable: Standing = { logStartOffset: -1, endOffset: -1, firstUnreadMs: -1 }
+
+export function lagOf(guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
+  return lagBy(askUnread, guard, caller, group)
+}
+
+/** Doesn't wait for partitions that can't be reached. Their offsets and their lag are -1. */
+export function partialLagOf(guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
+  return lagBy(askIfReachable, guard, caller, group)
+}
+
+async function lagBy(ask: AskShard, guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
   const progress = await progressOf(guard, caller, group)
-  const standings = await standingsOf(guard, progress)
+  const standings = await standingsOf(guard, progress, ask)
   const nowMs = guard.context.loop.timeMs()
   return progress.flatMap((one, index) => {
     const standing = standings[index]!
+    if (standing === unreachable) return { ...lagOfPartition(one, standing, nowMs), lagRecords: -1, lagMs: -1 }
     // The topic is being deleted.
     return standing.endOffset < 0 ? [] : lagOfPartition(one, standing, nowMs)
   })
@@ -104,7 +127,7 @@ class ProgressByPartition {
 }
 
 /** In the order of `progress`. Each shard is asked for a few partitions at a time: it has other work. */
-async function standingsOf(guard: Guard, progress: readonly Progress[]): Promise<Standing[]> {
+async function standingsOf(guard: Guard, progress: readonly Progress[], ask: AskShard): Promise<Standing[]> {
   const standings: Standing[] = []
   const indexesByShard = new Map<number | string, number[]>()
   for (const [index, { partitionId }] of progress.entries()) {
@@ -116,7 +139,7 @@ async function standingsOf(guard: Guard, progress: readonly Progress[]): Promise
   const askShard = async (indexes: readonly number[]): Promise<void> => {
     for (let start = 0; start < indexes.length; start += mostUnreadOffsets) {
       const some = indexes.slice(start, start + mostUnreadOffsets)
-      const answers = await askUnread(
+      const answers = await ask(
         guard,
         some.map((index) => progress[index]!),
       )
@@ -133,6 +156,13 @@ function shardKeyOf({ context }: Guard, partitionId: number): number | string {
   if (image.cluster === undefined) return context.router.shardNumberOf(partitionId)
   const partition = image.partitionById(partitionId)?.partition
   return partition?.setId ?? `${partition?.leader} ${partitionId % image.cluster.slotCount}`
+}
+
+async function askIfReachable(guard: Guard, some: readonly Progress[]): Promise<Standing[]> {
+  const unknown = (): Standing[] => some.map(() => unreachable)
+  if (guard.context.router.forwarder?.obstacleOf(some[0]!.partitionId) !== undefined) return unknown()
+  // One shard's failure must not hide the partitions of the others.
+  return askUnread(guard, some).catch(unknown)
 }
 
 /** All are partitions of one shard. */

@@ -4,11 +4,9 @@
  * Runs on: front-end threads. Touches: the coordinators and shards through the guard.
  */
 import type { GroupLagSummary, PartitionLag } from '../protocol/codecs.generated.js'
-import { lagOf } from './group-lag.js'
+import { lagOf, watcher } from './group-lag.js'
 import { listPage } from './group-list.js'
-import type { GroupAsker } from './group-proxy.js'
 import type { Guard } from './guard.js'
-import { theBroker } from './principal.js'
 
 /** Between two groups. */
 const pauseMs = 20
@@ -42,8 +40,6 @@ export interface MemberLag {
 
 /** Groups of one list: their answers are short, and looking at them takes a second or two. */
 const listedGroups = 100
-
-const watcher: GroupAsker = { principal: theBroker, remoteAddress: '', isClosed: false, groupChanged: () => undefined }
 
 export class GroupLags {
   private readonly guard: Guard

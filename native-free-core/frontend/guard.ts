@@ -19,7 +19,9 @@ import { type Authorize, messageNameOf, partitionRefusal, refusal, rowOf } from 
 import type { Caller } from './caller.js'
 import type { ClusterAccess, TopicAccess } from './cluster-access.js'
 import type { EventLoop } from './event-loop.js'
+import { ConnectionFinder } from './figures/connection-finder.js'
 import type { Figures } from './figures/figures.js'
+import { LagSampler } from './figures/lag-sampler.js'
 import { Searches } from './figures/searches.js'
 import type { Filters } from './filters.js'
 import type { FrontEndMetrics } from './front-end-metrics.js'
@@ -221,6 +223,8 @@ export class BaseGuard<Context extends GuardContext = GuardContext> {
 /** The guard of main, which also has what only StreamBus's own protocols offer. */
 export class Guard extends BaseGuard<OperationContext> {
   readonly lags: GroupLags = new GroupLags(this)
+  readonly lagSampler: LagSampler = new LagSampler(this)
+  readonly connections: ConnectionFinder = new ConnectionFinder(this)
   readonly keys = new KeyIndex(this)
   /** Of groups. As many wait as connections may have requests in flight. */
   readonly descriptions = new Searches(Number.POSITIVE_INFINITY)

@@ -7,6 +7,7 @@ import { StreamBusError } from '../errors/streambus-error.js'
 import type { AuthenticationFailures } from '../frontend/authentication-failures.js'
 import type { Authenticator } from '../frontend/authenticator.js'
 import { refusal, rowOf } from '../frontend/authorize.js'
+import type { ListedConnection } from '../frontend/figures/connection-state.js'
 import type { Guard } from '../frontend/guard.js'
 import { stopping } from '../frontend/operation-texts.js'
 import { Backlog } from './backlog.js'
@@ -51,6 +52,7 @@ export class HttpApi implements CallOwner {
   /** Calls that no principal's limit counts, oldest first. Over HTTP/2 a client can leave many refusals unread. */
   private readonly strangers = new Set<OpenCall>()
   private delayedRefusals = 0
+  private lastNumber = 0
   private stopTicking: (() => void) | undefined
 
   constructor(options: HttpApiOptions, routes: readonly Route[], formats: RecordFormats) {
@@ -62,12 +64,22 @@ export class HttpApi implements CallOwner {
     this.finder = new RouteFinder(routes)
     this.cors = new Cors(routes)
     this.seats = new Seats(options.connections)
+    this.guard.connections.httpCalls = () => this.listed()
+  }
+
+  private *listed(): Generator<ListedConnection> {
+    const nowMs = this.guard.context.loop.nowMs()
+    for (const call of this.calls) {
+      const listed = call.listed(nowMs)
+      if (listed !== undefined) yield listed
+    }
   }
 
   /** Never throws. */
   serve(exchange: Exchange): void {
     if (exchange.isOver) return
-    const call = new OpenCall(this, exchange)
+    this.lastNumber = (this.lastNumber + 1) >>> 0
+    const call = new OpenCall(this, exchange, this.lastNumber)
     this.calls.add(call)
     this.metrics.setOpen(this.calls.size)
     this.stopTicking ??= this.guard.context.loop.every(tickMs, () => this.tick())

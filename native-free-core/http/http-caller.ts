@@ -20,7 +20,7 @@ const beforeAdmission = new Usage()
 
 export abstract class HttpCaller implements Caller {
   readonly guard: Guard
-  /** Requests aren't in the list of connections, whose ids start at 1. */
+  /** The ids of WebSocket connections start at 1. */
   readonly connectionId = 0
   principal = nobody
   usage = beforeAdmission

@@ -5,6 +5,7 @@
 import { fixedLimits } from '../config/fixed-limits.js'
 import { errorTable } from '../errors/error-table.js'
 import { StreamBusError } from '../errors/streambus-error.js'
+import { type ListedConnection, patienceMs } from '../frontend/figures/connection-state.js'
 import type { Guard } from '../frontend/guard.js'
 import { senderOf } from '../frontend/principal.js'
 import type { Backlog } from './backlog.js'
@@ -33,6 +34,8 @@ const none = {}
 const never = Number.POSITIVE_INFINITY
 /** Proxies commonly cut an answer that has been quiet for 30 or 60 seconds. */
 const keepAliveMs = 15_000
+/** Of the path and of the User-Agent, in lists of connections. */
+const listedCharacters = 200
 const unprintable = /[^\t -~]/g
 
 export class OpenCall extends HttpCaller implements Call, ExchangeListener {
@@ -43,6 +46,8 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   query: Call['query'] = none
   commonHeaders = safetyHeaders
   private readonly owner: CallOwner
+  private readonly number: number
+  private readonly openedMs: number
   private isStreaming = false
   private isFull = false
   private framing: Framing | undefined
@@ -54,11 +59,12 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   /** When the request began, a piece of its body was read, or the socket was last ready for more of the answer. */
   private activeMs: number
 
-  constructor(owner: CallOwner, exchange: Exchange) {
+  constructor(owner: CallOwner, exchange: Exchange, number: number) {
     super(owner.guard)
+    this.number = number
     this.owner = owner
     this.exchange = exchange
-    this.activeMs = this.nowMs()
+    this.openedMs = this.activeMs = this.nowMs()
     exchange.listener = this
   }
 
@@ -82,6 +88,28 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     return this.exchange.header(name)
   }
 
+  /** Live readers, long polls and long uploads are listed as connections. Undefined: it is none of these. */
+  listed(nowMs: number): ListedConnection | undefined {
+    const staysOpen = this.isStreaming || this.task !== undefined || nowMs - this.openedMs > patienceMs
+    if (!staysOpen || this.isClosed || !this.isAdmitted) return undefined
+    const { principal, remoteAddress, openedMs, traffic, subscriptions } = this
+    return {
+      connectionId: this.number,
+      protocol: 'HTTP',
+      // Without the query, which may hold a filter or a cursor.
+      lastRequest: `${this.method} ${this.path.slice(0, listedCharacters)}`,
+      clientName: this.header('user-agent')?.slice(0, listedCharacters) ?? '',
+      principal,
+      remoteAddress,
+      openedMs,
+      traffic,
+      subscriptions,
+      unsentBytes: -1,
+      isFull: this.isFull && nowMs - this.activeMs > patienceMs,
+      hasWaitingRequests: false,
+    }
+  }
+
   // ---- the body
 
   body(maxBytes: number): Promise<Uint8Array> {
@@ -90,9 +118,11 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     return this.within(fixedLimits.httpStallMs, reading)
   }
 
-  nextChunk(maxBytes: number, keptBytes = 0): Promise<Uint8Array | undefined> {
+  async nextChunk(maxBytes: number, keptBytes = 0): Promise<Uint8Array | undefined> {
     this.holdBody(keptBytes)
-    return this.within(fixedLimits.httpQuietBodyMs, this.exchange.body.next(maxBytes))
+    const chunk = await this.within(fixedLimits.httpQuietBodyMs, this.exchange.body.next(maxBytes))
+    this.traffic.receivedBytes += chunk?.length ?? 0
+    return chunk
   }
 
   private holdBody(sizeBytes: number): void {
@@ -150,6 +180,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   write(piece: Content): void {
     if (this.isClosed || piece.length === 0) return
     if (!this.isFull) this.activeMs = this.nowMs()
+    this.traffic.sentBytes += piece.length
     if (this.exchange.write(piece)) return
     this.isFull = true
     this.hold(piece)
@@ -200,6 +231,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     const quietMs = nowMs - this.activeMs
     if ((this.isClosed || this.isFull) && quietMs > fixedLimits.httpStallMs) return this.cutOff()
     if (this.isClosed) return
+    if (this.isStreaming) this.traffic.refresh(nowMs)
     if (nowMs >= this.bodyDueMs) {
       this.owner.metrics.stalled()
       const remedy = 'Send the request again. docs/limits.md says how long a body may take.'

@@ -7,6 +7,7 @@ import type { SetLeader } from '../cluster/leaders.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { ErrorName } from '../errors/error-table.js'
 import type { AuditEntry } from '../frontend/audit.js'
+import type { ConnectionSearch, ConnectionsFound } from '../frontend/figures/connection-list.js'
 import type { ReadTally } from '../frontend/figures/read-tallies.js'
 import type { ReadRings } from '../frontend/read-proxy.js'
 import type { TokenEntry } from '../frontend/token-table.js'
@@ -63,6 +64,7 @@ export type ToKafka =
       readonly value: CommandValue | QuorumProgress | number | Uint8Array
     }
   | { readonly kind: 'refusal'; readonly id: number; readonly code: number; readonly message: string }
+  | { readonly kind: 'connections'; readonly id: number; readonly search: ConnectionSearch }
   | { readonly kind: 'stop' }
 
 /** For a coordinator that may be on another broker, which only main can reach. */
@@ -88,4 +90,5 @@ export type FromKafka =
       readonly reads: ReadonlyMap<number, ReadTally>
       readonly refusedWrites: ReadonlyMap<ErrorName, number>
     }
+  | { readonly kind: 'connections'; readonly id: number; readonly found: ConnectionsFound }
   | { readonly kind: 'stopped' }

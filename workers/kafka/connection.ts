@@ -7,7 +7,9 @@ import type { Socket } from 'node:net'
 import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { Block } from '../../native-free-core/frontend/block-pool.js'
+import { ConnectionTraffic } from '../../native-free-core/frontend/connection-traffic.js'
 import type { Connection } from '../../native-free-core/frontend/connections.js'
+import { type ListedConnection, patienceMs } from '../../native-free-core/frontend/figures/connection-state.js'
 import { nobody, type Principal } from '../../native-free-core/frontend/principal.js'
 import { Usage } from '../../native-free-core/frontend/usage.js'
 import { produceMessage } from '../../native-free-core/kafka/messages.generated.js'
@@ -35,6 +37,11 @@ const elementBytes = 256
 const readAheadBytes = 16 * 1024
 const mostUnsentBytes = 64 * 1024
 const mostPending = 1024
+/** Of the client id, in lists of connections. */
+const listedCharacters = 200
+const noSubscriptions: ListedConnection['subscriptions'] = new Map()
+
+let lastConnectionId = 0
 
 export class KafkaConnection implements KafkaCaller, Connection {
   readonly listener: Origin['listener']
@@ -51,6 +58,11 @@ export class KafkaConnection implements KafkaCaller, Connection {
   heldBytes = 0
   /** When a request last began to arrive on an idle connection, or was answered. */
   progressMs = performance.now()
+  readonly traffic = new ConnectionTraffic(this.progressMs)
+  private readonly connectionId = (lastConnectionId = (lastConnectionId + 1) >>> 0)
+  private readonly openedMs = this.progressMs
+  private clientId = ''
+  private lastRequest = ''
   private readonly broker: KafkaThread
   private readonly socket: Socket
   private readonly frames = new Frames()
@@ -98,6 +110,25 @@ export class KafkaConnection implements KafkaCaller, Connection {
     return this.pending.length > 0 || this.broker.room.isPaused(this)
   }
 
+  listed(nowMs: number): ListedConnection {
+    const { connectionId, lastRequest, principal, remoteAddress, openedMs, traffic } = this
+    const unsentBytes = this.socket.writableLength
+    return {
+      connectionId,
+      protocol: 'Kafka',
+      lastRequest,
+      clientName: this.clientId,
+      principal,
+      remoteAddress,
+      openedMs,
+      traffic,
+      subscriptions: noSubscriptions,
+      unsentBytes,
+      isFull: unsentBytes > mostUnsentBytes && nowMs - this.progressMs > patienceMs,
+      hasWaitingRequests: this.broker.room.isPaused(this),
+    }
+  }
+
   groupChanged(): void {
     this.onGroupChanged?.()
   }
@@ -106,6 +137,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     if (this.isClosed) return
     if (this.heldBytes === 0) this.progressMs = performance.now()
     this.broker.metrics.received(chunk.length)
+    this.traffic.receivedBytes += chunk.length
     this.frames.push(chunk)
     this.advance()
   }
@@ -177,6 +209,9 @@ export class KafkaConnection implements KafkaCaller, Connection {
     const startedMs = performance.now()
     const { head, clientId, body, request, elementCount } = readRequest(frame)
     this.login.admit(head.api.message)
+    // A slice would keep all of a long id in memory.
+    this.clientId = clientId.length <= listedCharacters ? clientId : clientId.split('', listedCharacters).join('')
+    this.lastRequest = head.api.message.name
     this.hold((elementCount + 1) * elementBytes + (pending.isProduce ? 0 : 2 * frame.length))
     const call = { version: head.version, clientId, body, caller: this, broker: this.broker, blocks: pending.blocks }
     this.awaitResponse(pending, this.encode(head, head.api.handle(request, call), startedMs))
@@ -228,6 +263,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     }
     for (const [index, part] of response.entries()) {
       metrics.sent(part.length)
+      this.traffic.sentBytes += part.length
       this.socket.write(part, index === response.length - 1 ? onSent : undefined)
     }
   }
@@ -253,6 +289,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   /** Called once a second, and when the tokens have changed. */
   review(nowMs: number): void {
     this.login.review(nowMs)
+    this.traffic.refresh(nowMs)
     if (this.broker.room.isPaused(this)) this.progressMs = nowMs
     this.broker.room.largeRequests.review(this, nowMs)
     const limitMs = this.heldBytes > 0 ? this.broker.config.idleTimeoutMs : fixedLimits.kafkaIdleMs

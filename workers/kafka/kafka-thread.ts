@@ -12,6 +12,7 @@ import { AuditTrail, type AuditSink } from '../../native-free-core/frontend/audi
 import { AuthenticationFailures } from '../../native-free-core/frontend/authentication-failures.js'
 import { authorizeByRole } from '../../native-free-core/frontend/authorize.js'
 import { Connections } from '../../native-free-core/frontend/connections.js'
+import { ConnectionList, type ConnectionSearch } from '../../native-free-core/frontend/figures/connection-list.js'
 import { BaseGuard } from '../../native-free-core/frontend/guard.js'
 import { InternalTopics } from '../../native-free-core/frontend/internal-topics.js'
 import { partitionInfoOf } from '../../native-free-core/frontend/partition-leaders.js'
@@ -167,8 +168,27 @@ export class KafkaThread implements KafkaBroker {
       this.credentials.replace(message.tokens)
       queueMicrotask(() => this.review())
     } else if (message.kind === 'tls') this.servers.replaceTls(message.tls)
+    else if (message.kind === 'connections') void this.findConnections(message.id, message.search)
     else if (message.kind === 'stop') queueMicrotask(() => void this.stop())
     else this.cluster.receive(message)
+  }
+
+  private async findConnections(id: number, search: ConnectionSearch): Promise<void> {
+    const list = new ConnectionList({
+      connections: () => [],
+      // Kafka's clients have no subscriptions, whose ends this would be asked for.
+      ends: { highWatermarkOf: () => -1, rateOf: () => -1 },
+      image: () => this.image(),
+      nowMs: eventLoop.nowMs,
+      timeMs: eventLoop.timeMs,
+      rest: () => (this.turns.isOver() ? this.turns.next(this) : undefined),
+    })
+    const connections = Array.from(this.connections.all, (connection) => connection.listed(eventLoop.nowMs()))
+    this.main.send({
+      kind: 'connections',
+      id,
+      found: await list.search(search, { lagOf: () => undefined }, connections),
+    })
   }
 
   /** A client can repeat its request, so the log has the 1st, 2nd, 4th, 8th ... */

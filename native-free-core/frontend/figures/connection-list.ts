@@ -6,12 +6,21 @@ import type { MetadataImage } from '../../metadata/metadata-image.js'
 import type {
   ConnectionSummary,
   DescribeConnectionResponse,
+  FoundConnection,
   ListConnectionsRequest,
   ListConnectionsResponse,
 } from '../../protocol/codecs.generated.js'
 import { everyTopic, nobody, type Principal } from '../principal.js'
 import type { MemberLag } from '../group-lags.js'
-import { behindOf, type ConnectionState, type PartitionEnds, type SeenConnection, stateOf } from './connection-state.js'
+import { connectionName } from './connection-name.js'
+import {
+  behindOf,
+  type ConnectionState,
+  type ListedConnection,
+  type PartitionEnds,
+  type SeenConnection,
+  stateOf,
+} from './connection-state.js'
 import { type Rest, sortInTurns } from './sort-in-turns.js'
 
 export interface ConnectionListOptions {
@@ -24,15 +33,36 @@ export interface ConnectionListOptions {
   readonly rest: Rest
 }
 
+type Viewer = Pick<Principal, 'name' | 'isAdmin'>
+
+interface Filter extends Pick<ListConnectionsRequest, 'query' | 'onlySlow'> {
+  readonly viewer: Viewer
+  readonly brokerId?: number
+}
+
+/** Plain data, because it also goes to the Kafka thread. */
+export interface ConnectionSearch extends Filter {
+  readonly brokerId: number
+  /** How many to return, from the first on. */
+  readonly count: number
+}
+
+export interface ConnectionsFound {
+  readonly open: number
+  readonly slow: number
+  readonly found: number
+  readonly items: readonly FoundConnection[]
+}
+
 interface Entry {
-  readonly connection: SeenConnection
+  readonly connection: ListedConnection
   readonly state: ConnectionState
 }
 
 /** What groups know of a connection's members. */
 interface MemberLags {
   /** Undefined: none is late. */
-  lagOf(connection: SeenConnection): MemberLag | undefined
+  lagOf(connection: ListedConnection): MemberLag | undefined
 }
 
 const connectionsPerLook = 256
@@ -45,32 +75,49 @@ export class ConnectionList {
     this.options = options
   }
 
-  async page(
-    principal: Principal,
-    request: ListConnectionsRequest,
+  /** Of this broker's WebSocket connections. */
+  async page(viewer: Viewer, request: ListConnectionsRequest, lags: MemberLags): Promise<ListConnectionsResponse> {
+    const { open, slow, entries } = await this.sorted({ ...request, viewer }, lags, this.options.connections())
+    const items = entries
+      .slice(request.skip, request.skip + request.limit)
+      .map(({ connection, state }) => this.summaryOf(connection, state))
+    return { open, slow, total: entries.length, items }
+  }
+
+  async search(
+    search: ConnectionSearch,
     lags: MemberLags,
-  ): Promise<ListConnectionsResponse> {
-    const { connections, ends, nowMs, rest } = this.options
-    const wanted = request.query.toLowerCase()
+    connections: Iterable<ListedConnection> = this.options.connections(),
+  ): Promise<ConnectionsFound> {
+    const { open, slow, entries } = await this.sorted(search, lags, connections)
+    const items = entries.slice(0, search.count).map(({ connection, state }) => ({
+      brokerId: search.brokerId,
+      protocol: connection.protocol ?? 'WebSocket',
+      request: connection.lastRequest ?? '',
+      connection: this.summaryOf(connection, state),
+    }))
+    return { open, slow, found: entries.length, items }
+  }
+
+  private async sorted(filter: Filter, lags: MemberLags, connections: Iterable<ListedConnection>) {
+    const { ends, nowMs, rest } = this.options
+    const wanted = filter.query.toLowerCase()
     const entries: Entry[] = []
     let [open, slow, untilLook] = [0, 0, connectionsPerLook]
-    for (const connection of connections()) {
+    for (const connection of connections) {
       if (--untilLook === 0) {
         untilLook = connectionsPerLook
         await rest()
       }
-      if (!maySee(principal, connection)) continue
+      if (!maySee(filter.viewer, connection)) continue
       const state = stateOf(connection, ends, nowMs(), lags.lagOf(connection))
       const isSlow = state.why !== ''
       open++
       if (isSlow) slow++
-      if ((isSlow || !request.onlySlow) && textOf(connection).includes(wanted)) entries.push({ connection, state })
+      if (filter.onlySlow && !isSlow) continue
+      if (textOf(connection, filter.brokerId).includes(wanted)) entries.push({ connection, state })
     }
-    const found = await sortInTurns(entries, compare, rest)
-    const items = found
-      .slice(request.skip, request.skip + request.limit)
-      .map(({ connection, state }) => this.summaryOf(connection, state))
-    return { open, slow, total: found.length, items }
+    return { open, slow, entries: await sortInTurns(entries, compare, rest) }
   }
 
   /** Undefined: there is none that the principal may see. */
@@ -103,7 +150,7 @@ export class ConnectionList {
     }
   }
 
-  private summaryOf(connection: SeenConnection, state: ConnectionState): ConnectionSummary {
+  private summaryOf(connection: ListedConnection, state: ConnectionState): ConnectionSummary {
     const { connectionId, principal, clientName, remoteAddress, isJson, openedMs, traffic, subscriptions } = connection
     const { nowMs, timeMs } = this.options
     return {
@@ -111,7 +158,7 @@ export class ConnectionList {
       principal: principal.name,
       clientName,
       address: remoteAddress,
-      subprotocol: isJson ? 'streambus.json.v1' : 'streambus.v1',
+      subprotocol: isJson === undefined ? '' : isJson ? 'streambus.json.v1' : 'streambus.v1',
       openedMs: Math.round(timeMs() - (nowMs() - openedMs)),
       ...traffic.look(nowMs()),
       subscriptions: subscriptions.size,
@@ -121,13 +168,17 @@ export class ConnectionList {
 }
 
 /** Names and addresses of others are for admins. Those who haven't authenticated yet are nobody's. */
-function maySee(principal: Principal, connection: SeenConnection): boolean {
+function maySee(principal: Viewer, connection: ListedConnection): boolean {
   if (connection.principal === nobody) return false
   return principal.isAdmin || connection.principal.name === principal.name
 }
 
-function textOf({ connectionId, principal, clientName, remoteAddress }: SeenConnection): string {
-  return `${principal.name} ${clientName} ${remoteAddress} k${connectionId}`.toLowerCase()
+function textOf(connection: ListedConnection, brokerId: number | undefined): string {
+  const { connectionId, protocol = 'WebSocket', principal, clientName, remoteAddress, lastRequest = '' } = connection
+  const name = connectionName(protocol, connectionId, brokerId)
+  // ListConnections has only one protocol, so there the word would match every connection.
+  const kind = brokerId === undefined ? '' : ` ${protocol} ${lastRequest}`
+  return `${principal.name} ${clientName} ${remoteAddress} ${name}${kind}`.toLowerCase()
 }
 
 function compare(one: Entry, other: Entry): number {

@@ -10,23 +10,35 @@ import type { Principal } from '../principal.js'
 import type { MemberLag } from '../group-lags.js'
 import type { Subscription } from '../subscriptions.js'
 import type { Watched } from './attachments.js'
+import type { Protocol } from './connection-name.js'
 
-/** A connection as lists need it. */
-export interface SeenConnection extends Watched {
+/** A connection of any protocol as lists need it. */
+export interface ListedConnection {
+  readonly connectionId: number
+  /** Absent: WebSocket. */
+  readonly protocol?: Protocol
+  /** For HTTP, the method and the path. For Kafka, the API of its last request. */
+  readonly lastRequest?: string
   readonly principal: Principal
   readonly remoteAddress: string
   readonly clientName: string
-  readonly isJson: boolean
+  /** Only WebSocket connections have it. */
+  readonly isJson?: boolean
   /** Of a clock that never goes back. */
   readonly openedMs: number
   readonly traffic: ConnectionTraffic
   readonly subscriptions: ReadonlyMap<number, SeenSubscription>
-  /** What the client has not taken from its socket yet. */
+  /** What the client has not taken from its socket yet. -1: not known. */
   readonly unsentBytes: number
   /** The socket takes no more until the client has read some. */
   readonly isFull: boolean
   /** Requests wait for the broker's time. */
   readonly hasWaitingRequests: boolean
+}
+
+/** A WebSocket connection, which admins can watch and close. */
+export interface SeenConnection extends ListedConnection, Watched {
+  readonly isJson: boolean
   /** Tells the client why, and ends the connection. */
   fail(error: StreamBusError): void
 }
@@ -63,7 +75,7 @@ export interface ConnectionState {
 }
 
 /** Whoever catches up sooner is not slow. */
-const patienceMs = 1000
+export const patienceMs = 1000
 
 export function behindOf(subscription: SeenSubscription, ends: PartitionEnds): number {
   // Who follows the tail has everything, though the figures are a little older.
@@ -74,7 +86,7 @@ export function behindOf(subscription: SeenSubscription, ends: PartitionEnds): n
 
 /** `lag`: of its member of a group that is late with its records, which it may have received long ago. */
 export function stateOf(
-  connection: SeenConnection,
+  connection: ListedConnection,
   ends: PartitionEnds,
   nowMs: number,
   lag?: MemberLag,
@@ -110,14 +122,15 @@ export function stateOf(
 }
 
 function reasonOf(
-  { isFull, unsentBytes, hasWaitingRequests, subscriptions }: SeenConnection,
+  { isFull, unsentBytes, hasWaitingRequests, subscriptions }: ListedConnection,
   noCreditMs: number,
   noCreditCount: number,
   lateMs: number,
   lag: MemberLag | undefined,
 ): Pick<ConnectionState, 'state' | 'why'> {
   if (isFull) {
-    const why = `${sizeInWords(unsentBytes)} wait in its socket: the network is slow, or the client doesn't read`
+    const what = unsentBytes < 0 ? 'Its socket is full' : `${sizeInWords(unsentBytes)} wait in its socket`
+    const why = `${what}: the network is slow, or the client doesn't read`
     return { state: 'network', why }
   }
   if (noCreditCount > 0) {

@@ -28,6 +28,17 @@ export const listConnections: Operation<codecs.ListConnectionsRequest, codecs.Li
   },
 }
 
+export const findConnections: Operation<codecs.FindConnectionsRequest, codecs.FindConnectionsResponse> = {
+  name: 'FindConnections',
+  read: codecs.readFindConnectionsRequest,
+  write: codecs.writeFindConnectionsResponse,
+  async run(guard, caller, request) {
+    guard.requireRight(caller, rowOf('FindConnections'))
+    checkLimit(request.limit)
+    return guard.connections.searches.run(senderOf(caller), () => guard.connections.page(caller.principal, request))
+  },
+}
+
 export const describeConnection: Operation<codecs.DescribeConnectionRequest, codecs.DescribeConnectionResponse> = {
   name: 'DescribeConnection',
   read: codecs.readDescribeConnectionRequest,

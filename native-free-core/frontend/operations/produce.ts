@@ -127,7 +127,7 @@ function confirmAndSend(guard: Guard, caller: Caller, produced: ProducedBatch): 
 }
 
 /** As the batch's head says, which the shard has not checked yet. */
-function recordsIn({ bytes, start, length }: ProducedBatch): number {
+export function recordsIn({ bytes, start, length }: Pick<ProducedBatch, 'bytes' | 'start' | 'length'>): number {
   if (length < batchHeaderBytes) return 0
   const at = start + BatchLayout.recordCountAt
   const count = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!

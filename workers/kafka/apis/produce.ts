@@ -8,6 +8,7 @@ import { StreamBusError } from '../../../native-free-core/errors/streambus-error
 import { rowOf } from '../../../native-free-core/frontend/authorize.js'
 import { isFarTooLarge } from '../../../native-free-core/frontend/batch-size.js'
 import { writeToInternalTopic, writeToStreamsTopic } from '../../../native-free-core/frontend/operation-texts.js'
+import { recordsIn } from '../../../native-free-core/frontend/operations/produce.js'
 import type { ProduceOutcome } from '../../../native-free-core/frontend/shard-proxy.js'
 import { noBytes } from '../../../native-free-core/kafka/kafka-wire.js'
 import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
@@ -106,6 +107,7 @@ class Production {
       if (outcome.code !== 0) this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
       this.settleOne()
     }
+    this.caller.traffic.writtenRecords += recordsIn({ bytes: batch, start: 0, length: batch.length })
     this.caller.batches.send(partition.partitionId, batch, onOutcome, this.version)
     return undefined
   }

@@ -137,6 +137,7 @@ export class Gathering {
       wanted.offset = endOffsetOf(block)
     }
     broker.metrics.fetched(partitionId, recordCount, records.length)
+    this.call.caller.traffic.sentRecords += recordCount
     if (records.length >= uncopiedBytes) {
       answer.records = records
       blocks.push(block)

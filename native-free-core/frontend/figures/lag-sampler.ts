@@ -1,0 +1,156 @@
+/**
+ * Samples the lag of the groups that this broker coordinates, and sends the samples to all brokers. So each group is
+ * looked at once, and its history outlives its coordinator.
+ * Runs on: main. Touches: the coordinators and shards through the guard, the other brokers.
+ */
+import { ByteReader } from '../../bytes/byte-reader.js'
+import { ByteWriter } from '../../bytes/byte-writer.js'
+import { isCount, isFlag, isNumber, isText, listOf, maybe, objectOf } from '../../cluster/json-shape.js'
+import { fixedLimits } from '../../config/fixed-limits.js'
+import * as codecs from '../../protocol/codecs.generated.js'
+import { aliasOf } from '../../text/name-alias.js'
+import { partialLagOf, watcher } from '../group-lag.js'
+import type { Guard } from '../guard.js'
+import { partitionInfosOf } from '../partition-leaders.js'
+import { type Principal, theBroker } from '../principal.js'
+import { sampleIntervalMs } from './history.js'
+import { LagHistory, type LagSample, maxNamedTopics, type PastLag } from './lag-history.js'
+import type { BrokerQuestion } from './other-brokers.js'
+
+interface LastSample {
+  readonly round: number
+  /** The sum of its committed and end offsets, which changes whenever it or its topics move. */
+  readonly position: number
+  readonly isQuiet: boolean
+}
+
+/** A round looks at this many partitions on average. Groups beyond that wait for a later round. */
+const partitionsPerRound = 10_000
+/** A group that hasn't moved is sampled in every third round. */
+const quietRounds = 3
+/** Groups that are looked at together share the wake-ups of the shards. */
+const groupsAtOnce = 10
+
+const isSample = objectOf({ group: isGroup, lagRecords: isCount, lagMs: isNumber, topics: maybe(listOf(isText)) })
+
+/** An alias may have escapes, which make it longer than other names. */
+function isGroup(value: unknown): boolean {
+  return typeof value === 'string' && value.length <= 1024
+}
+
+export const lagSamplesQuestion: BrokerQuestion<readonly LagSample[], boolean> = {
+  subject: 'lag samples',
+  isRequest: listOf(isSample),
+  isAnswer: isFlag,
+  answer(guard, _, samples) {
+    guard.lagSampler.keep(samples)
+    return true
+  },
+}
+
+export const pastLagQuestion: BrokerQuestion<string, PastLag> = {
+  subject: 'past lag',
+  isRequest: isGroup,
+  isAnswer: objectOf({ agesMs: listOf(isNumber), lagRecords: listOf(isNumber), lagMs: listOf(isNumber) }),
+  answer: (guard, principal, alias) => guard.lagSampler.pastHere(principal, alias),
+}
+
+export class LagSampler {
+  private readonly guard: Guard
+  private readonly history = new LagHistory()
+  private lasts = new Map<string, LastSample | undefined>()
+  private round = 0
+  private dueMs = 0
+  /** Partitions that may still be looked at. Negative after a large group. */
+  private budget = 0
+
+  constructor(guard: Guard) {
+    this.guard = guard
+  }
+
+  /** Call it about once a second. */
+  tick(intervalMs = sampleIntervalMs): void {
+    const nowMs = this.guard.context.loop.nowMs()
+    if (nowMs < this.dueMs || this.guard.groups.isEmpty || this.guard.context.isStopping()) return
+    this.dueMs = Number.POSITIVE_INFINITY
+    void this.sample()
+      // The history has a gap for this round. Whoever asks for the lag itself gets the error.
+      .catch(() => undefined)
+      .then(() => (this.dueMs = nowMs + intervalMs))
+  }
+
+  keep(samples: readonly LagSample[]): void {
+    for (const sample of samples) this.history.add(sample, this.guard.context.loop.nowMs())
+  }
+
+  /** The longest history that any broker has, so one that has just started gives the same answer as the others. */
+  async past(principal: Principal, group: string): Promise<PastLag> {
+    const alias = aliasOf(group)
+    const { answers } = await this.guard.context.figures.others.ask(pastLagQuestion, principal, alias)
+    const longer = (one: PastLag, other: PastLag): PastLag => (other.agesMs.length > one.agesMs.length ? other : one)
+    return [...answers.values()].reduce(longer, this.pastHere(principal, alias))
+  }
+
+  pastHere(principal: Principal, alias: string): PastLag {
+    const { authorize, loop } = this.guard.context
+    const maySee = (topics: readonly string[] | undefined): boolean =>
+      topics?.every((topic) => authorize(principal, 'describe', 'topic', topic)) ?? principal.isAdmin
+    return this.history.of(alias, loop.nowMs(), maySee)
+  }
+
+  private async sample(): Promise<void> {
+    this.round++
+    this.budget = Math.min(0, this.budget) + partitionsPerRound
+    if (this.budget <= 0) return
+    const groups = await this.ownGroups()
+    this.lasts = new Map(groups.map((group) => [group, this.lasts.get(group)]))
+    const roundOf = (group: string): number => this.lasts.get(group)?.round ?? 0
+    const due = groups
+      .filter((group) => this.lasts.get(group)?.isQuiet !== true || this.round - roundOf(group) >= quietRounds)
+      .sort((one, other) => roundOf(one) - roundOf(other))
+    const samples: LagSample[] = []
+    for (let first = 0; first < due.length && this.budget > 0; first += groupsAtOnce) {
+      const some = await Promise.all(due.slice(first, first + groupsAtOnce).map((group) => this.sampleOf(group)))
+      samples.push(...some.filter((sample) => sample !== undefined))
+    }
+    if (samples.length === 0) return
+    this.keep(samples)
+    await this.guard.context.figures.others.ask(lagSamplesQuestion, theBroker, samples)
+  }
+
+  /** Those with members come first. */
+  private async ownGroups(): Promise<string[]> {
+    const { groups: proxy, context } = this.guard
+    const { cluster } = context
+    const writer = new ByteWriter()
+    codecs.writeListGroupsRequest(writer, { prefix: '', after: '', limit: fixedLimits.sampledGroups })
+    const asking = partitionInfosOf(cluster, await proxy.stateTopic())
+      .filter(({ leader }) => cluster.leaders === undefined || leader === cluster.brokerId)
+      .map(({ partitionId }) => proxy.send(watcher, partitionId, codecs.Api.ListGroups, writer.copy()))
+    context.router.flushShards()
+    // A coordinator that is still loading has its turn in the next round.
+    const answers = (await Promise.allSettled(asking)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
+    return answers
+      .flatMap((answer) => codecs.readListGroupsResponse(new ByteReader(answer)).groups)
+      .sort((one, other) => Number(other.members > 0) - Number(one.members > 0))
+      .slice(0, fixedLimits.sampledGroups)
+      .map(({ group }) => group)
+  }
+
+  /** Undefined: a part of its lag is not known, and the rest would look as if it had caught up. */
+  private async sampleOf(group: string): Promise<LagSample | undefined> {
+    // It was deleted, or its coordinator has moved.
+    const partitions = await partialLagOf(this.guard, watcher, group).catch(() => [])
+    this.budget -= partitions.length
+    let [lagRecords, lagMs, position] = [0, 0, 0]
+    for (const one of partitions) {
+      lagRecords += one.lagRecords
+      lagMs = Math.max(lagMs, one.lagMs)
+      position += one.committedOffset + one.endOffset
+    }
+    this.lasts.set(group, { round: this.round, position, isQuiet: position === this.lasts.get(group)?.position })
+    if (partitions.length === 0 || partitions.some(({ endOffset }) => endOffset < 0)) return undefined
+    const topics = [...new Set(partitions.map(({ topic }) => topic))]
+    return { group: aliasOf(group), lagRecords, lagMs, topics: topics.length <= maxNamedTopics ? topics : undefined }
+  }
+}

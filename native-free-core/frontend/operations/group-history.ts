@@ -1,0 +1,36 @@
+/**
+ * PartialGroupLag and GetGroupHistory: a group's lag for people to look at, now and over the last hour.
+ * Runs on: front-end threads. Touches: the coordinators and shards through the guard, the history of lags.
+ */
+import { shown } from '../../coordinator/names.js'
+import { StreamBusError } from '../../errors/streambus-error.js'
+import * as codecs from '../../protocol/codecs.generated.js'
+import { rowOf } from '../authorize.js'
+import { partialLagOf } from '../group-lag.js'
+import type { Operation } from './operation.js'
+
+export const partialGroupLag: Operation<codecs.PartialGroupLagRequest, codecs.PartialGroupLagResponse> = {
+  name: 'PartialGroupLag',
+  read: codecs.readPartialGroupLagRequest,
+  write: codecs.writePartialGroupLagResponse,
+  async run(guard, caller, { group }) {
+    guard.requireRight(caller, rowOf('PartialGroupLag'), group)
+    guard.refuseTooMany(caller)
+    guard.refuseWhenStopping()
+    if (guard.groups.isEmpty) throw new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group ${shown(group)}`)
+    return { partitions: await partialLagOf(guard, caller, group) }
+  },
+}
+
+export const getGroupHistory: Operation<codecs.GetGroupHistoryRequest, codecs.GetGroupHistoryResponse> = {
+  name: 'GetGroupHistory',
+  read: codecs.readGetGroupHistoryRequest,
+  write: codecs.writeGetGroupHistoryResponse,
+  async run(guard, caller, { group }) {
+    guard.requireRight(caller, rowOf('GetGroupHistory'), group)
+    guard.refuseTooMany(caller)
+    const { agesMs, lagRecords, lagMs } = await guard.lagSampler.past(caller.principal, group)
+    const timeMs = Math.round(guard.context.loop.timeMs())
+    return { timesMs: agesMs.map((ageMs) => timeMs - ageMs), lagRecords, lagMs }
+  },
+}
