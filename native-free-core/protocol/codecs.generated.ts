@@ -855,7 +855,7 @@ export interface FoundConnection {
   readonly brokerId: number
   /** WebSocket, Kafka or HTTP. Each numbers its connections separately. */
   readonly protocol: string
-  /** For HTTP: the method and the path. Otherwise empty. */
+  /** For HTTP: the method and the path. For Kafka: the API of its last request. */
   readonly request: string
   /** Its clientName is the client id for Kafka, and the User-Agent for HTTP. Their subprotocol is empty. */
   readonly connection: ConnectionSummary
@@ -3374,7 +3374,7 @@ export function readListKeysResponse(reader: ByteReader): ListKeysResponse {
 export interface LeadersPush {
   /** The cluster's brokers. */
   readonly brokers: readonly BrokerInfo[]
-  /** The brokers that don't answer this one. */
+  /** The brokers that don't answer this one. A broker without a majority lists itself and those that it still reaches instead. */
   readonly unreachable: readonly number[]
   /** This broker reaches a majority, and all its copies are in sync. */
   readonly isInSync: boolean

@@ -305,7 +305,7 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
   FoundConnection: [
     field('brokerId', 'i32', 'The broker that it is connected to.'),
     field('protocol', 'string', 'WebSocket, Kafka or HTTP. Each numbers its connections separately.'),
-    field('request', 'string', 'For HTTP: the method and the path. Otherwise empty.'),
+    field('request', 'string', 'For HTTP: the method and the path. For Kafka: the API of its last request.'),
     field('connection', 'ConnectionSummary', 'Its clientName is the client id for Kafka, and the User-Agent for HTTP. '
       + 'Their subprotocol is empty.'),
   ],

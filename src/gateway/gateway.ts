@@ -122,6 +122,7 @@ export class Gateway {
   /** Why that front end was chosen. */
   readonly frontEndReason: string
   private readonly config: BrokerConfig
+  private readonly historyIntervalMs: number | undefined
   private readonly door: FrontDoor
   private readonly api: LazyApi
   private readonly transport: Transport
@@ -157,6 +158,7 @@ export class Gateway {
     const { config } = options
     const { nowMs } = eventLoop
     this.config = config
+    this.historyIntervalMs = options.historyIntervalMs
     const memory = createMetricsMemory('main')
     this.metrics = new FrontEndMetrics(memory, 'main')
     this.gauges = new MainGauges(this.metrics.writer)
@@ -338,6 +340,10 @@ export class Gateway {
     return this.router.subscriptions.count
   }
 
+  get connectionFinder(): Guard['connections'] {
+    return this.guard.connections
+  }
+
   get port(): number {
     return this.listeningPort
   }
@@ -389,6 +395,7 @@ export class Gateway {
       endSilentSessions(this.connections.all, performance.now())
       this.endExpired()
       void streamSweeps.tick()
+      this.guard.lagSampler.tick(this.historyIntervalMs)
     }, sweepIntervalMs)
   }
 
