@@ -2,12 +2,15 @@
  * Why Node.js could not open or keep a connection, in words, with what the program should change.
  * Runs on: main thread of clients. Touches: nothing.
  */
+import { isLoopbackAddress } from '../../../native-free-core/frontend/addresses.js'
 import type { ConnectionCause } from './platform.js'
 
 type Cause = ConnectionCause
 
 const startRemedy =
   "Start a broker with `npm start` or `streambus broker`, or connect to another: connect('HOST:PORT')."
+const remoteRemedy =
+  'Check the port, and that the broker runs on that machine. It must listen for other machines: host: 0.0.0.0.'
 const trustRemedy = "Pass the certificate of the authority that signed the broker's: tls: { ca }."
 const renewRemedy = "Renew the broker's certificate, and check both clocks."
 const plainRemedy = 'If the broker has no TLS, write the address without wss:// and pass no tls options.'
@@ -100,7 +103,9 @@ function noBroker(error: Error): Cause {
 /** What a system error means for the connection. */
 export function nodeCauseOf(error: Error, isSecure: boolean): Cause {
   const first = error instanceof AggregateError ? ((error.errors[0] as Error | undefined) ?? error) : error
-  const code = (first as { code?: string }).code ?? ''
+  // Errors of the system have these fields.
+  const { code = '', address } = first as { code?: string; address?: string }
+  if (code === 'ECONNREFUSED' && !isLoopbackAddress(address ?? '::1')) return network('connection refused', remoteRemedy)
   const text = `${code} ${first.message}`
   const pattern = patterns.find(([expression]) => expression.test(first.message) || expression.test(text))
   const found = causes[code] ?? pattern?.[1](first) ?? network(first.message, startRemedy)
