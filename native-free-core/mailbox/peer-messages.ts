@@ -2,7 +2,7 @@
  * What the peer worker exchanges with main and with the metadata worker through their ports.
  * Runs on: main, the peer worker, the metadata worker. Touches: types only.
  */
-import type { PeerLink } from '../cluster/peers.js'
+import type { LinkFault, PeerLink } from '../cluster/peers.js'
 import type { PeerRings } from './peer-frames.js'
 
 export interface PeerTls {
@@ -36,6 +36,12 @@ export interface PeerRefusal extends PeerIdentity {
   readonly isAuthenticated: boolean
 }
 
+/** Where the metadata says that a broker is. */
+export interface RegisteredBroker {
+  readonly brokerId: number
+  readonly address: string
+}
+
 /** An injected fault of the network. */
 export interface Disturbance {
   readonly brokers: readonly number[]
@@ -53,7 +59,7 @@ export interface MetadataPacket {
 }
 
 export type ToPeerWorker =
-  | { readonly kind: 'dial'; readonly addresses: readonly string[] }
+  | { readonly kind: 'dial'; readonly addresses: readonly string[]; readonly registered: readonly RegisteredBroker[] }
   | { readonly kind: 'identity'; readonly identity: unknown }
   | { readonly kind: 'verdict'; readonly id: number; readonly refusal: string | undefined }
   | { readonly kind: 'readmit' }
@@ -72,6 +78,7 @@ export type FromPeerWorker =
   | { readonly kind: 'admitted'; readonly peer: PeerIdentity }
   | { readonly kind: 'refused'; readonly refusal: PeerRefusal }
   | { readonly kind: 'found'; readonly address: string; readonly brokerId: number }
+  | { readonly kind: 'fault'; readonly address: string; readonly fault: LinkFault | undefined }
   | { readonly kind: 'link'; readonly link: PeerLink }
   | { readonly kind: 'text'; readonly brokerId: number; readonly text: string }
   | { readonly kind: 'channelOpened'; readonly channel: number; readonly brokerId: number }

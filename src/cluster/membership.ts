@@ -87,7 +87,8 @@ export class Membership {
   /** Starts the peer worker. Throws if this broker's own metadata bans it. */
   async connect(): Promise<void> {
     const { config, log, startWorker, metadata, onFatal } = this.options
-    this.foundSelf(metadata()?.image.brokerById(config.brokerId)?.peerAddress ?? '')
+    const registered = metadata()?.image.brokerById(config.brokerId)?.peerAddress ?? ''
+    if (config.clusterPeers.includes(registered)) this.peerAddress = registered
     const { identity } = this
     const ban = this.judge({ brokerId: config.brokerId, identity })
     if (ban !== undefined) throw banned(ban)
@@ -98,7 +99,7 @@ export class Membership {
       identity,
       admit: (peer) => this.judge(peer),
       onRefused: (refusal) => this.wasRefused(refusal),
-      onSelf: (address) => this.foundSelf(address),
+      onFound: () => this.refresh(),
       onFailure: onFatal,
     })
     this.peers.handle('join', (_message, from) => this.welcome(from))
@@ -110,14 +111,20 @@ export class Membership {
   refresh(): void {
     const { peers } = this
     if (peers === undefined) return
-    const { identity } = this
     const image = this.options.metadata()?.image
+    const registered = (image?.brokers ?? []).map(({ brokerId, peerAddress = '' }) => ({
+      brokerId,
+      address: peerAddress,
+    }))
+    const others = registered.filter(({ brokerId }) => brokerId !== this.options.config.brokerId)
+    const taken = others.map(({ address }) => address)
+    this.findOwnAddress(taken)
+    const { identity } = this
     const knowledge = JSON.stringify([identity, image?.brokers, this.quorum.status.voters])
     if (knowledge === this.lastKnowledge) return
     this.lastKnowledge = knowledge
-    const others = (image?.brokers ?? []).filter(({ brokerId }) => brokerId !== identity.brokerId)
     peers.setIdentity(identity)
-    peers.dial([...new Set([...this.options.config.clusterPeers, ...others.map((one) => one.peerAddress!)])])
+    peers.dial([...new Set([...this.options.config.clusterPeers, ...taken])], registered)
     peers.readmit()
   }
 
@@ -226,10 +233,12 @@ export class Membership {
     else this.refusal = { text: `refused by ${address}: ${reason}`, atMs: performance.now() }
   }
 
-  private foundSelf(address: string): void {
-    if (!this.options.config.clusterPeers.includes(address)) return
-    this.peerAddress = address
-    this.refresh()
+  /** Another broker's name may lead here for a while after an IP address has changed hands. It stays that broker's. */
+  private findOwnAddress(taken: readonly string[]): void {
+    const { config } = this.options
+    const leadingHere = config.clusterPeers.filter((address) => this.peers!.brokerAt(address) === config.brokerId)
+    const own = leadingHere.filter((address) => !taken.includes(address) || address === presumedPeerAddress(config))
+    if (!own.includes(this.peerAddress)) this.peerAddress = own[0] ?? this.peerAddress
   }
 }
 

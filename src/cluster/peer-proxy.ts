@@ -15,6 +15,7 @@ import type {
   PeerRefusal,
   PeerSettings,
   PeerTls,
+  RegisteredBroker,
   ToPeerWorker,
 } from '../../native-free-core/mailbox/peer-messages.js'
 import { createDoorbell } from '../../native-free-core/ring/doorbell.js'
@@ -22,6 +23,7 @@ import { FileWatch, signatureOf } from '../broker/file-watch.js'
 import type { Log } from '../broker/log-sink.js'
 import type { StartWorker, WorkerThread } from '../broker/surroundings.js'
 import { workerExecArgv } from '../broker/worker-exec-argv.js'
+import { LinkTable } from './link-table.js'
 import { PeerCalls, type PeerHandler } from './peer-calls.js'
 
 export interface PeerProxyOptions {
@@ -34,8 +36,8 @@ export interface PeerProxyOptions {
   admit(peer: PeerIdentity): string | undefined | Promise<string | undefined>
   /** Called for each attempt. It is logged already. */
   onRefused?(refusal: PeerRefusal): void
-  /** A dialled address is this broker's own. */
-  onSelf?(address: string): void
+  /** The result of `brokerAt` has changed. */
+  onFound?(): void
   /** The worker has ended unexpectedly. */
   onFailure(error: StreamBusError): void
 }
@@ -55,9 +57,8 @@ export class PeerProxy implements Peers, PeerChannels {
   private readonly calls: PeerCalls
   private readonly listening: Promise<void>
   private readonly exited: Promise<unknown>
-  private readonly linksById = new Map<number, PeerLink>()
+  private readonly table = new LinkTable()
   private readonly identities = new Map<number, unknown>()
-  private readonly brokersByAddress = new Map<string, number>()
   private readonly listeners: ((link: PeerLink) => void)[] = []
   /** The broker of each open channel. */
   private readonly channels = new Map<number, number>()
@@ -115,9 +116,11 @@ export class PeerProxy implements Peers, PeerChannels {
     })
   }
 
-  /** Replaces the list of addresses, each HOST:PORT. */
-  dial(addresses: readonly string[]): void {
-    this.post({ kind: 'dial', addresses })
+  /** Replaces the list of addresses, each HOST:PORT. `registered` tells whom to expect at them. */
+  dial(addresses: readonly string[], registered: readonly RegisteredBroker[] = []): void {
+    const others = registered.filter(({ brokerId }) => brokerId !== this.options.config.brokerId)
+    this.table.expect(addresses, others)
+    this.post({ kind: 'dial', addresses, registered })
   }
 
   setIdentity(identity: unknown): void {
@@ -131,7 +134,7 @@ export class PeerProxy implements Peers, PeerChannels {
 
   /** Who was last found at a dialled address. It may be this broker. */
   brokerAt(address: string): number | undefined {
-    return this.brokersByAddress.get(address)
+    return this.table.brokerAt(address)
   }
 
   /** Calls `admit` again for every connected broker. */
@@ -149,8 +152,9 @@ export class PeerProxy implements Peers, PeerChannels {
     this.post({ kind: 'disturb', disturbances })
   }
 
+  /** Includes registered brokers that were never reached, once an attempt has failed. */
   links(): readonly PeerLink[] {
-    return [...this.linksById.values()]
+    return this.table.links()
   }
 
   /** Called when a link comes up or goes down. */
@@ -164,7 +168,7 @@ export class PeerProxy implements Peers, PeerChannels {
 
   /** A broker may ask itself. */
   async ask(brokerId: number, subject: string, message: unknown, timeoutMs: number): Promise<unknown> {
-    const isUp = brokerId === this.options.config.brokerId || this.linksById.get(brokerId)?.isUp === true
+    const isUp = brokerId === this.options.config.brokerId || this.table.isUp(brokerId)
     if (!isUp || this.isStopped) throw new StreamBusError('NETWORK_EXCEPTION', `broker ${brokerId} can't be reached`)
     return this.calls.ask(brokerId, subject, message, timeoutMs)
   }
@@ -189,7 +193,7 @@ export class PeerProxy implements Peers, PeerChannels {
   async stop(): Promise<void> {
     this.isStopped = true
     this.tlsWatch?.stop()
-    for (const brokerId of this.linksById.keys()) this.calls.lose(brokerId)
+    for (const { brokerId } of this.links()) this.calls.lose(brokerId)
     this.post({ kind: 'stop' })
     const timer = setTimeout(() => void this.worker.terminate(), stopMs)
     await this.exited
@@ -205,6 +209,7 @@ export class PeerProxy implements Peers, PeerChannels {
     if (message.kind === 'packet') this.channelListener?.received(message.channel, message.packet)
     else if (message.kind === 'text') this.calls.receive(message.brokerId, message.text)
     else if (message.kind === 'link') this.noteLink(message.link)
+    else if (message.kind === 'fault') this.table.noteFault(message.address, message.fault)
     else if (message.kind === 'listening') this.port = message.port
     else if (message.kind === 'admit') void this.judge(message.id, message.peer)
     else if (message.kind === 'admitted') this.identities.set(message.peer.brokerId, message.peer.identity)
@@ -216,15 +221,15 @@ export class PeerProxy implements Peers, PeerChannels {
     } else if (message.kind === 'channelClosed') {
       this.channels.delete(message.channel)
       this.channelListener?.closed(message.channel)
-    } else if (message.kind === 'found') {
-      this.brokersByAddress.set(message.address, message.brokerId)
-      if (message.brokerId === options.config.brokerId) options.onSelf?.(message.address)
+    } else if (message.kind === 'found' && this.brokerAt(message.address) !== message.brokerId) {
+      this.table.noteFound(message.address, message.brokerId)
+      options.onFound?.()
     }
   }
 
   private noteLink(link: PeerLink): void {
-    const wasUp = this.linksById.get(link.brokerId)?.isUp
-    this.linksById.set(link.brokerId, link)
+    const wasUp = this.table.isUp(link.brokerId)
+    this.table.noteLink(link)
     if (link.isUp === wasUp) return
     if (!link.isUp) this.calls.lose(link.brokerId)
     for (const listener of this.listeners) listener(link)

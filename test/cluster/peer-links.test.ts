@@ -160,6 +160,35 @@ describe('links between brokers', () => {
     await until('the refusal', () => two.refusals[0]?.reason === 'it is too old' && !two.sees(1))
   })
 
+  it('say why a registered broker is not reached, until it is', async () => {
+    const [one, wrong, other] = await Promise.all([
+      start(1),
+      start(3, { clusterSecret: 'another long secret' }),
+      start(9),
+    ])
+    const peerPort = await freePort()
+    const addresses = [`localhost:${peerPort}`, wrong.address, other.address, one.address]
+    one.peers.dial(
+      addresses,
+      addresses.map((address, index) => ({ brokerId: index + 2, address })),
+    )
+    const faults = () =>
+      [2, 3, 4, 5, 9].map((id) => one.peers.links().find((link) => link.brokerId === id)?.fault).join()
+    await until('the faults', () => one.sees(9) && faults() === 'not running,wrong secret,refused,refused,')
+    await start(2, { peerPort })
+    await until('the link', () => one.sees(2) && faults().startsWith(',wrong secret'))
+  })
+
+  it('dial an address again that once led to the broker itself', async () => {
+    const [one, two] = await Promise.all([start(1), start(2)])
+    let behind = one
+    const address = await addressOf(net.createServer((socket) => join(socket, net.connect(behind.peers.port, host))))
+    one.peers.dial([address], [{ brokerId: 2, address }])
+    await until('it finds itself', () => one.peers.brokerAt(address) === 1)
+    behind = two
+    await until('the link', () => one.sees(2))
+  })
+
   it('refuse a handshake that is replayed or reflected', async () => {
     const [one, two] = await Promise.all([start(1), start(2)])
     const recordings: Buffer[][] = []

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto'
 import type { FromPeerWorker, PeerSettings } from '../../native-free-core/mailbox/peer-messages.js'
 import { visibleInLine } from '../../native-free-core/text/safe-text.js'
 import type { Connection } from './connection.js'
-import type { HandshakeHost, Introduction } from './handshake.js'
+import { type HandshakeHost, type Introduction, wrongSecret } from './handshake.js'
 import type { Peer } from './peer.js'
 import { Warnings } from './warnings.js'
 import { Kind } from './wire.js'
@@ -61,7 +61,7 @@ export class Admission implements HandshakeHost {
     const warnings = other === undefined ? this.strangerWarnings : this.warnings
     warnings.warn(`refused ${nameOf(connection, other)}: ${reason}`)
     connection.send(Kind.refusal, Buffer.from(reason).subarray(0, longestReasonBytes))
-    connection.finish('REFUSAL')
+    connection.finish(closeCodeOf(reason))
   }
 
   wasRefused(connection: Connection, other: Introduction | undefined, body: Buffer): void {
@@ -69,7 +69,7 @@ export class Admission implements HandshakeHost {
     const who = { brokerId: other?.brokerId ?? -1, identity: other?.identity, isAuthenticated: other !== undefined }
     this.warnings.warn(`${nameOf(connection, other)} refuses this broker: ${reason}`)
     this.say({ kind: 'refused', refusal: { ...who, address: connection.address, reason } })
-    connection.close('REFUSAL')
+    connection.close(closeCodeOf(reason))
   }
 
   private askMain({ brokerId, identity }: Introduction): Promise<string | undefined> {
@@ -79,6 +79,10 @@ export class Admission implements HandshakeHost {
       this.say({ kind: 'admit', id, peer: { brokerId, identity } })
     })
   }
+}
+
+function closeCodeOf(reason: string): string {
+  return reason.startsWith(wrongSecret) ? 'SECRET' : 'REFUSAL'
 }
 
 function nameOf({ address }: Connection, other: Introduction | undefined): string {

@@ -35,6 +35,8 @@ export interface HandshakeHost {
 export type OnAdmitted = (other: Introduction, lane: number) => void
 
 const macBytes = 32
+/** A refused broker recognises the reason by these words, so every release must keep them. */
+export const wrongSecret = 'clusterSecret differs'
 
 export function introductionIn(body: Buffer): Introduction | undefined {
   const { brokerId, processId, revision, identity } = objectIn(body)
@@ -112,7 +114,7 @@ export class Handshake {
     if (body.length < macBytes) return connection.close('MALFORMED')
     this.note(body.subarray(macBytes))
     if (!timingSafeEqual(body.subarray(0, macBytes), this.macOf(connection.isDialled ? 'listener' : 'dialler'))) {
-      return this.refuse('clusterSecret differs. Give all brokers the same one, and let no proxy end TLS between them')
+      return this.refuse(`${wrongSecret}. Give all brokers the same one, and let no proxy end TLS between them`)
     }
     this.other = introductionIn(body.subarray(macBytes))
     if (this.other === undefined) return connection.close('MALFORMED')

@@ -3,13 +3,14 @@
  * Runs on: peer worker. Touches: sockets, the shards' peer rings, the ports of main and the metadata worker.
  */
 import type { MessagePort } from 'node:worker_threads'
-import type { PeerLink } from '../../native-free-core/cluster/peers.js'
+import type { LinkFault, PeerLink } from '../../native-free-core/cluster/peers.js'
 import { ReplyPump, type ReplySource } from '../../native-free-core/frontend/reply-pump.js'
 import { PeerFrame, PeerFrameType, type PeerRings } from '../../native-free-core/mailbox/peer-frames.js'
 import type {
   Disturbance,
   MetadataPacket,
   PeerSettings,
+  RegisteredBroker,
   ToPeerWorker,
 } from '../../native-free-core/mailbox/peer-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
@@ -20,7 +21,7 @@ import { Dialler, type DiallerHost } from './dialler.js'
 import { Handshake, type Introduction, introductionIn } from './handshake.js'
 import { Peer, type PeerHost, tickMs } from './peer.js'
 import { ShardRelay } from './shard-relay.js'
-import { Sockets } from './sockets.js'
+import { type Endpoint, Sockets } from './sockets.js'
 import { jsonBytes, Kind, Lane } from './wire.js'
 
 /** Larger messages of the metadata are snapshots, which heartbeats must not queue behind. */
@@ -83,7 +84,7 @@ export class PeerThread implements DiallerHost, PeerHost {
       case 'closeChannel':
         return this.channels.close(message.channel, message.reason)
       case 'dial':
-        return this.dial(message.addresses)
+        return this.dial(message.addresses, message.registered)
       case 'identity':
         this.admission.setIdentity(message.identity)
         return this.peers.forEach((peer) => this.introduceOn(peer.connectionOf(Lane.control)))
@@ -103,12 +104,13 @@ export class PeerThread implements DiallerHost, PeerHost {
     }
   }
 
-  connect(address: string, lane: number, onAdmitted: (other: Introduction) => void): Connection {
-    const connection = this.sockets.connect(address, () => handshake.greet(lane))
+  connect(endpoint: Endpoint, lane: number, onFound: (other: Introduction) => void): Connection {
+    const { address } = endpoint
+    const connection = this.sockets.connect(endpoint, () => handshake.greet(lane))
     const handshake: Handshake = new Handshake(connection, this.admission, (other) => {
       if (lane === Lane.control) this.say({ kind: 'found', address, brokerId: other.brokerId })
       this.open(connection, other, lane)
-      if (!connection.isClosed) onAdmitted(other)
+      if (!connection.isClosed || other.processId === this.admission.self.processId) onFound(other)
     })
     return connection
   }
@@ -118,6 +120,10 @@ export class PeerThread implements DiallerHost, PeerHost {
     const frame = new Uint8Array(PeerFrame.payloadAt)
     for (const relay of this.relays) relay.deliver(PeerFrameType.brokerDown, brokerId, frame)
     this.metadataPort.postMessage({ brokerId } satisfies MetadataPacket)
+  }
+
+  faultChanged(address: string, fault: LinkFault | undefined): void {
+    this.say({ kind: 'fault', address, fault })
   }
 
   warn(message: string): void {
@@ -151,7 +157,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     }
   }
 
-  private dial(addresses: readonly string[]): void {
+  private dial(addresses: readonly string[], registered: readonly RegisteredBroker[]): void {
     const { diallers } = this
     for (const [address, dialler] of diallers) {
       if (addresses.includes(address)) continue
@@ -162,6 +168,7 @@ export class PeerThread implements DiallerHost, PeerHost {
       const port = Number(/.:(\d+)$/.exec(address)?.[1] ?? 0)
       if (port < 1 || port > 65_535) this.warn(`can't connect to "${address}". Write a broker's address as HOST:PORT.`)
       else if (!diallers.has(address)) diallers.set(address, new Dialler(address, this))
+      diallers.get(address)?.expect(registered.filter((one) => one.address === address).map((one) => one.brokerId))
     }
   }
 
@@ -216,7 +223,7 @@ export class PeerThread implements DiallerHost, PeerHost {
   /** The listener closes first: the others then find at once that this broker is down. */
   private stop(): void {
     this.isStopped = true
-    this.dial([])
+    this.dial([], [])
     this.sockets.close()
     for (const source of this.sources) source.drain(Number.POSITIVE_INFINITY)
     for (const peer of this.peers.values()) for (const connection of peer.connections) connection.finish('STOPPED')

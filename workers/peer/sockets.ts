@@ -9,6 +9,16 @@ import { isLoopbackAddress, networkOf } from '../../native-free-core/frontend/ad
 import type { PeerSettings, PeerTls } from '../../native-free-core/mailbox/peer-messages.js'
 import { Connection } from './connection.js'
 
+export interface Endpoint {
+  /** HOST:PORT, for the log. */
+  readonly address: string
+  readonly ip: string
+  readonly port: number
+}
+
+/** The kernel repeats a lost SYN ever more slowly, so a new attempt notices a healed network sooner. */
+const leastConnectMs = 1000
+
 export class Sockets {
   private readonly settings: PeerSettings
   private readonly server = createServer({ noDelay: true })
@@ -39,12 +49,8 @@ export class Sockets {
     this.newcomers.delete(connection)
   }
 
-  /** `address`: HOST:PORT. */
-  connect(address: string, onConnected: () => void): Connection {
+  connect({ address, ip: host, port }: Endpoint, onConnected: () => void): Connection {
     const { secureContext } = this
-    const colon = address.lastIndexOf(':')
-    const host = address.slice(0, colon).replace(/^\[|\]$/g, '')
-    const port = Number(address.slice(colon + 1))
     const connection = new Connection(address, (onread) => {
       const options = { host, port, onread }
       // The proofs of the handshake authenticate the channel, so the certificate needs no name and no authority.
@@ -52,6 +58,10 @@ export class Sockets {
       return connect(options)
     })
     const { socket } = connection
+    const connectMs = Math.max(leastConnectMs, 2 * this.settings.electionTimeoutMs)
+    const timer = setTimeout(() => connection.close('ETIMEDOUT'), connectMs)
+    socket.once('connect', () => clearTimeout(timer))
+    connection.onClose(() => clearTimeout(timer))
     socket.once(secureContext === undefined ? 'connect' : 'secureConnect', () => {
       const isSafe = secureContext !== undefined || isLoopbackAddress(socket.remoteAddress ?? host)
       if (isSafe || this.settings.allowInsecure) onConnected()
