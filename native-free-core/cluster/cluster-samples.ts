@@ -8,12 +8,13 @@ import type { PeerLink } from './peers.js'
 import type { ShardReport } from './shard-report.js'
 
 export function clusterSamples(
-  { metadataLeader, brokers, sets, moves, problems }: ClusterDocument,
+  { metadataLeader, brokers, sets, moves, problems, isCutOff }: ClusterDocument,
   ownShards: readonly ShardReport[],
   links: readonly PeerLink[],
 ): ScrapedSample[] {
   return [
     { name: 'streambus_cluster_has_metadata_leader', value: Number(metadataLeader >= 0) },
+    { name: 'streambus_cluster_cut_off', value: Number(isCutOff === true) },
     { name: 'streambus_cluster_sets', value: sets.length },
     { name: 'streambus_cluster_sets_without_leader', value: sets.filter(({ leader }) => leader < 0).length },
     { name: 'streambus_cluster_moves', value: moves.length },

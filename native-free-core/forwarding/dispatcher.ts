@@ -96,7 +96,8 @@ export class Dispatcher {
     for (const progress of Array.from(this.held)) {
       const { errand, heldSinceMs } = progress
       const brokerId = routes.brokerFor(errand.partitionId, errand.need)
-      const isOverdue = errand.waitMs !== Number.POSITIVE_INFINITY && nowMs - heldSinceMs! >= holdMs
+      const isInVain = nowMs - heldSinceMs! >= holdMs || (brokerId === nobody && routes.isCutOff)
+      const isOverdue = errand.waitMs !== Number.POSITIVE_INFINITY && isInVain
       const code = routes.finalCodeOf(errand.partitionId) || (isOverdue ? notLeader : 0)
       const mustWait = code === 0 && (brokerId === nobody || channelTo(brokerId)?.hasRoomFor(errand.need) === false)
       if (mustWait || !this.release(progress)) continue
@@ -121,11 +122,12 @@ export class Dispatcher {
     }
   }
 
-  /** While no other broker leads, the one that has the request may still answer. */
+  /** While no other broker leads, the one that has the request may still answer, unless it has no majority. */
   private isAstray({ errand, tried }: Progress, { brokerId, channel }: Attempt): boolean {
     if (channel !== this.options.channelTo(brokerId)) return true
-    const wanted = this.options.routes.brokerFor(errand.partitionId, errand.need, tried)
-    return wanted !== brokerId && wanted !== nobody
+    const { routes } = this.options
+    const wanted = routes.brokerFor(errand.partitionId, errand.need, tried)
+    return wanted !== brokerId && (wanted !== nobody || routes.isCutOff)
   }
 
   private place(progress: Progress): void {

@@ -19,7 +19,7 @@ export const nobody = -1
 
 export interface RouteSources {
   readonly brokerId: number
-  readonly leaders: Pick<Leaders, 'of'>
+  readonly leaders: Pick<Leaders, 'of' | 'minority'>
   image(): MetadataImage
   /** Of another broker. */
   isReachable(brokerId: number): boolean
@@ -32,6 +32,11 @@ export class Routes {
   constructor(sources: RouteSources) {
     this.self = sources.brokerId
     this.sources = sources
+  }
+
+  /** This broker has no majority, so waiting for an election is of no use. */
+  get isCutOff(): boolean {
+    return this.sources.leaders.minority !== undefined
   }
 
   /** `tried`: brokers that have refused the request. */

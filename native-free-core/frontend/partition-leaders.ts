@@ -26,7 +26,9 @@ export function partitionInfoOf(broker: Broker, topic: TopicImage, one: Partitio
 
 function onOneBroker(image: PartitionImage, leaders: Leaders): PartitionInfo {
   const { partition, partitionId, leader, leaderEpoch, isLost } = image
-  const isr = isLost !== true && leaders.isUp(leader) ? [leader] : []
+  // A broker that is cut off can't tell whether another one is down, and clients may well reach it.
+  const mayBeUp = leaders.isUp(leader) || leaders.minority?.mayOthersWork === true
+  const isr = isLost !== true && mayBeUp ? [leader] : []
   return { partition, partitionId, leader: isr[0] ?? -1, leaderEpoch, replicas: [leader], isr }
 }
 
@@ -41,17 +43,20 @@ function inSet(
   return { partition, partitionId, leader, leaderEpoch: leaderEpoch + term, replicas, isr }
 }
 
-/** It names no topic and no partition, so all principals get the same few bytes. */
+/**
+ * It names no topic and no partition, so all principals get the same few bytes. A broker that is cut off lists its own
+ * side as unreachable: clients believe that list, and would avoid the brokers that work.
+ */
 export function leadersPushOf(image: MetadataImage, leaders: Leaders, self: number): LeadersPush {
   const { sets = [], placementVersion = 0 } = image.cluster ?? {}
   const brokers = image.brokers.map(({ brokerId, host, port }) => ({ brokerId, host, port }))
-  const unreachable = brokers.map(({ brokerId }) => brokerId).filter((brokerId) => !leaders.isUp(brokerId))
+  const silent = brokers.map(({ brokerId }) => brokerId).filter((brokerId) => !leaders.isUp(brokerId))
   const isBehind = ({ setId, members }: SetImage): boolean =>
     members.some(({ raftId }) => brokerOfCopy(raftId) === self) && !leaders.of(setId).inSync.includes(self)
   return {
     brokers,
-    unreachable,
-    isInSync: 2 * unreachable.length < brokers.length && !sets.some(isBehind),
+    unreachable: leaders.minority?.brokers ?? silent,
+    isInSync: leaders.minority === undefined && !sets.some(isBehind),
     placementVersion,
     sets: sets.map(({ setId }) => leaders.of(setId)).map(({ brokerId, term }) => ({ leader: brokerId, term })),
   }

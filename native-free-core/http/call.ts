@@ -35,6 +35,8 @@ export interface Call extends Caller {
   readonly params: Readonly<Record<string, string>>
   /** The fields of the query that the route declares. Integers and booleans are converted. */
   readonly query: Readonly<Record<string, string | number | boolean | undefined>>
+  /** What it waits for besides its subscriptions. The call fails if the broker is cut off from that partition. */
+  following?: { readonly partitionId: number } | undefined
   /** `name` is in lower case. */
   header(name: string): string | undefined
 

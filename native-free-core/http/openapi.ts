@@ -7,11 +7,11 @@ import { rowOf } from '../frontend/authorize.js'
 import { problemType } from './problem.js'
 import { parameterPattern } from './route-finder.js'
 import type { AnswerRow, Route } from './route.js'
-import { flag, integer, objectOf, text } from './schemas.js'
+import { arrayOf, flag, integer, objectOf, text } from './schemas.js'
 
 const string = { type: 'string' }
 const problemContent = { [problemType]: { schema: { $ref: '#/components/schemas/Problem' } } }
-const problem = objectOf({
+const problemFields = {
   type: text('The path that explains this kind of error.'),
   title: text('What this kind of error means.'),
   status: integer('The HTTP status.'),
@@ -20,7 +20,9 @@ const problem = objectOf({
   code: integer("The error's code."),
   remedy: text('What to do about it.'),
   retriable: flag('The same request may succeed later.'),
-})
+}
+const brokers = arrayOf(text('HOST:PORT'), 'Only from a broker without a majority: the brokers to try instead.')
+const problem = objectOf({ ...problemFields, brokers }, Object.keys(problemFields))
 
 export function openApiOf(routes: readonly Route[]): object {
   const paths: Record<string, Record<string, object>> = {}

@@ -8,9 +8,11 @@ import type { Headers } from './call.js'
 
 export const problemType = 'application/problem+json'
 
-export function problemText({ name, code, message, remedy, retriable }: StreamBusError, status: number): string {
+/** `brokers`: where else the client can try. */
+export function problemText(error: StreamBusError, status: number, brokers?: readonly string[]): string {
+  const { name, code, message: detail, remedy, retriable } = error
   const title = errorTable[name].meaning
-  return JSON.stringify({ type: `/v1/errors/${name}`, title, status, detail: message, name, code, remedy, retriable })
+  return JSON.stringify({ type: `/v1/errors/${name}`, title, status, detail, name, code, remedy, retriable, brokers })
 }
 
 export function problemHeaders(status: number): Headers {

@@ -20,6 +20,7 @@ import type { TlsMaterial } from '../gateway/transport.js'
 import { checkClusterConfig, shardCountFor } from './cluster-config.js'
 import { ClusterControl } from './cluster-control.js'
 import type { ControlOptions } from './control-options.js'
+import { CutOffMonitor } from './cut-off-monitor.js'
 import { Membership, type MembershipOptions } from './membership.js'
 import type { PeerProxy } from './peer-proxy.js'
 import { QuorumProxy } from './quorum-proxy.js'
@@ -59,6 +60,7 @@ export class ClusterMember {
   private readonly leaving = new Set<number>()
   private metadata: MetadataProxy | undefined
   private startedControl: ClusterControl | undefined
+  private monitor: CutOffMonitor | undefined
   private fleet: WorkerFleet | undefined
   private failure: StreamBusError | undefined
   private interrupt: ((error: StreamBusError) => void) | undefined
@@ -151,9 +153,9 @@ export class ClusterMember {
     this.clearedVersion = version
   }
 
-  /** Once it has caught up, the broker stays ready: the failure of others is no reason to take it out of service. */
+  /** Once it has caught up, the broker is ready whenever it has a majority, however far it falls behind. */
   notReady(): StreamBusError | undefined {
-    if (this.noteProgress()) return undefined
+    if (this.noteProgress()) return this.monitor?.problem()
     const what = this.renewal.isRegistered ? 'its copies to catch up' : 'a majority of its cluster'
     return new StreamBusError('STARTING', `the broker is waiting for ${what}`, {
       remedy: 'Run `streambus cluster status` to see what is missing.',
@@ -206,6 +208,7 @@ export class ClusterMember {
   async stop(): Promise<void> {
     this.renewal.stop()
     this.startedControl?.stop()
+    this.monitor?.stop()
     await this.room.close()
     await this.membership.peers?.stop()
     await (this.metadata ?? this.quorum).stop()
@@ -241,6 +244,8 @@ export class ClusterMember {
       endOf: this.options.endOf,
       checkRoom: this.options.checkRoom,
     })
+    const voters = () => this.quorum.status.voters
+    this.monitor = new CutOffMonitor({ config, log, peers, control: this.control, image: () => metadata.image, voters })
     this.control.onReport(() => this.noteProgress())
     peers.handle('applied', (version) => this.whenApplied(Number(version)))
     peers.handle('describeQuorum', () => metadata.describeQuorum())

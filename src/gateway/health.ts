@@ -37,7 +37,7 @@ export class Health {
   damagedSegments = 0
   tlsExpiresAtMs: number | undefined
   kafkaAddresses: readonly string[] | undefined
-  /** In a cluster: why the broker has not caught up since its start. */
+  /** In a cluster: why the broker has not caught up since its start, or has lost its majority. */
   catchingUp: (() => StreamBusError | undefined) | undefined
   clusterSamples: (() => readonly ScrapedSample[]) | undefined
   private readonly sources: HealthSources
@@ -59,12 +59,25 @@ export class Health {
     this.offlineShards.add(shard)
   }
 
+  /** The other brokers of a cluster fill their disks at the same time, so the reserve is no reason to avoid this one. */
   notReady(): StreamBusError | undefined {
+    return this.catchingUp === undefined ? this.problem() : this.notServing()
+  }
+
+  /** Why clients should stay away. Reads, and the commands that free space, work at the disk's reserve. */
+  notServing(): StreamBusError | undefined {
     if (this.sources.isStopping()) return new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped')
     if (this.failure !== undefined) return this.failure
     if (!this.isReady) return new StreamBusError('STARTING', 'the broker is starting')
+    return this.catchingUp?.()
+  }
+
+  /** Why the broker takes no writes. */
+  problem(): StreamBusError | undefined {
+    const reason = this.notServing()
+    if (reason !== undefined && reason.name !== 'STARTING') return reason
     const { diskFreeBytes, diskReserveBytes } = diskLevels(this.sources.threads)
-    if (diskFreeBytes >= diskReserveBytes) return this.catchingUp?.()
+    if (!this.isReady || diskFreeBytes >= diskReserveBytes) return reason
     const [free, reserve] = [diskFreeBytes, diskReserveBytes].map((bytes) => `${Math.floor(bytes / 2 ** 20)} MiB`)
     return new StreamBusError('DISK_RESERVE_REACHED', `${free} are free on the disk, and writes stop below ${reserve}`)
   }
@@ -81,7 +94,7 @@ export class Health {
       waitingRequestBytes: router.waitingBudget.usedBytes,
       damagedSegments: this.damagedSegments,
       maxConnections: config.maxConnections,
-      problem: this.notReady(),
+      problem: this.problem(),
       tlsExpiresAtMs: this.tlsExpiresAtMs,
       kafkaAddresses: this.kafkaAddresses,
       gauges,

@@ -63,7 +63,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   protected readonly context: GatewayContext
   protected readonly guard: Guard
   protected readonly socket: Socket
-  private readonly fetches = new Set<Fetch>()
+  readonly fetches = new Set<Fetch>()
   private nextSubscription = 1
   private keptBack: Fetch[] = []
   /** Somebody was told that there is no room: look again when the socket drains. */
@@ -467,6 +467,7 @@ const closeCodeByError: Partial<Record<ErrorName, number>> = {
   IDLE_TIMEOUT: closeCodes.timeout,
   SASL_AUTHENTICATION_FAILED: closeCodes.unauthenticated,
   CONNECTION_CLOSED: closeCodes.down,
+  NOT_LEADER_OR_FOLLOWER: closeCodes.down,
   SHUTTING_DOWN: closeCodes.down,
   THROTTLING_QUOTA_EXCEEDED: closeCodes.slow,
   TOO_MANY_CONNECTIONS: closeCodes.down,

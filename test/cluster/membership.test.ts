@@ -142,7 +142,8 @@ describe('the members of a cluster', () => {
     const recover = (...more: string[]) =>
       runCli(['cluster', 'recover-metadata', '--data-folder', cluster.folder(1), '--lost', '0,2', ...more])
     expect((await recover('--yes')).stderr).to.include('is using the data folder')
-    expect(await health(1, 'ready')).to.equal(200)
+    await until('it is not ready', async () => (await health(1, 'ready')) === 503)
+    expect(await health(1, 'live')).to.equal(200)
     await cluster.stop(1)
     expect((await recover()).stdout)
       .to.include('knows 2 topics')

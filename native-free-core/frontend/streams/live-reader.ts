@@ -57,6 +57,10 @@ export class LiveReader implements Following, Watcher {
     this.joinOffset = tail.nextOffset
   }
 
+  get partitionId(): number {
+    return this.tail.partitionId
+  }
+
   wake(): void {
     this.mustLook = true
     void this.advance()

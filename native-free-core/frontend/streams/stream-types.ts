@@ -69,6 +69,7 @@ export interface StreamSink {
 }
 
 export interface Following {
+  readonly partitionId: number
   resume(): void
   stop(): void
 }

@@ -55,6 +55,7 @@ function follow(call: Call, offset: string, write: (chunk: StreamChunk) => void)
     },
     onError: (error) => call.fail(error),
   })
+  call.following = following
   call.onClose(() => following.stop())
 }
 
