@@ -6,10 +6,12 @@ import type { Message } from './operation.js'
 import { acceptCodecs } from './accept-codecs.js'
 import { authenticate } from './authenticate.js'
 import { initProducerId, clusterStatus, describeBrokerConfig, alterBrokerConfig } from './cluster.js'
-import { listConnections, describeConnection, attachConnection, closeConnection } from './connections.js'
+import { listConnections, findConnections, describeConnection, attachConnection, closeConnection } from './connections.js'
+import { describeCopies, listPartitions } from './copies.js'
 import { credit } from './credit.js'
 import { describeSession } from './describe-session.js'
 import { fetch } from './fetch.js'
+import { partialGroupLag, getGroupHistory } from './group-history.js'
 import { joinGroup, syncGroup, groupHeartbeat, leaveGroup, commitOffsets, fetchOffsets, deleteOffsets, describeGroup, listGroups, deleteGroup, groupLag, groupLags, advanceOffsets } from './groups.js'
 import { hello } from './hello.js'
 import { getHistory, getTopicHistory } from './history.js'
@@ -67,6 +69,11 @@ export const messages: readonly Message[] = [
   getHistory,
   getTopicHistory,
   listConnections,
+  findConnections,
+  describeCopies,
+  listPartitions,
+  partialGroupLag,
+  getGroupHistory,
   describeConnection,
   attachConnection,
   injectFault,
