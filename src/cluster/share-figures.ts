@@ -3,8 +3,8 @@
  * Runs on: main. Touches: the peers.
  */
 import type { Peers } from '../../native-free-core/cluster/peers.js'
+import { totalQuestions } from '../../native-free-core/frontend/figures/total-questions.js'
 import type { Guard } from '../../native-free-core/frontend/guard.js'
-import { releaseVersion } from '../../native-free-core/version.js'
 import { brokerQuestions } from './broker-questions.js'
 import type { ClusterControl } from './cluster-control.js'
 
@@ -13,7 +13,9 @@ export function shareFigures(guard: Guard, peers: Peers, control: ClusterControl
     guard,
     peers,
     isUp: (brokerId: number) => control.isUp(brokerId),
-    runsOtherRelease: (brokerId: number) => control.state().reportOf(brokerId)?.release !== releaseVersion,
+    reportOf: (brokerId: number) => control.reportOf(brokerId),
   }
-  guard.context.figures.others.join(company, brokerQuestions)
+  const { figures } = guard.context
+  figures.others.join(company, [...totalQuestions, ...brokerQuestions])
+  figures.joinCluster(control.events)
 }

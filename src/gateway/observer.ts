@@ -1,10 +1,11 @@
 /**
- * Keeps the broker's figures for people to look at: sizes and rates of topics, the last hour, what happened.
+ * Keeps the figures of the broker and its cluster for people to look at: sizes and rates of topics, the last hour, what happened.
  * Runs on: main. Touches: timers; boards and metrics of all threads (reads); the topic of the history.
  *
  * While nobody looks it works every 20 seconds, for the history.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import type { ClusterEvents } from '../../native-free-core/cluster/status/cluster-events.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { AuditEntry } from '../../native-free-core/frontend/audit.js'
 import type { ClusterAccess } from '../../native-free-core/frontend/cluster-access.js'
@@ -12,21 +13,24 @@ import { Attachments, type Watched } from '../../native-free-core/frontend/figur
 import { ConnectionList } from '../../native-free-core/frontend/figures/connection-list.js'
 import type { BrokerEvent, EventKind } from '../../native-free-core/frontend/figures/events.js'
 import type { Figures } from '../../native-free-core/frontend/figures/figures.js'
-import { History, sampleIntervalMs, type Traffic } from '../../native-free-core/frontend/figures/history.js'
+import { History, type Past, sampleIntervalMs } from '../../native-free-core/frontend/figures/history.js'
 import { HistoryLog } from '../../native-free-core/frontend/figures/history-log.js'
 import { OtherBrokers } from '../../native-free-core/frontend/figures/other-brokers.js'
 import type { ReadTallies } from '../../native-free-core/frontend/figures/read-tallies.js'
 import { Searches } from '../../native-free-core/frontend/figures/searches.js'
 import type { Names } from '../../native-free-core/frontend/figures/seen-messages.js'
+import { naming, pastOf } from '../../native-free-core/frontend/figures/shared-history.js'
 import { TopicFigures } from '../../native-free-core/frontend/figures/topic-figures.js'
 import { TopicList } from '../../native-free-core/frontend/figures/topic-list.js'
+import { announceEvent } from '../../native-free-core/frontend/figures/total-questions.js'
+import { Totals } from '../../native-free-core/frontend/figures/totals.js'
 import { Troubles } from '../../native-free-core/frontend/figures/troubles.js'
 import { InternalTopics } from '../../native-free-core/frontend/internal-topics.js'
+import { theBroker } from '../../native-free-core/frontend/principal.js'
 import type { Router } from '../../native-free-core/frontend/router.js'
 import type { ShardQuestions } from '../../native-free-core/frontend/shard-questions.js'
 import type { Turns } from '../../native-free-core/frontend/turns.js'
 import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import type { HistorySample } from '../../native-free-core/protocol/codecs.generated.js'
 import { releaseVersion } from '../../native-free-core/version.js'
 import { BrokerSampler, type SamplerSources } from './broker-sampler.js'
 import { eventLoop } from './event-loop.js'
@@ -56,21 +60,28 @@ const keptAfterMs = 60_000
 const eventDelayMs = 1000
 /** A shard that takes longer keeps the broker from stopping anyway. */
 const lastWriteMs = 5000
+/** Of the interval: all brokers take their samples at the same moment, and ask for each other's this much later. */
+const askAfterShare = 0.05
 
 export class Observer implements Figures {
   readonly searches = new Searches()
   readonly topics: TopicFigures
+  readonly totals: Totals
   readonly topicList: TopicList
   readonly connections: ConnectionList
   readonly attachments: Attachments
   readonly history = new History(eventLoop.timeMs)
   readonly others = new OtherBrokers()
   readonly startedMs = eventLoop.timeMs()
+  clusterEvents: ClusterEvents | undefined
   private readonly options: ObserverOptions
   private readonly sampler: BrokerSampler
   private readonly troubles = new Troubles()
   private readonly log: HistoryLog
   private recalled: Promise<void> | undefined
+  private inherited: Promise<void> | undefined
+  /** The history has what happened from then on. */
+  private knownSinceMs = this.startedMs
   /** The cluster had no topics at the start. */
   private readonly wasEmpty: boolean
   /** They are about to be written. */
@@ -92,8 +103,11 @@ export class Observer implements Figures {
       connectionCount: () => options.sessions.size,
       nowMs,
     })
-    this.topics = new TopicFigures({ boards: options.boards, reads: options.reads, image, nowMs, rest })
-    this.topicList = new TopicList({ figures: this.topics, image, nowMs, rest, history: this.history })
+    const { boards, cluster, reads } = options
+    this.topics = new TopicFigures({ brokerId: cluster.brokerId, boards, reads, image, nowMs, rest })
+    const now = () => this.sampler.now()
+    this.totals = new Totals({ cluster, others: this.others, topics: this.topics, now, nowMs })
+    this.topicList = new TopicList({ figures: this.totals, image, nowMs, rest, history: this.history })
     const { sessions } = options
     this.connections = new ConnectionList({
       connections: () => sessions,
@@ -123,8 +137,14 @@ export class Observer implements Figures {
     this.sampler.stop()
   }
 
-  now(): HistorySample {
-    return this.sampler.now()
+  joinCluster(events: ClusterEvents): void {
+    this.clusterEvents = events
+    events.onNotable = (event) => this.history.learned({ ...event, topic: '', principal: '' })
+    this.history.share = (event) => {
+      const named = naming(this.options.cluster.brokerId, event)
+      void this.others.ask(announceEvent, theBroker, named)
+      return named
+    }
   }
 
   // ---- events
@@ -176,25 +196,21 @@ export class Observer implements Figures {
     // Whoever looks at the connections next sees rates of the last seconds, not of hours.
     for (const { traffic } of this.options.sessions) traffic.look(eventLoop.nowMs())
     const sample = this.sampler.take()
-    const traffic = this.traffic()
-    this.history.add(sample, traffic)
-    const { problem, refusedWrites } = this.options
+    this.totals.keepSample(sample)
+    const { problem, refusedWrites, intervalMs = sampleIntervalMs } = this.options
     const troubles = this.troubles.find(sample, this.sampler.slowestCommitMs, problem(), refusedWrites)
     refusedWrites.clear()
     for (const event of troubles) this.history.happened(event)
-    await this.keep(sample, traffic)
+    if (this.clusterEvents !== undefined) await delay(askAfterShare * intervalMs, undefined, { ref: false })
+    if (this.isStopped) return
+    await this.inherit()
+    const total = await this.totals.addSample()
+    if (this.isStopped) return
+    this.history.add(total.sample, total.traffic)
+    await this.keep(total)
   }
 
-  private traffic(): Traffic {
-    const image = this.options.cluster.image()
-    return this.topics.takeTraffic().flatMap(({ topicId, writtenRecords, readRecords }) => {
-      const topic = image.topicById(topicId)
-      const isOurs = topic === undefined || topic.isInternal === true
-      return isOurs ? [] : [[topic.name, writtenRecords, readRecords] as const]
-    })
-  }
-
-  // ---- on disk
+  // ---- before the start, and on disk
 
   /** What happened before the start is read when somebody asks for the first time. */
   recall(): Promise<void> {
@@ -203,14 +219,42 @@ export class Observer implements Figures {
   }
 
   private async readBack(): Promise<void> {
-    const { samples, events } = await this.log.read()
-    const isBefore = ({ timeMs }: { readonly timeMs: number }): boolean => timeMs < this.startedMs
-    this.history.restore({ samples: samples.filter(({ sample }) => isBefore(sample)), events: events.filter(isBefore) })
+    await this.inherit()
+    const { brokerId, leaders } = this.options.cluster
+    const { holder = brokerId } = this.log
+    if (holder === brokerId || leaders?.isUp(holder) !== false) this.restore(await this.log.read())
   }
 
-  private async keep(sample: HistorySample, traffic: Traffic): Promise<void> {
+  /** A broker never sees its own outage, so it gets the history of the broker that has been up for longest. */
+  private inherit(): Promise<void> {
+    const { others } = this
+    const { brokerId, leaders } = this.options.cluster
+    if (leaders === undefined || this.inherited !== undefined) return this.inherited ?? Promise.resolve()
+    const ids = this.options.cluster.image().brokers.map((broker) => broker.brokerId)
+    const [oldest] = ids.filter((id) => id !== brokerId).sort((a, b) => others.uptimeMsOf(b) - others.uptimeMsOf(a))
+    this.inherited = pastOf(others, oldest ?? -1, eventLoop.timeMs).then((past) => {
+      if (past === undefined) this.inherited = undefined
+      else this.restore(past)
+    })
+    return this.inherited
+  }
+
+  /** Takes what is older than all that the history has, and the end of this broker's own outage. */
+  private restore(past: Past): void {
+    const isOlder = ({ timeMs }: { readonly timeMs: number }): boolean => timeMs < this.knownSinceMs
+    const beganEarlier = ({ timeMs, outage }: BrokerEvent): boolean =>
+      outage !== undefined && isOlder({ timeMs: timeMs - outage.lastedMs })
+    const known = new Set(this.history.eventsSince(0).map(({ text }) => text))
+    const samples = past.samples.filter(({ sample }) => isOlder(sample))
+    const events = past.events.filter((event) => isOlder(event) || (beganEarlier(event) && !known.has(event.text)))
+    this.history.restore({ samples, events })
+    const times = [...samples.map(({ sample }) => sample), ...events].map(({ timeMs }) => timeMs)
+    this.knownSinceMs = Math.min(this.knownSinceMs, ...times)
+  }
+
+  private async keep(sample: Past['samples'][number]): Promise<void> {
     try {
-      if (this.log.exists) this.log.write({ samples: [{ sample, traffic }], events: [] })
+      if (this.log.exists) this.log.write({ samples: [sample], events: [] })
       else if (this.mayCreate()) {
         await this.log.create()
         this.events = []

@@ -17,17 +17,30 @@ interface Entry {
   readonly setIds: number[]
 }
 
+/** What the history of the console keeps: not every change of a leader. */
+export interface NotableEvent {
+  readonly timeMs: number
+  readonly kind: 'change' | 'good' | 'bad' | 'warn'
+  readonly text: string
+  /** The event ends this trouble. */
+  readonly outage?: { readonly text: string; readonly lastedMs: number }
+}
+
 /** The same thing happens to many sets within this time, and makes one line. */
 const mergeWithinMs = 2000
 const isEvent = objectOf({ timeMs: isNumber, text: isText })
 
 export class ClusterEvents {
+  onNotable: (event: NotableEvent) => void = () => undefined
   private readonly entries: Entry[] = []
   private readonly brokers = new Map<number, { readonly state: BrokerStatus['state']; readonly sinceMs: number }>()
   private readonly returning = new Set<number>()
   private readonly leaders: number[] = []
   private sets: readonly SetImage[] = []
   private timeMs = 0
+  /** The troubles that go on, by their texts, and since when on the clock of the state. */
+  private readonly troubles = new Map<string, number>()
+  private nowMs = 0
   private readonly log: (line: string) => void
 
   constructor(log: (line: string) => void) {
@@ -36,6 +49,11 @@ export class ClusterEvents {
 
   list(): ClusterDocument['events'] {
     return this.entries.map(({ timeMs, text, setIds }) => ({ timeMs, text: lineOf(text, setIds) }))
+  }
+
+  /** The troubles that go on. `sinceMs`: by the wall clock. */
+  outages(): { readonly text: string; readonly sinceMs: number }[] {
+    return Array.from(this.troubles, ([text, sinceMs]) => ({ text, sinceMs: this.timeMs - (this.nowMs - sinceMs) }))
   }
 
   /** Takes over another broker's list if it begins earlier: a broker never sees its own death. */
@@ -50,11 +68,12 @@ export class ClusterEvents {
   /** `timeMs`: by the wall clock. */
   observe(state: ClusterState, timeMs: number): void {
     this.timeMs = timeMs
+    this.nowMs = state.nowMs
     for (const broker of state.image.brokers) this.observeBroker(state, broker.brokerId, brokerStateOf(state, broker))
     for (const brokerId of this.brokers.keys()) {
       if (state.image.brokerById(brokerId) !== undefined) continue
       this.brokers.delete(brokerId)
-      this.add(`broker ${brokerId} was removed`)
+      this.note('change', `broker ${brokerId} was removed`, `Broker ${brokerId} down`)
     }
     for (const set of state.cluster.sets) {
       this.observeMembers(set, this.sets[set.setId] ?? set)
@@ -71,16 +90,27 @@ export class ClusterEvents {
     const name = `broker ${brokerId}`
     if (this.returning.has(brokerId) && cluster.isInSync(brokerId)) {
       this.returning.delete(brokerId)
-      this.add(`${name} has caught up`)
+      this.note('good', `${name} has caught up`)
     }
     if (state === (before?.state ?? 'down')) return
     this.brokers.set(brokerId, { state, sinceMs: cluster.nowMs })
     if (before === undefined) this.add(`${name} is up`)
-    else if (state === 'down') this.add(`${name} went down`)
-    else if (before.state === 'down') {
+    else if (state === 'down') {
+      this.troubles.set(`Broker ${brokerId} down`, cluster.nowMs)
+      this.note('warn', `${name} went down`)
+    } else if (before.state === 'down') {
       this.returning.add(brokerId)
-      this.add(`${name} is back after ${spanText(cluster.nowMs - before.sinceMs)}`)
-    } else if (state === 'draining' || state === 'drained') this.add(`${name} is ${state}`)
+      this.note('good', `${name} is back after ${spanText(cluster.nowMs - before.sinceMs)}`, `Broker ${brokerId} down`)
+    } else if (state === 'draining' || state === 'drained') this.note('change', `${name} is ${state}`)
+  }
+
+  /** `ended`: the text of the trouble that this event ends. */
+  private note(kind: NotableEvent['kind'], text: string, ended = ''): void {
+    this.add(text)
+    const sinceMs = this.troubles.get(ended)
+    this.troubles.delete(ended)
+    const outage = sinceMs === undefined ? {} : { outage: { text: ended, lastedMs: this.nowMs - sinceMs } }
+    this.onNotable({ timeMs: this.timeMs, kind, text: text[0]!.toUpperCase() + text.slice(1), ...outage })
   }
 
   private observeMembers(set: SetImage, before: SetImage): void {

@@ -23,6 +23,8 @@ export interface BrokerEvent {
   readonly principal: string
   /** Everybody sees it. */
   readonly isForAll?: boolean
+  /** The event ends a trouble of the cluster: what that was, and how long it lasted. */
+  readonly outage?: { readonly text: string; readonly lastedMs: number }
 }
 
 type Told = Pick<BrokerEvent, 'text' | 'plain'>

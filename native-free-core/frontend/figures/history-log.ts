@@ -6,6 +6,7 @@
  * somebody looks at the history for the first time after a start.
  */
 import { decodeUtf8, encodeUtf8 } from '../../bytes/utf8.js'
+import { isNumber, maybe, objectOf, oneOf, type Shape } from '../../cluster/json-shape.js'
 import { StreamBusError } from '../../errors/streambus-error.js'
 import { forEachBatch, RecordReader } from '../../log/record-batch.js'
 import { RecordBatchBuilder } from '../../log/record-batch-builder.js'
@@ -15,8 +16,8 @@ import type { InternalTopics } from '../internal-topics.js'
 import type { Router } from '../router.js'
 import type { ProduceOwner } from '../shard-proxy.js'
 import type { ShardQuestions } from '../shard-questions.js'
-import type { BrokerEvent, EventKind } from './events.js'
-import { hourMs, type Past, partOf, samplesPerHour, type Traffic } from './history.js'
+import type { BrokerEvent } from './events.js'
+import { hourMs, type Past, partOf, type Sample, samplesPerHour, type Traffic } from './history.js'
 import type { Rest } from './sort-in-turns.js'
 
 const topicName = '__streambus_history'
@@ -35,7 +36,7 @@ export interface HistoryLogOptions {
 }
 
 interface Entry {
-  readonly sample?: HistorySample
+  readonly sample?: Sample
   /** Records written and read, by topic. */
   readonly traffic?: Traffic
   readonly event?: BrokerEvent
@@ -58,6 +59,11 @@ export class HistoryLog implements ProduceOwner {
 
   get exists(): boolean {
     return this.partitionId !== undefined
+  }
+
+  /** In a cluster, one broker has the topic, and writes the history for all. Undefined: there is no topic yet. */
+  get holder(): number | undefined {
+    return this.options.topics.find(topicName)?.partitions[0]?.leader
   }
 
   async create(): Promise<void> {
@@ -148,7 +154,6 @@ export class HistoryLog implements ProduceOwner {
   }
 }
 
-const kinds: readonly EventKind[] = ['change', 'good', 'warn', 'bad']
 const emptySample = partOf(0, 0, 0, 0)
 
 /** What an older or a newer release wrote may lack a field, or have one more. What can't be read is left out. */
@@ -158,34 +163,39 @@ function entryOf(text: string): Entry {
     return {
       ...(isObject(sample) ? { sample: sampleOf(sample) } : {}),
       ...(Array.isArray(traffic) ? { traffic: (traffic as Traffic).filter(isTraffic) } : {}),
-      ...(isObject(event) && isEvent(event) ? { event } : {}),
+      ...(event !== undefined && isEvent(event) ? { event } : {}),
     }
   } catch {
     return {}
   }
 }
 
-function sampleOf(read: HistorySample): HistorySample {
+function sampleOf(read: Sample): Sample {
   const names = Object.keys(emptySample) as (keyof HistorySample)[]
   const known = names.filter((name) => name !== 'shards' && Number.isFinite(read[name]))
   const shards = (Array.isArray(read.shards) ? read.shards : []).filter(
     ({ busyShare, journalShare }) => Number.isFinite(busyShare) && Number.isFinite(journalShare),
   )
-  return { ...emptySample, ...Object.fromEntries(known.map((name) => [name, read[name]])), shards }
+  const figures = Object.fromEntries(known.map((name) => [name, read[name]]))
+  return { ...emptySample, ...figures, shards, ...(read.isPartial === true && { isPartial: true }) }
 }
 
 function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null
 }
 
-function isTraffic(row: Traffic[number]): boolean {
+export function isTraffic(row: unknown): boolean {
   return Array.isArray(row) && typeof row[0] === 'string' && Number.isFinite(row[1]) && Number.isFinite(row[2])
 }
 
-function isEvent({ timeMs, kind, text, topic, principal }: BrokerEvent): boolean {
-  return (
-    Number.isFinite(timeMs) &&
-    kinds.includes(kind) &&
-    [text, topic, principal].every((part) => typeof part === 'string')
-  )
-}
+const isString: Shape = (value) => typeof value === 'string'
+
+export const isEvent = objectOf({
+  timeMs: Number.isFinite,
+  kind: oneOf('change', 'good', 'warn', 'bad'),
+  text: isString,
+  plain: maybe(isString),
+  topic: isString,
+  principal: isString,
+  outage: maybe(objectOf({ text: isString, lastedMs: isNumber })),
+})

@@ -151,7 +151,9 @@ export class History {
    * Empty: there was no traffic.
    */
   points(count: number): (topic: string) => readonly number[] {
-    const newest = Math.round(this.nowMs() / sampleIntervalMs)
+    // The part for a sample that is still to come would look like a pause in the traffic.
+    const sampledMs = this.samples[(this.count - 1) % samplesPerHour]?.timeMs ?? 0
+    const newest = Math.round(Math.max(sampledMs, this.nowMs() - sampleIntervalMs * 0.75) / sampleIntervalMs)
     const places: { readonly slot: number; readonly part: number }[] = []
     const spansMs = new Array<number>(count).fill(0)
     for (const number of this.numbersSince(0)) {

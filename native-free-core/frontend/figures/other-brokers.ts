@@ -5,9 +5,11 @@
  * A broker answers from its own figures and asks nobody else. Brokers trust each other, so the caller's name, roles and
  * prefixes travel with the question, and the broker that answers applies the same rights.
  */
+import type { BrokerReport } from '../../cluster/broker-report.js'
 import { isText, listOf, maybe, objectOf, oneOf, type Shape } from '../../cluster/json-shape.js'
 import type { Peers } from '../../cluster/peers.js'
 import { StreamBusError } from '../../errors/streambus-error.js'
+import { releaseVersion } from '../../version.js'
 import type { Guard } from '../guard.js'
 import { anonymous, Principal, type PrincipalFacts, roleNames } from '../principal.js'
 
@@ -34,7 +36,8 @@ export interface Company {
   readonly guard: Guard
   readonly peers: Pick<Peers, 'ask' | 'handle'>
   isUp(brokerId: number): boolean
-  runsOtherRelease(brokerId: number): boolean
+  /** Undefined: it is down. */
+  reportOf(brokerId: number): Pick<BrokerReport, 'release' | 'uptimeMs'> | undefined
 }
 
 interface Envelope<Request> {
@@ -72,6 +75,11 @@ export class OtherBrokers {
         return question.answer(company.guard, isAnybody ? anonymous : new Principal(caller, ''), request)
       })
     }
+  }
+
+  /** -1: it is down. */
+  uptimeMsOf(brokerId: number): number {
+    return this.company?.reportOf(brokerId)?.uptimeMs ?? -1
   }
 
   /** Resolves within a second, and never rejects. A broker on its own gets no answers, and misses nobody. */
@@ -113,7 +121,7 @@ export class OtherBrokers {
     } catch (error) {
       // A broker that is still starting doesn't know the subject either.
       const isUnknown = StreamBusError.from(error).message.includes(`does not answer "${subject}"`)
-      if (isUnknown && company.runsOtherRelease(brokerId)) return 'older release'
+      if (isUnknown && (company.reportOf(brokerId)?.release ?? releaseVersion) !== releaseVersion) return 'older release'
       return company.isUp(brokerId) ? 'no answer' : 'down'
     } finally {
       this.open.set(brokerId, this.open.get(brokerId)! - 1)

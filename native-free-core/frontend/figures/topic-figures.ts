@@ -6,7 +6,7 @@
  */
 import type { Uuid } from '../../bytes/uuid.js'
 import { PartitionBoard } from '../../mailbox/partition-board.js'
-import type { MetadataImage } from '../../metadata/metadata-image.js'
+import type { MetadataImage, PartitionImage } from '../../metadata/metadata-image.js'
 import type { PartitionEnds } from './connection-state.js'
 import type { ReadTallies } from './read-tallies.js'
 import type { Rest } from './sort-in-turns.js'
@@ -23,8 +23,18 @@ export interface FiguresOfTopic {
   readonly readBytesPerS: number
 }
 
+/**
+ * A topic's figures are kept by share, so that a cluster can count each record once. A share is the number of a replica
+ * set, or this: what no other broker has, which is reads and partitions with one copy.
+ */
+export const ownShare = -1
+/** A partition with one copy that is still on its way to this broker. */
+const arrivingShare = -2
+export type Counts = (share: number) => boolean
+
 export interface TopicTraffic {
   readonly topicId: Uuid
+  readonly share: number
   readonly writtenRecords: number
   readonly readRecords: number
 }
@@ -38,15 +48,29 @@ const nothing: FiguresOfTopic = {
   readPerS: 0,
   readBytesPerS: 0,
 }
+export const topicFigureNames = Object.keys(nothing)
 /** Or for 50 times as long as a refresh took: looking at 100,000 topics costs 2 % of a core at most. */
 const freshForMs = 900
 const freshForCosts = 50
 const mostFreshMs = 10_000
 const stepsPerLook = 4096
 
-/** One topic. An object each: there are 10,000 topics at most. */
+export function addFigures(one: FiguresOfTopic, other: FiguresOfTopic): FiguresOfTopic {
+  const oldest = [one.oldestMs, other.oldestMs].filter((timeMs) => timeMs >= 0)
+  return {
+    records: one.records + other.records,
+    sizeBytes: one.sizeBytes + other.sizeBytes,
+    oldestMs: oldest.length === 0 ? -1 : Math.min(...oldest),
+    writtenPerS: one.writtenPerS + other.writtenPerS,
+    writtenBytesPerS: one.writtenBytesPerS + other.writtenBytesPerS,
+    readPerS: one.readPerS + other.readPerS,
+    readBytesPerS: one.readBytesPerS + other.readBytesPerS,
+  }
+}
+
+/** One share of one topic. */
 class Row {
-  readonly topicId: Uuid
+  readonly share: number
   figures = nothing
   // Being summed by the refresh that is under way.
   records = 0
@@ -60,8 +84,8 @@ class Row {
   writtenSince = 0
   readSince = 0
 
-  constructor(topicId: Uuid) {
-    this.topicId = topicId
+  constructor(share: number) {
+    this.share = share
   }
 
   /** Ends a refresh. Returns whether anything has changed. */
@@ -97,6 +121,8 @@ interface SeenSlot {
 }
 
 export interface TopicFiguresOptions {
+  /** Only a broker of a cluster needs it. */
+  readonly brokerId?: number
   /** Of each shard. */
   readonly boards: readonly SharedArrayBuffer[]
   readonly reads: ReadTallies
@@ -110,13 +136,16 @@ export class TopicFigures implements PartitionEnds {
   version = 0
   /** The time that the rates cover. */
   spanMs = 0
+  /** Of all copies on this broker, at the last refresh. */
+  storedBytes = 0
   private readonly options: TopicFiguresOptions
   private readonly boards: readonly { readonly board: PartitionBoard; readonly seen: SeenSlot[] }[]
-  private readonly rows = new Map<Uuid, Row>()
+  private readonly rows = new Map<Uuid, Row[]>()
   private readonly byPartition = new Map<number, SeenSlot>()
   private refreshedMs: number
   private staleMs: number
   private imageVersion = -1
+  private placementVersion: number | undefined
   private underWay: Promise<void> | undefined
 
   constructor(options: TopicFiguresOptions) {
@@ -126,8 +155,19 @@ export class TopicFigures implements PartitionEnds {
     this.staleMs = this.refreshedMs + freshForMs
   }
 
-  of(topicId: Uuid): FiguresOfTopic {
-    return this.rows.get(topicId)?.figures ?? nothing
+  /** Of the copies on this broker, or of those that count. */
+  of(topicId: Uuid, counts?: Counts): FiguresOfTopic {
+    let sum = nothing
+    for (const { share, figures } of this.rows.get(topicId) ?? []) {
+      if (counts?.(share) !== false) sum = sum === nothing ? figures : addFigures(sum, figures)
+    }
+    return sum
+  }
+
+  /** Leaves out topics that add nothing. */
+  all(counts: Counts): (FiguresOfTopic & { readonly topicId: Uuid })[] {
+    const rows = Array.from(this.rows.keys(), (topicId) => ({ ...this.of(topicId, counts), topicId }))
+    return rows.filter((row) => row.records + row.sizeBytes + row.writtenPerS + row.readPerS > 0)
   }
 
   highWatermarkOf(partitionId: number): number {
@@ -153,11 +193,13 @@ export class TopicFigures implements PartitionEnds {
   /** Topics that were written or read since the last call. */
   takeTraffic(): TopicTraffic[] {
     const found: TopicTraffic[] = []
-    for (const row of this.rows.values()) {
-      const { topicId, writtenSince, readSince } = row
-      if (writtenSince === 0 && readSince === 0) continue
-      found.push({ topicId, writtenRecords: writtenSince, readRecords: readSince })
-      row.writtenSince = row.readSince = 0
+    for (const [topicId, rows] of this.rows) {
+      for (const row of rows) {
+        const { share, writtenSince, readSince } = row
+        if (writtenSince === 0 && readSince === 0) continue
+        found.push({ topicId, share, writtenRecords: writtenSince, readRecords: readSince })
+        row.writtenSince = row.readSince = 0
+      }
     }
     return found
   }
@@ -165,9 +207,14 @@ export class TopicFigures implements PartitionEnds {
   private async run(): Promise<void> {
     const { nowMs, rest } = this.options
     const startedMs = nowMs()
+    const placementVersion = this.options.image().cluster?.placementVersion
+    const mayHaveMoved = placementVersion !== this.placementVersion
+    this.placementVersion = placementVersion
     for (const { board, seen } of this.boards) {
       for (let slot = 0; slot < board.slotCount; slot++) {
-        this.add(board, slot, (seen[slot] ??= { partitionId: -1, row: undefined, highWatermark: 0, appendedBytes: 0 }))
+        const known = (seen[slot] ??= { partitionId: -1, row: undefined, highWatermark: 0, appendedBytes: 0 })
+        if (mayHaveMoved) known.row = this.rowOf(known.partitionId)
+        this.add(board, slot, known)
         if (slot % stepsPerLook === stepsPerLook - 1) await rest()
       }
     }
@@ -208,17 +255,25 @@ export class TopicFigures implements PartitionEnds {
     seen.appendedBytes = isNew ? 0 : appendedBytes
   }
 
-  private rowOf(partitionId: number): Row | undefined {
-    const topicId = this.options.image().partitionById(partitionId)?.topic.topicId
-    if (topicId === undefined) return undefined
-    let row = this.rows.get(topicId)
-    if (row === undefined) this.rows.set(topicId, (row = new Row(topicId)))
+  private rowOf(partitionId: number, ofShare?: number): Row | undefined {
+    const place = this.options.image().partitionById(partitionId)
+    if (place === undefined) return undefined
+    const share = ofShare ?? this.shareOf(place.partition)
+    let rows = this.rows.get(place.topic.topicId)
+    if (rows === undefined) this.rows.set(place.topic.topicId, (rows = []))
+    let row = rows.find((one) => one.share === share)
+    if (row === undefined) rows.push((row = new Row(share)))
     return row
+  }
+
+  private shareOf({ setId, leader }: PartitionImage): number {
+    const { brokerId, image } = this.options
+    return setId ?? (image().cluster === undefined || leader === brokerId ? ownShare : arrivingShare)
   }
 
   private addReads(): void {
     for (const [partitionId, { records, bytes }] of this.options.reads.take()) {
-      const row = this.rowOf(partitionId)
+      const row = this.rowOf(partitionId, ownShare)
       if (row === undefined) continue
       row.read += records
       row.readBytes += bytes
@@ -232,13 +287,18 @@ export class TopicFigures implements PartitionEnds {
     this.imageVersion = version
     let hasChanged = false
     let untilLook = stepsPerLook
-    for (const row of this.rows.values()) {
-      if (row.publish(seconds)) hasChanged = true
-      if (mayBeDeleted && image().topicById(row.topicId) === undefined) this.rows.delete(row.topicId)
+    let storedBytes = 0
+    for (const [topicId, rows] of this.rows) {
+      for (const row of rows) {
+        storedBytes += row.sizeBytes
+        if (row.publish(seconds)) hasChanged = true
+      }
+      if (mayBeDeleted && image().topicById(topicId) === undefined) this.rows.delete(topicId)
       if (--untilLook > 0) continue
       untilLook = stepsPerLook
       await rest()
     }
+    this.storedBytes = storedBytes
     if (hasChanged) this.version++
   }
 }

@@ -13,10 +13,11 @@ import type { ListTopicsRequest, ListTopicsResponse, TopicSummary } from '../../
 import type { Principal } from '../principal.js'
 import type { History } from './history.js'
 import { FirstOf, type Rest, sortInTurns } from './sort-in-turns.js'
-import type { FiguresOfTopic, TopicFigures } from './topic-figures.js'
+import type { FiguresOfTopic } from './topic-figures.js'
+import type { Totals } from './totals.js'
 
 export interface TopicListOptions {
-  readonly figures: TopicFigures
+  readonly figures: Pick<Totals, 'refresh' | 'of' | 'version'>
   readonly image: () => MetadataImage
   readonly nowMs: () => number
   readonly rest: Rest

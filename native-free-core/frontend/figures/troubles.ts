@@ -43,7 +43,7 @@ export class Troubles {
     const name = problem?.name ?? ''
     // Starts and stops are events of their own.
     if (name === 'STARTING' || name === 'SHUTTING_DOWN') return found
-    if (problem !== undefined && name !== this.problem) add('bad', `The broker is not ready: ${problem.message}`)
+    if (problem !== undefined && name !== this.problem) add('bad', `The broker ${stateOf(problem)}: ${problem.message}`)
     if (problem === undefined && this.problem !== '') add('good', 'The broker is ready again')
     this.problem = name
     return found
@@ -54,6 +54,10 @@ export class Troubles {
     this.toldMs.set(trouble, timeMs)
     return true
   }
+}
+
+function stateOf({ name }: StreamBusError): string {
+  return name === 'DISK_RESERVE_REACHED' ? 'takes no writes' : 'is not ready'
 }
 
 function mostOften(reasons: ReadonlyMap<string, number>): string {

@@ -1,6 +1,6 @@
 /**
- * GetHistory and GetTopicHistory: the last hour, as far as the caller may see it.
- * Runs on: front-end threads. Touches: the history.
+ * GetHistory, GetTopicHistory and GetBrokerFigures: the last hour, as far as the caller may see it.
+ * Runs on: front-end threads. Touches: the history, the totals.
  */
 import * as codecs from '../../protocol/codecs.generated.js'
 import { rowOf } from '../authorize.js'
@@ -26,8 +26,11 @@ export const getHistory: Operation<codecs.GetHistoryRequest, codecs.GetHistoryRe
       isForAll === true || (topic === '' ? isWhole : mayDescribe(topic))
     const events = history.eventsSince(sinceMs).filter(maySee)
     const shown = events.map((event) => shownTo(event, principal.isAdmin))
-    if (isWhole) return { isWhole, now: figures.now(), samples: history.samplesSince(sinceMs), events: shown }
-    await figures.topics.refresh()
+    if (isWhole) {
+      const { total } = await figures.totals.now()
+      return { isWhole, now: total, samples: history.samplesSince(sinceMs), events: shown }
+    }
+    await figures.totals.refresh()
     const topicIdOf = (name: string): string | undefined => cluster.image().topicByName(name)?.topicId
     const now = sumOf(
       figures,
@@ -42,11 +45,11 @@ export const getHistory: Operation<codecs.GetHistoryRequest, codecs.GetHistoryRe
 function sumOf(figures: Figures, topicIds: readonly string[]): codecs.HistorySample {
   let [written, read] = [0, 0]
   for (const topicId of topicIds) {
-    const { writtenPerS, readPerS } = figures.topics.of(topicId)
+    const { writtenPerS, readPerS } = figures.totals.of(topicId)
     written += writtenPerS
     read += readPerS
   }
-  return partOf(figures.now().timeMs, figures.topics.spanMs, written, read)
+  return partOf(figures.totals.ownNow().sample.timeMs, figures.topics.spanMs, written, read)
 }
 
 /** Who did it is for admins. */
@@ -66,4 +69,40 @@ export const getTopicHistory: Operation<codecs.GetTopicHistoryRequest, codecs.Ge
     await guard.context.figures.recall()
     return guard.context.figures.history.topicSince(topic.name, sinceMs)
   },
+}
+
+export const getBrokerFigures: Operation<codecs.GetBrokerFiguresRequest, codecs.GetBrokerFiguresResponse> = {
+  name: 'GetBrokerFigures',
+  read: codecs.readGetBrokerFiguresRequest,
+  write: codecs.writeGetBrokerFiguresResponse,
+  async run(guard, caller) {
+    guard.requireRight(caller, rowOf('GetBrokerFigures'))
+    guard.refuseTooMany(caller)
+    const { authorize, cluster, figures } = guard.context
+    const { total, brokers, missing } = await figures.totals.now()
+    const isWhole = authorize(caller.principal, 'describe', 'cluster', '')
+    const rows = cluster.image().brokers.map(({ brokerId, host, port }) => {
+      const known = isWhole ? brokers.get(brokerId) : undefined
+      const reason = missing.find((one) => one.brokerId === brokerId)?.reason ?? ''
+      const now = known?.sample ?? partOf(total.timeMs, 0, -1, -1)
+      return { brokerId, host, port, missing: reason, storedBytes: known?.storedBytes ?? -1, now }
+    })
+    const partial = figures.history.samplesSince(0).filter(({ isPartial }) => isPartial)
+    return {
+      brokerId: cluster.brokerId,
+      brokers: rows.sort((a, b) => a.brokerId - b.brokerId),
+      partialSamplesMs: partial.map(({ timeMs }) => timeMs),
+      outages: isWhole ? outagesOf(figures) : [],
+    }
+  },
+}
+
+function outagesOf({ history, clusterEvents }: Figures): codecs.Outage[] {
+  const ended = history
+    .eventsSince(0)
+    .flatMap(({ timeMs, outage }) =>
+      outage === undefined ? [] : { fromMs: Math.round(timeMs - outage.lastedMs), toMs: timeMs, text: outage.text },
+    )
+  const ongoing = clusterEvents?.outages() ?? []
+  return [...ended, ...ongoing.map(({ sinceMs, text }) => ({ fromMs: Math.round(sinceMs), toMs: -1, text }))]
 }

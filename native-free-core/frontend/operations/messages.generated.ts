@@ -14,7 +14,7 @@ import { fetch } from './fetch.js'
 import { partialGroupLag, getGroupHistory } from './group-history.js'
 import { joinGroup, syncGroup, groupHeartbeat, leaveGroup, commitOffsets, fetchOffsets, deleteOffsets, describeGroup, listGroups, deleteGroup, groupLag, groupLags, advanceOffsets } from './groups.js'
 import { hello } from './hello.js'
-import { getHistory, getTopicHistory } from './history.js'
+import { getHistory, getBrokerFigures, getTopicHistory } from './history.js'
 import { injectFault } from './inject-fault.js'
 import { getKey, putKey, listKeys } from './keys.js'
 import { listTopics } from './list-topics.js'
@@ -67,6 +67,7 @@ export const messages: readonly Message[] = [
   describeSession,
   listTopics,
   getHistory,
+  getBrokerFigures,
   getTopicHistory,
   listConnections,
   findConnections,

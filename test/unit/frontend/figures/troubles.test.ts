@@ -62,7 +62,7 @@ describe('troubles', () => {
     )
     expect(texts).to.deep.equal([
       [],
-      ['bad: The broker is not ready: 2 MiB are free'],
+      ['bad: The broker takes no writes: 2 MiB are free'],
       [],
       ['good: The broker is ready again'],
       [],
