@@ -51,7 +51,7 @@ const packagesApart = {
     // Its code for Node.js calls require(), which there is not in a bundle of modules.
     setup.onResolve({ filter: /^yaml$/ }, () => ({ path: join(root, 'node_modules/yaml/browser/index.js') }))
     setup.onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
-      const isApart = kind !== 'entry-point' && !bundledPackages.includes(path)
+      const isApart = kind !== 'entry-point' && !bundledPackages.some((name) => `${path}/`.startsWith(`${name}/`))
       return isApart ? { path, external: true } : undefined
     })
   },

@@ -3,7 +3,20 @@
  * longer to load (fastest-validator 22 ms against 10, median of 3). They are not installed with it; their licences are
  * in dist/LICENSES.txt, and the bill of materials names them.
  */
-export const bundledPackages = ['@marcbachmann/cel-js', 'fastest-validator', 'fflate', 're2js', 'yaml']
+export const bundledPackages = [
+  '@marcbachmann/cel-js',
+  'fastest-validator',
+  'fflate',
+  're2js',
+  'yaml',
+  // For `certificate create`: @peculiar/x509, and all that it needs.
+  ...['x509', 'utils'].map((name) => `@peculiar/${name}`),
+  ...['asym-key', 'cms', 'csr', 'ecc', 'pfx', 'pkcs8', 'pkcs9', 'rsa', 'schema'].map(
+    (name) => `@peculiar/asn1-${name}`,
+  ),
+  ...['x509', 'x509-attr', 'x509-post-quantum'].map((name) => `@peculiar/asn1-${name}`),
+  ...['asn1js', 'pvtsutils', 'pvutils', 'reflect-metadata', 'tslib', 'tsyringe'],
+]
 
 /** Packages whose code is in the pages of the console. */
 export const pagePackages = ['preact', '@preact/signals', '@preact/signals-core', 'fflate']

@@ -28,3 +28,8 @@ export function diskSpaceOf({ bsize, frsize, blocks, bavail }: StatFs, askFrsize
   const blockBytes = frsize || (bsize > 4096 && askFrsize()) || bsize
   return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes }
 }
+
+/** What stays free besides the journals. `configuredBytes`: diskReserveBytes, where 0 means 5 %, up to 1 GiB. */
+export function diskReserveBytesOf(configuredBytes: number, totalBytes: () => number): number {
+  return configuredBytes > 0 ? configuredBytes : Math.min(totalBytes() * 0.05, 2 ** 30)
+}

@@ -10,6 +10,8 @@ export interface BrokerFacts {
   readonly host: string
   readonly port: number
   readonly url: string
+  /** The address for clients on other machines, if it is known to differ from `url`. */
+  readonly advertisedUrl?: string | undefined
   /** HOST:PORT for Kafka clients, and then the external address if there is one. Absent without `kafkaPort`. */
   readonly kafkaAddresses?: readonly string[] | undefined
   readonly clusterId: Uuid

@@ -18,6 +18,7 @@ const otherVariables: readonly string[] = [
   'STREAMBUS_TLS_CA',
   'STREAMBUS_TLS_CERT',
   'STREAMBUS_TLS_KEY',
+  'STREAMBUS_TLS_SERVER_NAME',
   'STREAMBUS_TOKEN',
 ]
 

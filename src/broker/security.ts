@@ -10,6 +10,7 @@ import { type TokenEntry, TokenTable } from '../../native-free-core/frontend/tok
 import { eventLoop } from '../gateway/event-loop.js'
 import { tokenHashing } from '../gateway/token-hashing.js'
 import type { TlsMaterial } from '../gateway/transport.js'
+import { advertisedNames } from './advertised-names.js'
 import { ConfigError } from './config-problems.js'
 import { configText } from './config-text.js'
 import { FileWatch, signatureOf } from './file-watch.js'
@@ -141,8 +142,17 @@ export class Security {
   private async readTls(): Promise<TlsMaterial | undefined> {
     const { tlsCertificateFile, tlsKeyFile, tlsClientCaFile } = this.config
     if (tlsCertificateFile === '' && tlsKeyFile === '' && tlsClientCaFile === '') return undefined
-    const { readTls } = await import('./tls-files.js')
-    return readTls(this.config, Date.now())
+    const { readTls, uncertifiedNames } = await import('./tls-files.js')
+    const material = (await readTls(this.config, Date.now()))!
+    const lacking = uncertifiedNames(material, advertisedNames(this.config))
+    if (lacking.length > 0 && material.certificate !== this.currentTls?.certificate) {
+      const names = material.names.slice(0, 5).join(', ') || 'no name'
+      this.log.warn(
+        `clients are sent to ${lacking.join(' and ')}, but will refuse the certificate ${tlsCertificateFile}, ` +
+          `which is for ${names}; make another with \`streambus certificate create ${lacking.join(',')}\``,
+      )
+    }
+    return material
   }
 
   private async readTokens(): Promise<TokenTable | undefined> {

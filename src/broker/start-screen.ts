@@ -13,7 +13,8 @@ const usualAddress = '127.0.0.1:9400'
 
 /** Fits 80 columns unless a path is long. `cliName`: what to type for the command line. */
 export function startScreen(facts: BrokerFacts, cliName: string, pid: number, isColoured = false): string {
-  const { url, dataFolder, shardCount, frontEnd } = facts
+  const { dataFolder, shardCount, frontEnd } = facts
+  const url = facts.advertisedUrl ?? facts.url
   const bold = (text: string) => (isColoured ? `\x1b[1m${text}\x1b[22m` : text)
   const shards = `${shardCount} shard${shardCount === 1 ? '' : 's'}`
   const lines: [string, string][] = [
@@ -53,8 +54,9 @@ function accessText({ url, needsToken }: BrokerFacts): string {
 
 /** What the commands need to reach this broker is exported first: they stay short, and so do those that follow. */
 function nextCommands(facts: BrokerFacts, cliName: string): string {
-  const isTls = facts.url.startsWith('wss')
-  const address = isTls ? facts.url : facts.url.replace('ws://', '')
+  const url = facts.advertisedUrl ?? facts.url
+  const isTls = url.startsWith('wss')
+  const address = url.replace('ws://', '')
   return [
     '  Try it in another terminal:',
     '',

@@ -4,6 +4,7 @@
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { readFile, stat } from 'node:fs/promises'
+import { isIP } from 'node:net'
 import { resolve } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
@@ -54,6 +55,18 @@ export async function readTls(config: TlsConfig, nowMs: number): Promise<TlsMate
     names: namesOf(leaf),
     outdatedAuthorities: outdated.map(({ subject }) => oneLine(subject)),
   }
+}
+
+/** As clients judge it. An IPv6 address may be in brackets. */
+export function isCertifiedFor(certificate: X509Certificate, name: string): boolean {
+  const bare = name.replace(/^\[|\]$/g, '')
+  return (isIP(bare) === 0 ? certificate.checkHost(bare) : certificate.checkIP(bare)) !== undefined
+}
+
+/** Those of `names` that the certificate is not for. */
+export function uncertifiedNames({ certificate }: TlsMaterial, names: readonly string[]): string[] {
+  const leaf = new X509Certificate(certificate)
+  return names.filter((name) => !isCertifiedFor(leaf, name))
 }
 
 function missing(key: TlsKey): StreamBusError {
@@ -141,7 +154,7 @@ function letOpenSslJudge(file: string, cert: string, key: string, clientCa: stri
 }
 
 /** The names and addresses that the certificate is for. */
-function namesOf({ subjectAltName }: X509Certificate): string[] {
+export function namesOf({ subjectAltName }: X509Certificate): string[] {
   const names: string[] = []
   for (const part of (subjectAltName ?? '').split(', ')) {
     const name = /^(?:DNS|IP Address):([\w.:*-]+)$/.exec(part)?.[1]

@@ -55,12 +55,12 @@ export function isBroken(document: Document): boolean {
   return isCritical ?? troublesOf(document).some(({ isBad }) => isBad)
 }
 
-/** With the troubles that only the answering broker knows of. That it is catching up is the cluster's news. */
+/** With the troubles that only the answering broker knows of. The cluster's problems explain the rest. */
 function clusterIn(document: Document): ClusterDocument | undefined {
   const cluster = document['cluster'] as ClusterDocument | undefined
   if (cluster === undefined) return undefined
-  const isStarting = objectAt(document, 'problem')['name'] === 'STARTING'
-  const own = troublesOf(isStarting ? { ...document, problem: {} } : document).map(
+  const isExplained = ['STARTING', 'NO_MAJORITY'].includes(textAt(objectAt(document, 'problem'), 'name'))
+  const own = troublesOf(isExplained ? { ...document, problem: {} } : document).map(
     ({ isBad, what, remedy }): ClusterProblem => ({
       severity: isBad ? 'critical' : 'warning',
       what: `Broker ${numberAt(document, 'brokerId')}: ${what}`,

@@ -17,6 +17,7 @@ const flags: readonly (readonly [string, string])[] = [
   ["connect('HOST:PORT')", '--server HOST:PORT or STREAMBUS_SERVER'],
   ['with admin().createTopic()', 'with `streambus-cli topic create NAME`'],
   ['tls: { ca }', '--tls-ca FILE'],
+  ['tls: { serverName }', '--tls-server-name NAME'],
   ['tls: { cert, key }', '--tls-cert FILE --tls-key FILE'],
 ]
 
@@ -29,5 +30,11 @@ export function commandLineRemedyOf({ name, remedy }: StreamBusError, typed: str
     remedy === errorTable[name].remedy
       ? (remedies[name] ?? remedy)
       : flags.reduce((changed, [option, flag]) => changed.replace(option, flag), remedy)
-  return text.replace(/`streambus(?:-cli)? /g, () => `\`${typed} `)
+  // These commands talk to no broker, so --server and its like would be wrong in them.
+  const local = /^(broker(?! config)|certificate|config|token)\b/
+  const program = /^.*?streambus(-cli)?/.exec(typed)?.[0] ?? typed
+  return text.replace(
+    /`streambus(?:-cli)? ([^`]*)/g,
+    (_, rest: string) => `\`${local.test(rest) ? program : typed} ${rest}`,
+  )
 }

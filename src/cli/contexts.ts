@@ -18,6 +18,8 @@ export interface Context {
   readonly tlsCa?: string | undefined
   readonly tlsCert?: string | undefined
   readonly tlsKey?: string | undefined
+  /** The name to expect in the broker's certificate. */
+  readonly tlsServerName?: string | undefined
 }
 
 export interface Contexts {
@@ -27,7 +29,7 @@ export interface Contexts {
 
 type Variables = Readonly<Record<string, string | undefined>>
 
-const fields = ['server', 'token', 'tlsCa', 'tlsCert', 'tlsKey'] as const
+const fields = ['server', 'token', 'tlsCa', 'tlsCert', 'tlsKey', 'tlsServerName'] as const
 /** The token is a secret: only its owner may read the file. */
 const fileMode = 0o600
 const folderMode = 0o700

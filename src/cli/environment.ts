@@ -35,6 +35,7 @@ export function typedFor(typed: string, options: GlobalOptions): string {
     ['--tls-ca', options.tlsCa],
     ['--tls-cert', options.tlsCert],
     ['--tls-key', options.tlsKey],
+    ['--tls-server-name', options.tlsServerName],
   ] as const
   const given = flags.flatMap(([flag, value]) => (value === undefined ? [] : [flag, quoted(value)]))
   return [typed, ...given].join(' ')

@@ -9,6 +9,7 @@ import type { CliEnvironment } from './environment.js'
 import { printText } from './output.js'
 import { addBench } from './program/bench.js'
 import { addBroker } from './program/broker.js'
+import { addCertificate } from './program/certificate.js'
 import { addChaos } from './program/chaos.js'
 import { addCluster } from './program/cluster.js'
 import { addCompletion } from './program/completion.js'
@@ -66,6 +67,7 @@ export function buildProgram(environment: CliEnvironment): Command {
   addBroker(program, environment)
   addDoctor(program, environment)
   addConfig(program, environment)
+  addCertificate(program, environment)
   addToken(program, environment)
   addTicket(program, environment)
   addLog(program, environment)

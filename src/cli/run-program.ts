@@ -2,7 +2,7 @@
  * Runs the command that the arguments name, and prints its error in the form that was asked for.
  * Runs on: main. Touches: stderr.
  */
-import { CommanderError } from 'commander'
+import { type Command, CommanderError } from 'commander'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { CalledBy } from './called-by.js'
 import { typedFor } from './environment.js'
@@ -11,6 +11,7 @@ import { withoutHabits } from './habits.js'
 import { buildProgram } from './program.js'
 import { asksForJson } from './program/global-options.js'
 import { reportError, reportJson } from './report-error.js'
+import { withTimeoutAdvice } from './timeout-advice.js'
 
 /** Resolves with the exit code. */
 export async function runProgram(argv: readonly string[], called: CalledBy): Promise<number> {
@@ -20,14 +21,21 @@ export async function runProgram(argv: readonly string[], called: CalledBy): Pro
     exitCode = code
   }
   const program = buildProgram({ ...called, isJson, end })
+  let running = program
+  program.hook('preAction', (_program, command) => void (running = command))
   try {
     await program.parseAsync(withoutHabits(program, argv, called.typed), { from: 'user' })
     return exitCode
   } catch (error) {
-    return error instanceof CommanderError
-      ? reportUsage(error, isJson, called.typed)
-      : reportError(error, isJson, typedFor(called.typed, program.opts()))
+    if (error instanceof CommanderError) return reportUsage(error, isJson, called.typed)
+    const typed = typedFor(called.typed, program.opts())
+    return reportError(withTimeoutAdvice(error, pathOf(running), running.args[0] ?? '', typed), isJson, typed)
   }
+}
+
+/** Such as "topic create". */
+function pathOf(command: Command): string {
+  return command.parent === null ? '' : `${pathOf(command.parent)} ${command.name()}`.trim()
 }
 
 /** As text, commander has printed its own errors already. */

@@ -24,6 +24,7 @@ export interface TargetTls {
   readonly ca?: string
   readonly cert?: string
   readonly key?: string
+  readonly serverName?: string
 }
 
 type Variables = Readonly<Record<string, string | undefined>>
@@ -35,7 +36,7 @@ export function resolveTarget(options: GlobalOptions, variables: Variables, type
   const context = contextOf(options.context ?? fromVariables.context, server !== undefined, variables, typed)
   const servers = serversOf(server ?? context?.server ?? defaultServer)
   // A variable may be left over from another broker: by itself it turns no plain address into wss://.
-  const wantsTls = servers.some((address) => /^wss:/i.test(address)) || [options, context].some(namesTlsFile)
+  const wantsTls = servers.some((address) => /^wss:/i.test(address)) || [options, context].some(hasTlsOption)
   return {
     servers,
     token: givenToken(options) ?? fromVariables.token ?? context?.token,
@@ -43,8 +44,8 @@ export function resolveTarget(options: GlobalOptions, variables: Variables, type
   }
 }
 
-function namesTlsFile(source: GlobalOptions | Context | undefined): boolean {
-  return (source?.tlsCa ?? source?.tlsCert ?? source?.tlsKey) !== undefined
+function hasTlsOption(source: GlobalOptions | Context | undefined): boolean {
+  return (source?.tlsCa ?? source?.tlsCert ?? source?.tlsKey ?? source?.tlsServerName) !== undefined
 }
 
 /** The same by environment variable. */
@@ -57,6 +58,7 @@ function variableOptions(variables: Variables): GlobalOptions {
     tlsCa: value('STREAMBUS_TLS_CA'),
     tlsCert: value('STREAMBUS_TLS_CERT'),
     tlsKey: value('STREAMBUS_TLS_KEY'),
+    tlsServerName: value('STREAMBUS_TLS_SERVER_NAME'),
   }
 }
 
@@ -84,13 +86,15 @@ export function givenToken({ token, tokenFile }: GlobalOptions): string | undefi
   return tokenFile === undefined ? token : readGiven('--token-file', tokenFile).trim()
 }
 
-/** Each file from the first that names it. */
+/** Each option from the first that names it. */
 export function tlsOf(...sources: readonly (GlobalOptions | Context | undefined)[]): TargetTls | undefined {
-  const named = (field: 'tlsCa' | 'tlsCert' | 'tlsKey') =>
+  const named = (field: 'tlsCa' | 'tlsCert' | 'tlsKey' | 'tlsServerName') =>
     sources.find((source) => source?.[field] !== undefined)?.[field]
   const [ca, cert, key] = [named('tlsCa'), named('tlsCert'), named('tlsKey')]
-  if (ca === undefined && cert === undefined && key === undefined) return undefined
+  const serverName = named('tlsServerName')
+  if ((ca ?? cert ?? key ?? serverName) === undefined) return undefined
   return {
+    ...(serverName === undefined ? {} : { serverName }),
     ...(ca === undefined ? {} : { ca: readGiven('--tls-ca', ca) }),
     ...(cert === undefined ? {} : { cert: readGiven('--tls-cert', cert) }),
     ...(key === undefined ? {} : { key: readGiven('--tls-key', key) }),

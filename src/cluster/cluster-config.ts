@@ -3,33 +3,37 @@
  * Runs on: main, at the start. Touches: nothing.
  */
 import { type BrokerConfig, journalBytesOf } from '../../native-free-core/config/broker-config.js'
+import { isWildcard } from '../broker/advertised-names.js'
 import { ConfigError } from '../broker/config-problems.js'
 
 const MiB = 1 << 20
 const smallestJournalMiB = 16
 const shortestSecret = 16
 
-/** Throws ConfigError. */
+/** Throws ConfigError with every problem. */
 export function checkClusterConfig({ clusterPeers, clusterSecret, host, advertisedHost }: BrokerConfig): void {
-  const wrong = clusterPeers.find((address) => !isPeerAddress(address))
-  if (wrong !== undefined) {
-    throw refusal(`clusterPeers has "${wrong}"`, 'Write each broker as HOST:PORT, such as broker-1:9402 or [::1]:9402.')
+  const found: (readonly [message: string, remedy: string])[] = []
+  for (const wrong of clusterPeers.filter((address) => !isPeerAddress(address))) {
+    found.push([`clusterPeers has "${wrong}"`, 'Write each broker as HOST:PORT, such as broker-1:9402 or [::1]:9402.'])
   }
   if (clusterPeers.length < 2 || new Set(clusterPeers).size < clusterPeers.length) {
-    throw refusal(`clusterPeers is ${clusterPeers.join(', ')}`, 'List two brokers or more, each once. Three is usual.')
+    found.push([`clusterPeers is ${clusterPeers.join(', ')}`, 'List two brokers or more, each once. Three is usual.'])
   }
   if (clusterSecret.length < shortestSecret) {
-    throw refusal(
+    found.push([
       `clusterSecret has ${clusterSecret.length} characters; a cluster needs at least ${shortestSecret}`,
       'Give all brokers the same secret, such as the output of `openssl rand -hex 32`.',
-    )
+    ])
   }
   if (isWildcard(advertisedHost || host)) {
-    throw refusal(
+    found.push([
       `the cluster would send clients to ${advertisedHost || host}`,
       'Set advertisedHost to the name or address at which clients reach this broker.',
-    )
+    ])
   }
+  if (found.length === 0) return
+  const problems = found.map(([message]) => ({ place: '', message }))
+  throw new ConfigError(problems, [...new Set(found.map(([, remedy]) => remedy))].join(' '))
 }
 
 /** The smallest divisor of `slotCount` that gives the wanted shards. Throws ConfigError for small journals. */
@@ -53,10 +57,6 @@ export function presumedPeerAddress({ host, advertisedHost, peerPort }: BrokerCo
 function isPeerAddress(address: string): boolean {
   const [, host = '', port] = /^([\w.-]+|\[[\da-f:.]+\]):(\d{1,5})$/i.exec(address) ?? []
   return Number(port) >= 1 && Number(port) <= 65_535 && !isWildcard(host)
-}
-
-function isWildcard(host: string): boolean {
-  return ['0.0.0.0', '::', '[::]'].includes(host)
 }
 
 function refusal(message: string, remedy: string): ConfigError {

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the file system (looks for one file).
  */
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type Exposure, whyPreferWs } from './front-end-rule.js'
+import { type Exposure, uwsRefusal, whyNoClientCertificates, whyPreferWs } from './front-end-rule.js'
 import type { Transport, TransportOptions } from './transport.js'
 import { createUwsTransport, loadUws, uwsBinaryPath } from './uws-transport.js'
 import { createWsTransport } from './ws-transport.js'
@@ -51,13 +51,9 @@ export function preloadTransport(wanted: string, exposure: Exposure): void {
   }
 }
 
-/** uWebSockets.js asks for a client's certificate, goes on without one, and doesn't report which one it got. */
 function withoutUws(wanted: 'auto' | 'uws', options: TransportOptions): ChosenTransport {
-  const why = 'tlsClientCaFile is set, and uWebSockets.js does not enforce client certificates'
-  if (wanted === 'auto') return { transport: createWsTransport(options), reason: why }
-  throw new StreamBusError('UNSUITABLE_RUNTIME', `frontEnd is uws, but ${why}`, {
-    remedy: 'Set frontEnd: auto or ws; or leave tlsClientCaFile out.',
-  })
+  if (wanted === 'auto') return { transport: createWsTransport(options), reason: whyNoClientCertificates }
+  throw uwsRefusal()
 }
 
 function refuseOrFallBack(wanted: 'auto' | 'uws', options: TransportOptions, why: string): ChosenTransport {

@@ -7,6 +7,7 @@
  * the broker hold up to `maxFrameBytes`. Neither matters where only local programs connect that may do everything.
  */
 import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
+import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import { isLoopbackAddress } from '../../native-free-core/frontend/addresses.js'
 
 export interface Exposure {
@@ -25,4 +26,18 @@ export function whyPreferWs({ host, hasTls, hasTokens }: Exposure): string | und
   if (hasTls) return 'TLS is on'
   if (!isLoopbackAddress(host)) return `other machines can reach ${host}`
   return hasTokens ? 'clients need a token' : undefined
+}
+
+/** uWebSockets.js asks for a client's certificate, goes on without one, and doesn't report which one it got. */
+export const whyNoClientCertificates = 'tlsClientCaFile is set, and uWebSockets.js does not enforce client certificates'
+
+export function uwsRefusal(): StreamBusError {
+  return new StreamBusError('UNSUITABLE_RUNTIME', `frontEnd is uws, but ${whyNoClientCertificates}`, {
+    remedy: 'Set frontEnd: auto or ws; or leave tlsClientCaFile out.',
+  })
+}
+
+/** Throws UNSUITABLE_RUNTIME. */
+export function checkFrontEnd({ frontEnd, tlsClientCaFile }: BrokerConfig): void {
+  if (frontEnd === 'uws' && tlsClientCaFile !== '') throw uwsRefusal()
 }

@@ -8,6 +8,7 @@
  * Runs on: shard worker. Touches: a counter of all shards; asks the file system for free space, the more often the less
  * there is.
  */
+import { diskReserveBytesOf } from '../../native-free-core/bytes/disk-space.js'
 import type { AppendCounter } from '../../native-free-core/mailbox/append-counter.js'
 import type { Disk } from '../shared/disk.js'
 
@@ -43,7 +44,7 @@ export class DiskReserve {
   }
 
   private bytesOf(reserveBytes: number): number {
-    return reserveBytes > 0 ? reserveBytes : Math.min(this.disk.totalBytes(this.folder) * 0.05, 2 ** 30)
+    return diskReserveBytesOf(reserveBytes, () => this.disk.totalBytes(this.folder))
   }
 
   /** Writes stop when less is free. */

@@ -7,11 +7,11 @@ import type { Uuid } from '../../native-free-core/bytes/uuid.js'
 import {
   brokerMetaName,
   type BrokerMeta,
-  clusterDataFormat,
   dataFormat,
   formatBrokerMeta,
   parseBrokerMeta,
 } from '../../native-free-core/config/broker-meta.js'
+import { checkFolderIsUnused, checkFolderOwner } from '../../native-free-core/metadata/data-folder-rules.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import { releaseVersion } from '../../native-free-core/version.js'
 import { type Disk, systemErrorCode } from './disk.js'
@@ -48,8 +48,8 @@ export function openDataFolder(disk: Disk, folder: string, identity: DataFolderI
   )
   try {
     const known = readMeta(disk, folder)
-    if (known === undefined) refuseOthersData(disk, folder)
-    else checkIdentity(known, identity, folder)
+    if (known === undefined) checkFolderIsUnused(folder, (one) => (disk.exists(one) ? disk.list(one) : []))
+    else checkFolderOwner(folder, known, { ...identity, hasClusterPeers: identity.cluster !== undefined })
     usable(folder, () => {
       for (const name of folders) disk.makeFolder(`${folder}/${name}`)
       if (known === undefined) syncNamesAbove(disk, folder)
@@ -105,44 +105,6 @@ export function readMeta(disk: Disk, folder: string): BrokerMeta | undefined {
   const path = `${folder}/${brokerMetaName}`
   if (!disk.exists(path)) return undefined
   return parseBrokerMeta(readText(disk, path), path)
-}
-
-function checkIdentity(known: BrokerMeta, identity: DataFolderIdentity, folder: string): void {
-  if (known.format === clusterDataFormat && identity.cluster === undefined) {
-    const what = `the data folder ${folder} belongs to cluster ${known.clusterId}, but clusterPeers is not set`
-    throw new StreamBusError('DATA_FOLDER_UNUSABLE', what, {
-      remedy: 'Set clusterPeers and clusterSecret as on the other brokers, or give this broker another dataFolder.',
-    })
-  }
-  if (known.brokerId === identity.brokerId) return
-  throw new StreamBusError(
-    'DATA_FOLDER_UNUSABLE',
-    `the data folder ${folder} belongs to broker ${known.brokerId}; this broker's brokerId is ${identity.brokerId}`,
-    { remedy: `Set brokerId: ${known.brokerId}, or give this broker its own dataFolder, new or empty.` },
-  )
-}
-
-/** Names that say nothing of whose folder it is: ours, those of file systems, and hidden ones. */
-const harmlessName = /^(journals|metadata|topics|broker\.(lock|meta).*|lost\+found|\..*)$/
-
-/** `data` is a common name: a broker that starts with its defaults must not mix its files with somebody else's. */
-function refuseOthersData(disk: Disk, folder: string): void {
-  const other = disk.list(folder).find((name) => !harmlessName.test(name))
-  if (other !== undefined) {
-    throw new StreamBusError('DATA_FOLDER_UNUSABLE', `${folder} holds ${other}, and is no data folder of StreamBus`, {
-      remedy: 'Set dataFolder (or STREAMBUS_DATA_FOLDER) to a folder that is new or empty.',
-    })
-  }
-  refuseOrphans(disk, folder)
-}
-
-/** Data without broker.meta is somebody's loss in the making: nothing new is started over it. */
-function refuseOrphans(disk: Disk, folder: string): void {
-  const journals = `${folder}/journals`
-  if (!disk.exists(journals) || disk.list(journals).length === 0) return
-  throw new StreamBusError('DATA_FOLDER_UNUSABLE', `${journals} holds journals, but ${brokerMetaName} is missing`, {
-    remedy: `Restore ${folder}/${brokerMetaName} from a copy, or give the broker another dataFolder.`,
-  })
 }
 
 function writeMeta(disk: Disk, folder: string, known: BrokerMeta | undefined, identity: DataFolderIdentity): void {

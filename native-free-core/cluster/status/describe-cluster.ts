@@ -7,25 +7,30 @@ import { Census } from '../census.js'
 import type { BrokerStatus, ClusterDocument, CopyStatus, MoveStatus, SetStatus } from '../cluster-document.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '../cluster-image.js'
 import type { ClusterState } from '../cluster-state.js'
+import type { Minority } from '../leaders.js'
 import { homeOf } from '../partition-load.js'
 import type { PeerLink } from '../peers.js'
 import { brokersAt, holdsAnything } from '../placement-change.js'
 import { MemberPlan } from '../planner/plan-members.js'
 import { waitingToMove } from '../planner/plan-moves.js'
+import { brokenLinksOf, faultOf } from './link-faults.js'
 import { isBehind, problemsOf } from './problems.js'
 import { nameOf, shareOf } from './shares.js'
 
 interface Circumstances extends Pick<ClusterDocument, 'metadataLeader' | 'events'> {
   readonly links: readonly PeerLink[]
   readonly replaceAfterMs: number
+  /** Only while this broker has no majority. */
+  readonly minority?: Minority | undefined
 }
 
 export function describeCluster(
   state: ClusterState,
-  { metadataLeader, events, links, replaceAfterMs }: Circumstances,
+  { metadataLeader, events, links, replaceAfterMs, minority }: Circumstances,
 ): ClusterDocument {
   const { image, cluster } = state
   const sets = cluster.sets.filter(({ members }) => members.length > 0)
+  const brokenLinks = brokenLinksOf(state)
   return {
     metadataLeader,
     brokers: image.brokers.map((broker) => brokerStatus(state, broker, links)),
@@ -36,7 +41,8 @@ export function describeCluster(
     ],
     waitingMoves: waitingToMove(image).length,
     isRebalancing: cluster.isRebalancing === true,
-    problems: problemsOf(state, metadataLeader, replaceAfterMs),
+    brokenLinks,
+    problems: problemsOf(state, { metadataLeader, replaceAfterMs, brokenLinks, minority }),
     events,
   }
 }
@@ -52,6 +58,7 @@ function brokerStatus(state: ClusterState, broker: BrokerImage, links: readonly 
   const report = state.reportOf(brokerId)
   const roundTripMs = links.find((link) => link.brokerId === brokerId && link.isUp)?.roundTripMs ?? Number.NaN
   const { leads, holds } = shareOf(state.image, brokerId, (set) => state.leaderOf(set).brokerId)
+  const fault = faultOf(state, brokerId)
   return {
     brokerId,
     host,
@@ -59,6 +66,7 @@ function brokerStatus(state: ClusterState, broker: BrokerImage, links: readonly 
     rack,
     release: report?.release ?? '',
     state: brokerStateOf(state, broker),
+    ...(fault && { fault }),
     forMs: report?.uptimeMs ?? Math.round(state.downForMs(brokerId)),
     roundTripMs: Number.isNaN(roundTripMs) ? null : roundTripMs,
     catchUpBytesPerSecond: report?.catchUpBytesPerSecond ?? 0,

@@ -5,12 +5,15 @@
 import type { BrokerImage } from '../../metadata/metadata-image.js'
 import { displacedBrokers } from '../assignments.js'
 import { Census } from '../census.js'
-import type { ClusterProblem } from '../cluster-document.js'
+import type { BrokenLink, ClusterProblem } from '../cluster-document.js'
 import { brokerOfCopy, type SetImage } from '../cluster-image.js'
 import type { ClusterState } from '../cluster-state.js'
+import type { Minority } from '../leaders.js'
 import { brokersAt, holdsAnything } from '../placement-change.js'
 import { MemberPlan } from '../planner/plan-members.js'
 import { waitingToMove } from '../planner/plan-moves.js'
+import { faultOf } from './link-faults.js'
+import { cutOffProblem, linkProblems, silenceOf } from './network-problems.js'
 import { listed, partitionsText, spanText } from './shares.js'
 
 type Problems = Generator<ClusterProblem>
@@ -19,12 +22,22 @@ const critical = (what: string, remedy: string): ClusterProblem => ({ severity: 
 const warning = (what: string, remedy: string): ClusterProblem => ({ severity: 'warning', what, remedy })
 const note = (what: string, remedy: string): ClusterProblem => ({ severity: 'note', what, remedy })
 
+interface Situation {
+  readonly metadataLeader: number
+  readonly replaceAfterMs: number
+  readonly brokenLinks: readonly BrokenLink[]
+  readonly minority: Minority | undefined
+}
+
 /** The worst first. A remedy that has a command ends with it. */
-export function problemsOf(state: ClusterState, metadataLeader: number, replaceAfterMs: number): ClusterProblem[] {
+export function problemsOf(state: ClusterState, situation: Situation): ClusterProblem[] {
+  const { metadataLeader, replaceAfterMs, brokenLinks, minority } = situation
+  if (minority?.mayOthersWork === true) return [cutOffProblem(state, minority)]
   const all = [
-    ...metadataProblems(metadataLeader),
-    ...leaderProblems(state),
-    ...state.image.brokers.flatMap((broker) => [...brokerProblems(state, broker, replaceAfterMs)]),
+    ...metadataProblems(state, metadataLeader),
+    ...leaderProblems(state, situation),
+    ...linkProblems(state, brokenLinks),
+    ...state.image.brokers.flatMap((broker) => [...brokerProblems(state, broker, situation)]),
     ...copyProblems(state, replaceAfterMs),
     ...kafkaProblems(state, 'internal', 'kafkaPort'),
     ...kafkaProblems(state, 'external', 'kafkaExternalPort'),
@@ -44,16 +57,25 @@ function usedSets({ cluster, image }: ClusterState): SetImage[] {
   return cluster.sets.filter((set) => Census.of(image).at(set).length > 0)
 }
 
-function* metadataProblems(metadataLeader: number): Problems {
-  if (metadataLeader >= 0) return
-  yield critical(
-    "The metadata has no leader: topics can't be created, and copies can't be replaced.",
-    'Start the brokers that are down. If they are running, this broker is cut off: ask another one. ' +
-      'If most disks are gone for good, see: streambus cluster recover-metadata --help',
-  )
+/** Whether each of them is up, or known not to run. Any other may be working with a majority that we can't see. */
+function areAccountedFor(state: ClusterState, brokerIds: readonly number[]): boolean {
+  return brokerIds.every((id) => state.isUp(id) || faultOf(state, id) === 'not running')
 }
 
-function* leaderProblems(state: ClusterState): Problems {
+function* metadataProblems(state: ClusterState, metadataLeader: number): Problems {
+  if (metadataLeader >= 0) return
+  const down = state.image.brokers.map(({ brokerId }) => brokerId).filter((id) => !state.isUp(id))
+  const remedy =
+    down.length === 0
+      ? "An election takes about a second. If this lasts, read the brokers' logs."
+      : areAccountedFor(state, down)
+        ? 'Start the brokers that are down. If most disks are gone for good, see: ' +
+          'streambus cluster recover-metadata --help'
+        : 'Bring back the brokers that are away. If they are running, this broker is cut off: ask another one.'
+  yield critical("The metadata has no leader: topics can't be created, and copies can't be replaced.", remedy)
+}
+
+function* leaderProblems(state: ClusterState, { brokenLinks }: Situation): Problems {
   const census = Census.of(state.image)
   const affected = (sets: SetImage[]) =>
     `${setsText(sets)}: no writes to ${partitionsText(sets.flatMap((set) => census.at(set)))}.`
@@ -66,20 +88,23 @@ function* leaderProblems(state: ClusterState): Problems {
   if (stuck.length > 0) {
     const kept = stuck.flatMap(({ members }) => members).filter((member) => !state.isLost(member))
     const needed = kept.map(({ raftId }) => brokerOfCopy(raftId)).filter(isOut)
-    const first =
-      needed.length === 0
-        ? 'The other copies are gone. See'
-        : `Bring back ${listed('broker', needed)}. Only if that is impossible, see`
+    const back = `Bring back ${listed('broker', needed)}.`
+    const first = needed.length === 0 ? 'The other copies are gone. See' : `${back} Only if that is impossible, see`
+    const mayRecover = areAccountedFor(state, needed)
     yield critical(
       `No majority in ${affected(stuck)}`,
-      `${first} what a recovery would lose: streambus cluster recover-set --dry-run`,
+      mayRecover
+        ? `${first} what a recovery would lose: streambus cluster recover-set --dry-run`
+        : `${back} If a machine is gone for good, see "If a majority is lost" in docs/operations.md.`,
     )
   }
   const electing = leaderless.filter((set) => !stuck.includes(set))
   if (electing.length > 0) {
     yield critical(
       `No leader in ${affected(electing)}`,
-      'An election takes about a second. If this lasts, check the disks and the network between the brokers.',
+      brokenLinks.length > 0
+        ? 'An election takes about a second. If this lasts, repair the broken links.'
+        : 'An election takes about a second. If this lasts, check the network between the brokers, and their logs.',
     )
   }
   if (census.lost.length > 0) {
@@ -90,20 +115,21 @@ function* leaderProblems(state: ClusterState): Problems {
   }
 }
 
-function* brokerProblems(state: ClusterState, broker: BrokerImage, replaceAfterMs: number): Problems {
+function* brokerProblems(state: ClusterState, broker: BrokerImage, situation: Situation): Problems {
   const { brokerId, isDraining } = broker
   const name = `Broker ${brokerId}`
   const only = Census.of(state.image).at({ brokerId })
   const outage = only.length > 0 ? critical : warning
   const offline = only.length > 0 ? ` It has the only copy of ${partitionsText(only)}.` : ''
   const trouble = state.troubleOf(brokerId)
+  const brokenLinks = situation.brokenLinks.filter(({ from, to }) => from === brokerId || to === brokerId)
   if (isDraining === true && !holdsAnything(state.image, brokerId)) {
     yield note(`${name} is drained.`, `To take it out for good, stop it and run: streambus cluster remove ${brokerId}`)
   } else if (!state.isUp(brokerId)) {
-    yield outage(
-      `${name} has been down for ${spanText(state.downForMs(brokerId))}.${offline}`,
-      downRemedy(state, broker, replaceAfterMs),
-    )
+    // With a broken link it runs, and the link's problem says what to do.
+    if (brokenLinks.length > 0 && only.length === 0) return
+    const { what, remedy } = absenceOf(state, broker, situation.replaceAfterMs)
+    yield outage(what + offline, remedy)
   } else if (trouble === 'disk full') {
     yield outage(`${name} has a full disk.${offline}`, 'Free space there, or shorten the retention of topics.')
   } else if (trouble === 'disk failed') {
@@ -117,11 +143,30 @@ function* brokerProblems(state: ClusterState, broker: BrokerImage, replaceAfterM
       'Unless it is starting or stopping, check its disk.',
     )
   } else if (isBehind(state, brokerId)) {
+    const cause =
+      brokenLinks.length > 0 ? 'repair its broken link' : 'check its network, its log and catchUpBytesPerSecond'
     yield warning(
       `${name} is catching up.`,
-      "Don't stop another broker until it is done. If it makes no progress, check its disk and catchUpBytesPerSecond.",
+      `Don't stop another broker until it is done. If it makes no progress, ${cause}.`,
     )
   }
+}
+
+function absenceOf(state: ClusterState, broker: BrokerImage, replaceAfterMs: number): Omit<ClusterProblem, 'severity'> {
+  const { brokerId } = broker
+  const fault = faultOf(state, brokerId)
+  const down = `Broker ${brokerId} has been down for ${spanText(state.downForMs(brokerId))}`
+  if (fault === 'not running') {
+    return { what: `${down}: it is not running.`, remedy: downRemedy(state, broker, replaceAfterMs) }
+  }
+  if (fault === undefined) {
+    const running = 'If it is running, read its log, and check the network to its peerPort.'
+    const stopped = downRemedy(state, broker, replaceAfterMs).replace(/^Start/, 'Otherwise start')
+    return { what: `${down}.`, remedy: `${running} ${stopped}` }
+  }
+  const { what, remedy } = silenceOf(state, brokerId, fault)
+  const isDrainable = fault === 'unreachable' || fault === 'unknown name'
+  return { what, remedy: isDrainable ? `${remedy} ${takeoverText(state, broker, replaceAfterMs)}`.trim() : remedy }
 }
 
 /** An election alone puts nobody behind. */
@@ -129,25 +174,41 @@ export function isBehind(state: ClusterState, brokerId: number): boolean {
   return state.cluster.sets.some((set) => state.leadOf(set) !== undefined && !state.isInSyncWith(set, brokerId))
 }
 
-function downRemedy(state: ClusterState, { brokerId, isDraining }: BrokerImage, replaceAfterMs: number): string {
-  const hasOnlyCopies = Census.of(state.image).at({ brokerId }).length > 0
-  if (isDraining === true && hasOnlyCopies) {
+function setsOn({ cluster }: ClusterState, brokerId: number): SetImage[] {
+  return cluster.sets.filter((set) => brokersAt(cluster, set).includes(brokerId))
+}
+
+/** Whether the broker may hold records that no running broker has. */
+function isNeeded(state: ClusterState, brokerId: number): boolean {
+  return (
+    Census.of(state.image).at({ brokerId }).length > 0 ||
+    setsOn(state, brokerId).some((set) => state.lacksMajority(set))
+  )
+}
+
+function downRemedy(state: ClusterState, broker: BrokerImage, replaceAfterMs: number): string {
+  const { brokerId, isDraining } = broker
+  if (isDraining === true && Census.of(state.image).at({ brokerId }).length > 0) {
     return 'Start it, so that the drain can finish. To give up those records instead: streambus cluster recover-set'
   }
-  const leftMs = replaceAfterMs - state.downForMs(brokerId)
-  const held = state.cluster.sets.filter((set) => brokersAt(state.cluster, set).includes(brokerId))
-  const canReplace = held.some(
-    (set) => state.leadOf(set) !== undefined && new MemberPlan(state, set, replaceAfterMs).freeBroker() !== undefined,
-  )
-  if (hasOnlyCopies || held.some((set) => state.lacksMajority(set))) {
+  if (isNeeded(state, brokerId)) {
     return 'Start it with its own data folder: that may hold records which no running broker has.'
   }
   const start = 'Start it; it catches up by itself. If its disk is lost, start it with an empty data folder.'
-  if (isDraining === true) return start
-  if (held.length === 0) return `${start} If it won't return: streambus cluster drain ${brokerId}`
-  if (!canReplace || leftMs <= 0) return start
-  const later = `Other brokers take over its copies in ${spanText(leftMs)}`
-  return `${start} ${later}, or now with: streambus cluster drain ${brokerId}`
+  return `${start} ${takeoverText(state, broker, replaceAfterMs)}`.trim()
+}
+
+/** What becomes of its copies if it stays away. Empty: nothing. */
+function takeoverText(state: ClusterState, { brokerId, isDraining }: BrokerImage, replaceAfterMs: number): string {
+  if (isDraining === true || isNeeded(state, brokerId)) return ''
+  const held = setsOn(state, brokerId)
+  if (held.length === 0) return `If it won't return: streambus cluster drain ${brokerId}`
+  const leftMs = replaceAfterMs - state.downForMs(brokerId)
+  const canReplace = held.some(
+    (set) => state.leadOf(set) !== undefined && new MemberPlan(state, set, replaceAfterMs).freeBroker() !== undefined,
+  )
+  if (!canReplace || leftMs <= 0) return ''
+  return `Other brokers take over its copies in ${spanText(leftMs)}, or now with: streambus cluster drain ${brokerId}`
 }
 
 function* copyProblems(state: ClusterState, replaceAfterMs: number): Problems {

@@ -24,6 +24,9 @@ const mostEvents = 10
 export function wholeClusterLines(cluster: ClusterDocument, brokerId: number, colours: Colours): string[] {
   const { brokers, problems, metadataLeader } = cluster
   const up = brokers.filter(({ state }) => state !== 'down').length
+  if (cluster.isCutOff === true && brokers.some(({ state, fault }) => state === 'down' && fault !== 'not running')) {
+    return cutOffLines(cluster, brokerId, colours)
+  }
   const leader = metadataLeader < 0 ? 'nobody' : `broker ${metadataLeader}`
   const sections = [
     ...problems.map((problem) => problemLines(problem, colours)),
@@ -38,6 +41,19 @@ export function wholeClusterLines(cluster: ClusterDocument, brokerId: number, co
     `The cluster ${verdict(problems, colours)}: ${howMany}`,
     ...sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])),
   ]
+}
+
+/** Such a broker knows nothing certain about sets and moves. */
+function cutOffLines({ brokers, problems }: ClusterDocument, brokerId: number, colours: Colours): string[] {
+  const reached = brokers.filter(({ state }) => state !== 'down').length - 1
+  const howMany = `it reaches ${reached} of ${countOf(brokers.length - 1, 'other broker')}`
+  const rows = brokers.map((broker) => [broker.brokerId, `${broker.host}:${broker.port}`, broker.fault ?? broker.state])
+  const sections = [
+    ...problems.map((problem) => problemLines(problem, colours)),
+    table(['BROKER', 'ADDRESS', `SEEN FROM BROKER ${brokerId}`], rows, colours, rows.length),
+  ]
+  const head = `Broker ${brokerId} ${colours.bold(colours.red('is cut off'))}: ${howMany}`
+  return [head, ...sections.flatMap((lines) => ['', ...lines])]
 }
 
 function verdict(problems: readonly ClusterProblem[], { bold, green, red, yellow }: Colours): string {
@@ -83,7 +99,7 @@ function brokerTable(brokers: readonly BrokerStatus[], colours: Colours): string
     broker.brokerId,
     `${broker.host}:${broker.port}`,
     broker.rack,
-    broker.state,
+    broker.fault === 'not running' ? broker.state : (broker.fault ?? broker.state),
     broker.state === 'down' ? '-' : uptimeText(broker.forMs),
     broker.leads,
     broker.holds,

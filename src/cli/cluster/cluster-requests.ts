@@ -13,9 +13,9 @@ import {
 } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Client } from '../../client/index.js'
 import type { Invocation } from '../environment.js'
-import { countOf, notice } from '../output.js'
+import { notice } from '../output.js'
 import { ProgressLine, showsProgress } from '../terminal/progress-line.js'
-import { percentText } from '../terminal/quantities.js'
+import type { MoveGoal } from './move-goal.js'
 import { MoveProgress } from './move-progress.js'
 
 const pollMs = 200
@@ -56,10 +56,12 @@ export async function waitUntil(
   invocation: Invocation,
   client: Client,
   isDone: (cluster: ClusterDocument) => boolean,
+  goal?: MoveGoal,
 ): Promise<ClusterDocument> {
-  const progress = new MoveProgress()
+  const progress = new MoveProgress(goal)
   const line = showsProgress() && !invocation.isJson ? new ProgressLine((seconds) => progress.text(seconds)) : undefined
-  let noticedMs = performance.now()
+  const startMs = performance.now()
+  let noticedMs = startMs
   const remedies = new Set<string>()
   try {
     for (;;) {
@@ -69,7 +71,8 @@ export async function waitUntil(
       await delay(pollMs)
       if (performance.now() - noticedMs < noticeEveryMs) continue
       noticedMs = performance.now()
-      if (cluster.moves.length > 0 && line === undefined) notice(invocation, progressText(cluster))
+      const text = line === undefined ? progress.text((noticedMs - startMs) / 1000) : ''
+      if (text !== '') notice(invocation, text)
       for (const { severity, what, remedy } of cluster.moves.length > 0 ? [] : cluster.problems) {
         const kind = remedy.replace(/\d+/g, '')
         if (severity !== 'note' && !remedies.has(kind)) notice(invocation, `${what} ${remedy}`)
@@ -79,10 +82,4 @@ export async function waitUntil(
   } finally {
     line?.end()
   }
-}
-
-function progressText({ moves, waitingMoves = 0 }: ClusterDocument): string {
-  const share = moves.reduce((sum, { progress }) => sum + progress, 0) / moves.length
-  const waiting = waitingMoves > 0 ? `; ${countOf(waitingMoves, 'partition')} waiting` : ''
-  return `${countOf(moves.length, 'move')} under way, ${percentText(share)} copied${waiting}`
 }

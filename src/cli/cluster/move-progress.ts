@@ -2,14 +2,21 @@
  * How far a cluster has come with its moves, and what it waits for, in one line.
  * Runs on: main. Touches: nothing.
  */
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument, MoveStatus } from '../../../native-free-core/cluster/cluster-document.js'
 import { progressText } from '../terminal/progress-line.js'
 import { percentText } from '../terminal/quantities.js'
+import type { MoveGoal } from './move-goal.js'
 
 export class MoveProgress {
   private cluster: ClusterDocument | undefined
   private leftCount = 0
   private doneCount = 0
+  private readonly goal: MoveGoal | undefined
+
+  /** Without a goal, it counts the moves that the cluster has planned. */
+  constructor(goal?: MoveGoal) {
+    this.goal = goal?.total === 0 ? undefined : goal
+  }
 
   /** The cluster reports only what is left, so what is done is counted here. */
   update(cluster: ClusterDocument): void {
@@ -17,17 +24,23 @@ export class MoveProgress {
     this.doneCount += Math.max(0, this.leftCount - leftCount)
     this.leftCount = leftCount
     this.cluster = cluster
+    this.goal?.update(cluster)
   }
 
   /** Empty while nothing has to move. */
   text(seconds: number): string {
-    const { cluster, doneCount: done, leftCount } = this
+    const { cluster, doneCount: done, leftCount, goal } = this
+    if (cluster !== undefined && goal !== undefined) {
+      const count = { done: goal.done, total: goal.total, unit: 'partitions' }
+      return `${progressText(count, seconds)}; ${waitText(cluster, ({ what }) => what)}`
+    }
     if (cluster === undefined || leftCount === 0) return ''
-    return `${progressText({ done, total: done + leftCount, unit: 'moves' }, seconds)}; ${waitText(cluster)}`
+    const waiting = waitText(cluster, ({ what, progress }) => `${what}, ${percentText(progress)}`)
+    return `${progressText({ done, total: done + leftCount, unit: 'moves' }, seconds)}; ${waiting}`
   }
 }
 
-function waitText({ moves, brokers }: ClusterDocument): string {
+function waitText({ moves, brokers }: ClusterDocument, textOf: (move: MoveStatus) => string): string {
   const isNeeded = (brokerId: number) =>
     moves.length === 0 || moves.some(({ from, to }) => from.includes(brokerId) || to.includes(brokerId))
   const late = brokers.find(
@@ -35,7 +48,7 @@ function waitText({ moves, brokers }: ClusterDocument): string {
   )
   if (late?.state === 'down') return `broker ${late.brokerId} is down`
   const [slowest] = [...moves].sort((one, other) => one.progress - other.progress)
-  if (slowest !== undefined && slowest.progress < 1) return `copying ${slowest.what}, ${percentText(slowest.progress)}`
+  if (slowest !== undefined && slowest.progress < 1) return `copying ${textOf(slowest)}`
   if (late !== undefined) return `waiting for broker ${late.brokerId} to catch up`
   return slowest === undefined
     ? 'waiting for the next move to start'

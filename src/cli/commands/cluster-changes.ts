@@ -8,6 +8,7 @@ import { listed } from '../../../native-free-core/cluster/status/shares.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { idsText } from '../cluster/cluster-lines.js'
 import { clusterOf, manage, waitUntil } from '../cluster/cluster-requests.js'
+import { MoveGoal } from '../cluster/move-goal.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, notice, printJson, printLine, printOutcome, printTable } from '../output.js'
@@ -22,6 +23,7 @@ export interface WaitOptions {
 interface Work {
   readonly doing: string
   readonly facts: Readonly<Record<string, unknown>>
+  readonly goal?: MoveGoal | undefined
   isDone(cluster: ClusterDocument): boolean
   done(cluster: ClusterDocument): string
 }
@@ -35,11 +37,24 @@ async function follow(invocation: Invocation, client: Client, { wait }: WaitOpti
       done: false,
     })
   notice(invocation, `${work.doing}; the cluster continues if you press Ctrl-C`)
-  printOutcome(invocation, work.done(await waitUntil(invocation, client, work.isDone)), { ...work.facts, done: true })
+  const cluster = await waitUntil(invocation, client, work.isDone, work.goal)
+  printOutcome(invocation, work.done(cluster), { ...work.facts, done: true })
 }
 
 function brokerIn({ brokers }: ClusterDocument, brokerId: number) {
   return brokers.find((broker) => broker.brokerId === brokerId)
+}
+
+/** Ask before the rebalance begins. */
+async function rebalanceGoal(client: Client, { wait }: WaitOptions): Promise<MoveGoal | undefined> {
+  // There is no preview while copies are moving; the command then counts moves.
+  const preview = wait ? await manage<RebalancePreview>(client, 'preview-rebalance').catch(() => undefined) : undefined
+  const changes = preview?.brokers.map(({ brokerId, before, after }) => ({
+    brokerId,
+    before: before.holds,
+    after: after.holds,
+  }))
+  return changes && new MoveGoal(changes.filter(({ before, after }) => after > before))
 }
 
 const isBalanced = ({ isRebalancing }: ClusterDocument) => isRebalancing !== true
@@ -51,10 +66,12 @@ export function addBroker(invocation: Invocation, brokerId: number, options: Wai
       notice(invocation, `waiting for broker ${brokerId}; start it with this cluster's clusterPeers and clusterSecret`)
       await waitUntil(invocation, client, isUp)
     }
+    const goal = await rebalanceGoal(client, options)
     await manage(client, 'add', { brokerId })
     await follow(invocation, client, options, {
       doing: `giving broker ${brokerId} its share`,
       facts: { brokerId },
+      goal,
       isDone: isBalanced,
       done: (cluster) => `broker ${brokerId} holds ${countOf(brokerIn(cluster, brokerId)?.holds ?? 0, 'partition')}`,
     })
@@ -63,10 +80,12 @@ export function addBroker(invocation: Invocation, brokerId: number, options: Wai
 
 export function drainBroker(invocation: Invocation, brokerId: number, options: WaitOptions): Promise<void> {
   return withBroker(invocation, async (client) => {
+    const before = brokerIn(await clusterOf(client), brokerId)?.holds ?? 0
     await manage(client, 'drain', { brokerId })
     await follow(invocation, client, options, {
       doing: `draining broker ${brokerId}`,
       facts: { brokerId },
+      goal: new MoveGoal([{ brokerId, before, after: 0 }]),
       isDone: (cluster) =>
         (brokerIn(cluster, brokerId)?.holds ?? 0) === 0 &&
         !cluster.moves.some(({ to }) => to.includes(brokerId)) &&
@@ -94,10 +113,12 @@ export async function replaceDisk(invocation: Invocation, brokerId: number, { ye
 
 export function rebalance(invocation: Invocation, options: WaitOptions): Promise<void> {
   return withBroker(invocation, async (client) => {
+    const goal = await rebalanceGoal(client, options)
     await manage(client, 'rebalance')
     await follow(invocation, client, options, {
       doing: 'rebalancing',
       facts: {},
+      goal,
       isDone: isBalanced,
       done: () => 'the cluster is balanced',
     })

@@ -2,17 +2,21 @@
  * `cluster status`.
  * Runs on: main. Touches: the client, stdout.
  */
+import { betterStatus } from '../cluster/better-status.js'
 import { clusterLines, isBroken } from '../cluster-view.js'
 import type { Invocation } from '../environment.js'
-import { printJson, printLine } from '../output.js'
+import { notice, printJson, printLine } from '../output.js'
 import { coloursFor } from '../terminal/colours.js'
 import { withClient } from '../with-client.js'
 
 /** Returns whether the broker works as it should. */
 export async function clusterStatus(invocation: Invocation): Promise<boolean> {
-  const { status, server } = await withClient(invocation, async (client) => {
+  const first = await withClient(invocation, async (client) => {
     return { status: await client.admin().clusterStatus(), server: client.server }
   })
+  const better = await betterStatus(invocation.target(), first)
+  const { status, server } = better ?? first
+  if (better !== undefined) notice(invocation, `the broker at ${first.server} is cut off; this is from ${server}`)
   if (invocation.isJson) printJson(status)
   else for (const line of clusterLines(status, server, coloursFor(process.stdout))) printLine(line)
   return !isBroken(status)

@@ -1,6 +1,6 @@
 /**
  * `config check`, `config explain`, `config print`: a broker's configuration without a broker.
- * Runs on: main. Touches: the configuration file, the environment, stdout.
+ * Runs on: main. Touches: the configuration file, the environment, stdout; see also start-rehearsal.ts.
  */
 import {
   type BrokerConfig,
@@ -18,18 +18,26 @@ import {
 import { topicConfigRows } from '../../../native-free-core/config/topic-config.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { environmentNameOf } from '../../broker/config-variables.js'
-import { checkListener } from '../../broker/listener-rule.js'
 import { configKeys, type ConfigOrigin, type LoadedConfig } from '../../broker/config-layers.js'
 import { readConfig } from '../../broker/load-config.js'
 import { nearestOf } from '../../../native-free-core/errors/nearest.js'
 import type { Invocation } from '../environment.js'
+import { ExitCode } from '../exit-code.js'
 import { countOf, notice, printFacts, printHeading, printJson, printLine, printTable, tell } from '../output.js'
 
-/** Throws INVALID_CONFIG with every problem of the file and the environment, INSECURE_LISTENER. */
-export function checkConfig({ isJson }: Invocation, file: string | undefined): void {
+/** Throws with all that a start on this machine would refuse. */
+export async function checkConfig({ isJson }: Invocation, file: string | undefined): Promise<void> {
   const { config, origins } = readConfig(file, process.env)
-  const insecurity = checkListener(config)
-  if (insecurity !== undefined) notice({ isJson }, `warning: ${insecurity}`)
+  const [{ rehearseStart }, { machine }] = await Promise.all([
+    import('../doctor/start-rehearsal.js'),
+    import('../doctor/probes.js'),
+  ])
+  const { refusals, warnings, running } = await rehearseStart(machine, config)
+  for (const warning of warnings) notice({ isJson }, `warning: ${warning}`)
+  if (running?.isAnother === true) {
+    notice({ isJson }, `warning: a broker with another data folder has port ${config.port}; stop it before the start`)
+  }
+  if (refusals.length > 0) throw asOneError(refusals.map(({ error }) => error))
   const count = (layer: ConfigOrigin['layer']): number =>
     configKeys.filter((key) => origins[key].layer === layer).length
   const fromFile = count('file')
@@ -41,6 +49,17 @@ export function checkConfig({ isJson }: Invocation, file: string | undefined): v
       ? `no mistakes: ${variables}`
       : `${file} has no mistakes: ${countOf(fromFile, 'key')}, ${variables}`,
   )
+}
+
+/** It has the name of the first. Whatever that is, a person has to change something. */
+function asOneError(errors: readonly StreamBusError[]): StreamBusError {
+  const { name, message, remedy } = errors[0]!
+  const each = errors.map((error) => `${error.message}\n  ${error.remedy}`).join('\nerror: ')
+  const error =
+    errors.length === 1
+      ? new StreamBusError(name, message, { remedy })
+      : new StreamBusError(name, each, { remedy: 'The broker starts only when all of these are fixed.' })
+  return Object.assign(error, { exitCode: ExitCode.usage })
 }
 
 /** A broker's key, its environment variable, or a topic's entry; undefined: all. Throws USAGE with the nearest name. */

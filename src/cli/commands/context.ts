@@ -45,6 +45,7 @@ function contextFrom(options: GlobalOptions, server: string): Context {
     tlsCa: path(options.tlsCa),
     tlsCert: path(options.tlsCert),
     tlsKey: path(options.tlsKey),
+    tlsServerName: options.tlsServerName,
   }
 }
 

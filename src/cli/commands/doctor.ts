@@ -7,23 +7,22 @@ import { resolve } from 'node:path'
 import { type BrokerConfig, brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { readConfig } from '../../broker/load-config.js'
-import { defaultShardCount } from '../../broker/shard-count.js'
 import type { ConnectOptions } from '../../client/index.js'
-import { defaultServer } from '../../client/server-address.js'
 import {
-  askBroker,
-  brokerCheck,
+  type Answer,
   brokerClockCheck,
   clusterCheck,
-  doorCheck,
   groupsCheck,
+  listenerCheck,
   portCheck,
   transactionsCheck,
 } from '../doctor/broker-checks.js'
 import { diskChecks } from '../doctor/disk-checks.js'
-import { fail, type Finding, ok } from '../doctor/finding.js'
+import { findBroker } from '../doctor/find-broker.js'
+import { fail, type Finding, ok, warn } from '../doctor/finding.js'
 import { clockCheck, coresCheck, filesCheck, frontEndCheck, memoryCheck, nodeCheck } from '../doctor/machine-checks.js'
 import { machine, type Probes } from '../doctor/probes.js'
+import { type Rehearsal, rehearseStart, wantedShardsOf } from '../doctor/start-rehearsal.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { countOf, printJson, printLine } from '../output.js'
@@ -84,32 +83,52 @@ export async function examine(
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): Promise<Finding[]> {
   const { config, findings } = configCheck(configFile, environment)
-  const shardCount = config.shards > 0 ? config.shards : defaultShardCount(probes.cores()?.length)
-  const [server = defaultServer] = target.servers ?? []
-  const isAsked = server !== defaultServer
-  const own = ownAddress(config)
-  const asked = isAsked ? server : own
-  const answer = await answerOf({ ...target, servers: [asked] }, probes)
-  const atOwn = asked === own ? answer : await answerOf({ ...target, servers: [own] }, probes)
-  return [
+  const shardCount = wantedShardsOf(probes, config)
+  const rehearsal = await rehearseStart(probes, config)
+  const { findings: ofBroker, answer, server } = await findBroker(probes, config, rehearsal, target)
+  const { running } = rehearsal
+  const isOwn =
+    running !== undefined && (answer?.pid === running.pid || answer?.server.endsWith(running.address) === true)
+  const own = isOwn ? answer : undefined
+  const stopBytes = running?.isAnother === false ? own?.stopBytes : undefined
+  const ofMachine = [
     nodeCheck(probes),
     frontEndCheck(probes, config),
     ...findings,
-    await doorCheck(config),
-    ...diskChecks(probes, config, resolve(config.dataFolder), shardCount),
+    listenerCheck(config),
+    ...diskChecks(probes, config, resolve(config.dataFolder), stopBytes === undefined ? shardCount : { stopBytes }),
     coresCheck(probes, config, shardCount),
     memoryCheck(probes, config, shardCount),
     filesCheck(probes, config),
     clockCheck(probes),
-    await portCheck(probes, config, atOwn),
-    brokerCheck(answer, asked, isAsked),
-    ...[
-      brokerClockCheck(answer),
-      clusterCheck(answer, asked),
-      groupsCheck(answer, asked),
-      transactionsCheck(answer, asked),
-    ].filter((finding) => finding !== undefined),
+    portCheck(config, running, own),
   ]
+  return [
+    ...ofMachine.flatMap((finding) => withRehearsal(finding, rehearsal)),
+    ...ofBroker,
+    ...(answer === undefined ? [] : answerChecks(answer, server)),
+  ]
+}
+
+function answerChecks(answer: Answer, server: string): Finding[] {
+  return [
+    brokerClockCheck(answer),
+    clusterCheck(answer, server),
+    groupsCheck(answer, server),
+    transactionsCheck(answer, server),
+  ].filter((finding) => finding !== undefined)
+}
+
+/** What the start would refuse or warn of takes the place of a line that says "ok". */
+function withRehearsal(finding: Finding, { refusals, warnings }: Rehearsal): Finding[] {
+  const { check } = finding
+  const problems = [
+    ...refusals.filter((one) => one.check === check).map(({ error }) => fail(check, error.message, error.remedy)),
+    ...(check === 'listener' ? warnings : []).map((text) => warn(check, text, 'See docs/security.md.')),
+  ]
+  if (problems.length === 0) return [finding]
+  const isCovered = finding.status === 'ok' || problems.some(({ found }) => found === finding.found)
+  return isCovered ? problems : [finding, ...problems]
 }
 
 /** The rest is checked with the defaults where the configuration is wrong. */
@@ -124,19 +143,6 @@ function configCheck(
     const { message, remedy } = StreamBusError.from(error)
     const config = brokerConfigOf()
     return { config, findings: [fail('configuration', message, `${remedy} What follows is of the defaults.`)] }
-  }
-}
-
-function ownAddress({ host, port, tlsCertificateFile }: BrokerConfig): string {
-  const name = host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '[::1]' : host.includes(':') ? `[${host}]` : host
-  return `${tlsCertificateFile === '' ? '' : 'wss://'}${name}:${port}`
-}
-
-async function answerOf(options: ConnectOptions, { nowMs }: Probes) {
-  try {
-    return await askBroker(options, nowMs)
-  } catch (error) {
-    return StreamBusError.from(error)
   }
 }
 

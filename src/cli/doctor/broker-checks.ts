@@ -1,29 +1,26 @@
 /**
- * The configuration and its files, the port, and the broker that answers there, if one does.
- * Runs on: main. Touches: the probes, files that the configuration names, the client.
+ * The listener, its port, and the broker that answers there, if one does.
+ * Runs on: main. Touches: the client.
  */
 import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
 import { damagedPartitionOf, deleteDamagedCommand } from '../../../native-free-core/coordinator/damaged-groups.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { spanInWords } from '../../../native-free-core/text/quantities-in-words.js'
 import { releaseVersion } from '../../../native-free-core/version.js'
-import { checkListener } from '../../broker/listener-rule.js'
-import { silentLog } from '../../broker/log-sink.js'
-import { Security } from '../../broker/security.js'
 import { type Client, connect, type ConnectOptions, type TransactionList } from '../../client/index.js'
 import { type ClusterSummary, clusterSummaryOf } from '../cluster-summary.js'
+import { commandLineRemedyOf } from '../command-line-remedies.js'
 import { quoted } from '../command-line.js'
 import { countOf } from '../output.js'
 import { latencyText } from '../terminal/quantities.js'
 import { printable } from '../terminal/text-width.js'
 import { abortCommand, ageOf, heldText, nameOf } from '../transaction-texts.js'
 import { fail, type Finding, ok, warn } from './finding.js'
-import type { Probes } from './probes.js'
+import type { RunningBroker } from './start-rehearsal.js'
 import { longWaitMs } from '../../../native-free-core/transaction/transaction-list.js'
 
 const connectTimeoutMs = 3000
 const mostClockDifferenceMs = 1000
-/** A transaction that readers have waited for so long is worth a warning. */
 
 export interface Answer {
   readonly server: string
@@ -37,6 +34,8 @@ export interface Answer {
   /** Undefined: the broker is too old to have any, or the token may not ask. */
   readonly transactions?: TransactionList | undefined
   readonly cluster?: ClusterSummary | undefined
+  /** The free space at which it stops writes. */
+  readonly stopBytes?: number | undefined
 }
 
 /** Asks the broker who it is. Throws what the client throws. */
@@ -45,7 +44,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
   try {
     const startMs = nowMs()
     const status = await client.admin().clusterStatus()
-    const { pid, timeMs } = status
+    const { pid, timeMs, diskReserveBytes } = status
     const uncertaintyMs = (nowMs() - startMs) / 2
     return {
       server: client.server,
@@ -54,6 +53,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
       clockDifferenceMs: typeof timeMs === 'number' ? timeMs - (startMs + uncertaintyMs) : Number.NaN,
       uncertaintyMs,
       cluster: clusterSummaryOf(status),
+      stopBytes: typeof diskReserveBytes === 'number' && diskReserveBytes > 0 ? diskReserveBytes : undefined,
       transactions: await transactionsOf(client),
       groups: await client
         .admin()
@@ -79,42 +79,31 @@ async function transactionsOf(client: Client): Promise<TransactionList | undefin
     })
 }
 
-/** Who may connect, and the certificates and tokens for it. */
-export async function doorCheck(config: BrokerConfig): Promise<Finding> {
-  try {
-    const risk = checkListener(config)
-    await Security.load(config, silentLog)
-    if (risk !== undefined)
-      return warn('listener', risk, 'Set tlsCertificateFile, tlsKeyFile and tokensFile; see docs/security.md.')
-    const has = [config.tlsCertificateFile === '' ? 'no TLS' : 'TLS']
-    has.push(config.tokensFile === '' && config.tokenEntries === '' ? 'no tokens' : 'tokens')
-    return ok('listener', `${config.host}, ${has.join(', ')}`)
-  } catch (error) {
-    const { message, remedy } = StreamBusError.from(error)
-    return fail('listener', message, remedy)
-  }
+/** Who may connect. */
+export function listenerCheck({ host, tlsCertificateFile, tokensFile, tokenEntries }: BrokerConfig): Finding {
+  const tokens = tokensFile === '' && tokenEntries === '' ? 'no tokens' : 'tokens'
+  return ok('listener', `${host}, ${tlsCertificateFile === '' ? 'no TLS' : 'TLS'}, ${tokens}`)
 }
 
-/** `answer`: of the broker at the configured address, or why there is none. */
-export async function portCheck(
-  probes: Probes,
-  { host, port }: BrokerConfig,
-  answer: Answer | StreamBusError,
-): Promise<Finding> {
+/** For a port that the start would not refuse. `answer`: of the broker that runs there. */
+export function portCheck({ host, port }: BrokerConfig, running?: RunningBroker, answer?: Answer): Finding {
   if (port === 0) return ok('port', '0: a free one is taken at the start')
-  const error = await probes.whyNotListen(host, port)
-  if (error === undefined) return ok('port', `${host}:${port} is free`)
-  if (!(answer instanceof StreamBusError)) {
-    return ok('port', `${host}:${port} is taken by the broker that runs (version ${answer.version}, pid ${answer.pid})`)
-  }
-  return fail('port', error.message, `${error.remedy} It does not answer as a broker: ${answer.message}`)
+  if (running === undefined) return ok('port', `${host}:${port} is free`)
+  const pid = answer?.pid ?? running.pid
+  const facts = [...(answer ? [`version ${answer.version}`] : []), ...(pid === undefined ? [] : [`pid ${pid}`])]
+  return ok(
+    'port',
+    `${host}:${port} is taken by the broker that runs${facts.length > 0 ? ` (${facts.join(', ')})` : ''}`,
+  )
 }
 
 /** `isAsked`: somebody named this broker, so that it should be there. */
 export function brokerCheck(answer: Answer | StreamBusError, server: string, isAsked: boolean): Finding {
   if (answer instanceof StreamBusError) {
-    if (!isAsked && answer.name === 'NETWORK_EXCEPTION') return ok('broker', `none runs at ${server}`)
-    return isAsked ? fail('broker', answer.message, answer.remedy) : warn('broker', answer.message, answer.remedy)
+    if (answer.name === 'AUTHENTICATION_REQUIRED' || answer.name === 'CLUSTER_AUTHORIZATION_FAILED') {
+      return ok('broker', `${server} answers; to check more, pass an admin's token with --token-file`)
+    }
+    return (isAsked ? fail : warn)('broker', answer.message, commandLineRemedyOf(answer, 'streambus'))
   }
   const found = `${answer.server} answers, version ${answer.version}`
   if (answer.version === releaseVersion) return ok('broker', found)
@@ -126,8 +115,8 @@ export function brokerCheck(answer: Answer | StreamBusError, server: string, isA
 }
 
 /** Undefined: there is no cluster to check. */
-export function clusterCheck(answer: Answer | StreamBusError, server: string): Finding | undefined {
-  if (answer instanceof StreamBusError || answer.cluster === undefined) return undefined
+export function clusterCheck(answer: Answer, server: string): Finding | undefined {
+  if (answer.cluster === undefined) return undefined
   const { status, text } = answer.cluster
   return { ok, warn, fail }[status](
     'cluster',
@@ -137,8 +126,8 @@ export function clusterCheck(answer: Answer | StreamBusError, server: string): F
 }
 
 /** A list of groups needs every coordinator, so it fails if one is damaged. Undefined: there are no groups to check. */
-export function groupsCheck(answer: Answer | StreamBusError, server: string): Finding | undefined {
-  if (answer instanceof StreamBusError || answer.groups === 0) return undefined
+export function groupsCheck(answer: Answer, server: string): Finding | undefined {
+  if (answer.groups === 0) return undefined
   if (typeof answer.groups === 'number') return ok('groups', `${countOf(answer.groups, 'group')} loaded`)
   const message = printable(answer.groups.message)
   const damaged = damagedPartitionOf(message)
@@ -153,8 +142,8 @@ export function groupsCheck(answer: Answer | StreamBusError, server: string): Fi
 }
 
 /** Undefined: there is no open transaction. */
-export function transactionsCheck(answer: Answer | StreamBusError, server: string): Finding | undefined {
-  if (answer instanceof StreamBusError || answer.transactions === undefined) return undefined
+export function transactionsCheck(answer: Answer, server: string): Finding | undefined {
+  if (answer.transactions === undefined) return undefined
   const { transactions, isComplete } = answer.transactions
   const run = (command: string): string => `streambus ${command} --server ${quoted(server)}`
   const worst =
@@ -177,9 +166,9 @@ export function transactionsCheck(answer: Answer | StreamBusError, server: strin
   return warn('transactions', found, `${timeout} If its producer is gone, abort it now: ${run(abortCommand(worst))}`)
 }
 
-/** Undefined: there is no broker to compare with, or it is too old to tell. */
-export function brokerClockCheck(answer: Answer | StreamBusError): Finding | undefined {
-  if (answer instanceof StreamBusError || Number.isNaN(answer.clockDifferenceMs)) return undefined
+/** Undefined: the broker is too old to tell. */
+export function brokerClockCheck(answer: Answer): Finding | undefined {
+  if (Number.isNaN(answer.clockDifferenceMs)) return undefined
   const { clockDifferenceMs, uncertaintyMs } = answer
   const size = Math.abs(clockDifferenceMs)
   const found = `the broker's is ${latencyText(size)} ${clockDifferenceMs < 0 ? 'behind' : 'ahead'}`

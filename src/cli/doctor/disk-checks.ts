@@ -2,8 +2,10 @@
  * The data folder: whether it can be written, on what file system, how fast a synced write is, how much room there is.
  * Runs on: main. Touches: the probes.
  */
-import { journalBytesOf } from '../../../native-free-core/config/broker-config.js'
+import { join } from 'node:path'
+import { journalShapeOf } from '../../../native-free-core/config/batch-limits.js'
 import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
+import { diskReserveBytesOf } from '../../../native-free-core/bytes/disk-space.js'
 import { bytesText, latencyText, percentText } from '../terminal/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
@@ -72,32 +74,30 @@ const sampleCount = 50
 /** No medium is that fast: its cache answers. */
 const suspiciousMs = 0.02
 const slowMs = 10
-/** Of the smaller default; see diskReserveBytes. */
-const reserveShare = 0.05
-const mostReserveBytes = 2 ** 30
 
-export function diskChecks(probes: Probes, config: BrokerConfig, dataFolder: string, shardCount: number): Finding[] {
+/** `shards`: how many there will be, or the level at which the broker that runs stops its writes. */
+export function diskChecks(probes: Probes, config: BrokerConfig, dataFolder: string, shards: Shards): Finding[] {
+  const writable = writableCheck(probes, dataFolder)
+  if (writable.status === 'fail') return [writable]
   const folder = probes.existingFolder(dataFolder)
-  const isThere = folder === dataFolder
-  if (!probes.isWritable(folder)) {
-    const user = `Make it writable for the user that runs the broker, or set dataFolder.`
-    return [
-      fail(
-        'data folder',
-        `${isThere ? dataFolder : `${dataFolder} is not there, and ${folder}`} can't be written`,
-        user,
-      ),
-    ]
-  }
   return [
-    ok(
-      'data folder',
-      isThere ? `${dataFolder} can be written` : `${dataFolder} is not there yet; ${folder} can be written`,
-    ),
+    writable,
     fileSystemCheck(probes, folder),
     syncCheck(probes, folder),
-    spaceCheck(probes, config, folder, isThere, shardCount),
+    spaceCheck(probes, config, dataFolder, shards),
   ]
+}
+
+type Shards = number | { readonly stopBytes: number }
+
+export function writableCheck(probes: Probes, dataFolder: string): Finding {
+  const folder = probes.existingFolder(dataFolder)
+  const isThere = folder === dataFolder
+  if (probes.isWritable(folder)) {
+    return ok('data folder', `${isThere ? dataFolder : `${dataFolder} is not there yet; ${folder}`} can be written`)
+  }
+  const found = `${isThere ? dataFolder : `${dataFolder} is not there, and ${folder}`} can't be written`
+  return fail('data folder', found, 'Make it writable for the user that runs the broker, or set dataFolder.')
 }
 
 function fileSystemCheck(probes: Probes, folder: string): Finding {
@@ -132,22 +132,20 @@ function syncCheck(probes: Probes, folder: string): Finding {
   return warn(check, `${found}: every acknowledgement waits for one`, 'Use a faster disk; an SSD takes 0.05 to 2 ms.')
 }
 
-function spaceCheck(
-  probes: Probes,
-  { diskReserveBytes, journalMemoryBytes }: BrokerConfig,
-  folder: string,
-  isThere: boolean,
-  shardCount: number,
-): Finding {
-  const { freeBytes, totalBytes } = probes.fileSystem(folder)
-  const reserveBytes = diskReserveBytes > 0 ? diskReserveBytes : Math.min(totalBytes * reserveShare, mostReserveBytes)
-  const journalBytes = isThere ? 0 : journalBytesOf(journalMemoryBytes, shardCount) * shardCount
-  const forData = freeBytes - reserveBytes - journalBytes
-  const journals = isThere ? '' : ` and ${bytesText(journalBytes)} of journals`
-  const found = `${bytesText(freeBytes)} free (${percentText(freeBytes / totalBytes)})`
-  const needed = `writes stop at ${bytesText(reserveBytes)}${journals}`
+function spaceCheck(probes: Probes, config: BrokerConfig, dataFolder: string, shards: Shards): Finding {
+  const { freeBytes, totalBytes } = probes.fileSystem(probes.existingFolder(dataFolder))
+  const reserveBytes = diskReserveBytesOf(config.diskReserveBytes, () => totalBytes)
+  const shardCount = typeof shards === 'number' ? shards : 1
+  const { lapBytes, capacityBytes } = journalShapeOf(config, 'journalMemoryBytes', shardCount)
+  // What the journals hold still needs its room in segments.
+  const stopBytes = typeof shards === 'number' ? reserveBytes + lapBytes * shardCount : shards.stopBytes
+  const journals = join(dataFolder, 'journals')
+  const journalBytes = probes.existingFolder(journals) === journals ? 0 : capacityBytes * shardCount
+  const forData = freeBytes - stopBytes - journalBytes
+  const first = journalBytes === 0 ? '' : `, and the first start takes ${bytesText(journalBytes)} for journals`
+  const free = `${bytesText(freeBytes)} free (${percentText(freeBytes / totalBytes)})`
+  const found = `${free}; writes stop at ${bytesText(stopBytes)}${first}`
   const remedy = 'Make room, shorten the retention of topics, or lower diskReserveBytes.'
-  if (forData <= 0) return fail('free space', `${found}; ${needed}`, remedy)
-  if (forData < reserveBytes) return warn('free space', `${found}; ${needed}`, remedy)
-  return ok('free space', `${found}; ${needed}`)
+  if (forData <= 0) return fail('free space', found, remedy)
+  return forData < reserveBytes ? warn('free space', found, remedy) : ok('free space', found)
 }

@@ -14,10 +14,10 @@ export function addConfig(program: Command, environment: CliEnvironment): void {
   const check = config
     .command('check')
     .argument('[FILE]', fileHelp)
-    .description('report all mistakes in a configuration file and the environment')
+    .description('report all that would keep a broker from starting on this machine')
     .action(async (file, _options, command) => {
       const { checkConfig } = await import('../commands/config.js')
-      checkConfig(invocationOf(command, environment), file)
+      await checkConfig(invocationOf(command, environment), file)
     })
   const explain = config
     .command('explain')

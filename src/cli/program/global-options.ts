@@ -12,6 +12,7 @@ export interface GlobalOptions {
   readonly tlsCa?: string | undefined
   readonly tlsCert?: string | undefined
   readonly tlsKey?: string | undefined
+  readonly tlsServerName?: string | undefined
   readonly json?: boolean
 }
 
@@ -24,6 +25,7 @@ export function addGlobalOptions(program: Command): void {
     .option('--tls-ca <FILE>', 'trust these certificates (or STREAMBUS_TLS_CA)')
     .option('--tls-cert <FILE>', 'your client certificate (or STREAMBUS_TLS_CERT)')
     .option('--tls-key <FILE>', 'the key of your client certificate (or STREAMBUS_TLS_KEY)')
+    .option('--tls-server-name <NAME>', "the name to expect in the broker's certificate (or STREAMBUS_TLS_SERVER_NAME)")
     .option('--json', 'print results and errors as JSON')
 }
 

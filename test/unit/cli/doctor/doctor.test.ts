@@ -12,7 +12,7 @@ import { StreamBusError } from '../../../../native-free-core/errors/streambus-er
 import { releaseVersion } from '../../../../native-free-core/version.js'
 import { startBroker } from '../../../../src/broker/start-broker.js'
 import { examine } from '../../../../src/cli/commands/doctor.js'
-import { type Answer, brokerCheck, brokerClockCheck, portCheck } from '../../../../src/cli/doctor/broker-checks.js'
+import { type Answer, brokerCheck, brokerClockCheck } from '../../../../src/cli/doctor/broker-checks.js'
 import { diskChecks } from '../../../../src/cli/doctor/disk-checks.js'
 import type { Finding } from '../../../../src/cli/doctor/finding.js'
 import * as checks from '../../../../src/cli/doctor/machine-checks.js'
@@ -128,13 +128,18 @@ describe('doctor', function () {
       'fail',
       /EIO/,
     ],
-    ['a full disk', found(disk(fileSystem(0xef53, 0.9 * GiB)), 'free space'), 'fail', /^922 MiB free .*stop at 1 GiB/],
+    [
+      'a full disk',
+      found(disk(fileSystem(0xef53, 0.9 * GiB)), 'free space'),
+      'fail',
+      /^922 MiB free .*stop at 1\.1 GiB/,
+    ],
     ['a disk nearly full', found(disk(fileSystem(0xef53, 1.5 * GiB)), 'free space'), 'warn', /1\.5 GiB free/],
     [
       'no room for the journals',
       found(disk({ existingFolder: () => '/', ...fileSystem(0xef53, 1.1 * GiB) }), 'free space'),
       'fail',
-      /and 126 MiB of journals/,
+      /first start takes 126 MiB for journals/,
     ],
     ['a quota', checks.coresCheck({ ...healthy, cpuQuota: () => 1.5 }, config, 3), 'warn', /quota of 1\.5 cores/],
     ['one core', checks.coresCheck({ ...healthy, cores: () => [0] }, config, 1), 'warn', /1 shard on 1 core:/],
@@ -174,16 +179,6 @@ describe('doctor', function () {
       if (status !== 'ok') expect(finding.remedy).to.match(/^[A-Z].*\.$/s)
     })
   }
-
-  it('tells a port that a broker has from one that something else has', async () => {
-    const taken = new StreamBusError('ADDRESS_IN_USE', 'port is 9400: 127.0.0.1:9400 is taken by another process')
-    const probes = { ...healthy, whyNotListen: () => Promise.resolve(taken) }
-    expect(await portCheck(probes, config, answer)).to.include({ status: 'ok' })
-    expect((await portCheck(probes, config, answer)).found).to.include('pid 42')
-    const other = await portCheck(probes, config, refused)
-    expect(other).to.include({ status: 'fail', found: taken.message })
-    expect(other.remedy).to.include('does not answer as a broker')
-  })
 
   it('goes on with the defaults when the configuration is wrong, and tells every mistake', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'streambus-doctor-'))

@@ -1,0 +1,61 @@
+/**
+ * What the brokers' failing links say, read together: why a broker is silent, and which links are broken.
+ * Runs on: main. Touches: nothing.
+ */
+import { releaseVersion } from '../../version.js'
+import type { BrokenLink } from '../cluster-document.js'
+import type { ClusterState } from '../cluster-state.js'
+import type { LinkFault } from '../peers.js'
+
+/** An answer says more than silence, so the earlier one counts where brokers disagree. */
+const faults: readonly LinkFault[] = ['wrong secret', 'refused', 'not running', 'unknown name', 'unreachable']
+/** By then every broker that has lost a link has reported it. */
+const reportedMs = 3000
+/** By then a broker that has started has tried all its links. */
+const settledMs = 15_000
+
+/** Those of brokers that are up, the most telling first. A fault of a later release is left out. */
+function failingLinksOf(state: ClusterState): BrokenLink[] {
+  const links = state.image.brokers.flatMap(({ brokerId: from }) =>
+    (state.reportOf(from)?.failingLinks ?? []).map(({ brokerId: to, fault, via }) =>
+      via === undefined ? { from, to, fault } : { from, to, fault, via },
+    ),
+  )
+  return faults.flatMap((fault) => links.filter((link) => link.fault === fault && state.image.brokerById(link.to)))
+}
+
+/** Why the broker is down. Undefined: it is up, or nobody knows yet. */
+export function faultOf(state: ClusterState, brokerId: number): LinkFault | undefined {
+  if (state.isUp(brokerId)) return undefined
+  const seen = state.image.brokers.map(
+    (one) => state.reportOf(one.brokerId)?.failingLinks?.find((link) => link.brokerId === brokerId)?.fault,
+  )
+  return faults.find((fault) => seen.includes(fault))
+}
+
+/** One for each pair of running brokers without a direct connection. */
+export function brokenLinksOf(state: ClusterState): BrokenLink[] {
+  const pairs = new Map<string, BrokenLink>()
+  const failing = failingLinksOf(state)
+  const running = new Set([...new Set(failing.map(({ to }) => to))].filter((to) => isRunning(state, to)))
+  for (const link of failing) {
+    const pair = String([link.from, link.to].sort((a, b) => a - b))
+    if (running.has(link.to) && !pairs.has(pair)) pairs.set(pair, link)
+  }
+  return [...pairs.values()]
+}
+
+/** This broker hears it, or another one does. Releases before 0.11 don't report whom they hear. */
+function isRunning(state: ClusterState, brokerId: number): boolean {
+  if (state.isUp(brokerId)) return true
+  if (state.downForMs(brokerId) < reportedMs || faultOf(state, brokerId) === 'not running') return false
+  return state.image.brokers.some((other) => {
+    const report = state.reportOf(other.brokerId)
+    if (report === undefined || report.uptimeMs < settledMs || isBefore011(report.release)) return false
+    return (report.failingLinks ?? []).every((link) => link.brokerId !== brokerId)
+  })
+}
+
+function isBefore011(release: string): boolean {
+  return release !== releaseVersion && /^0\.(\d|10)\./.test(release)
+}

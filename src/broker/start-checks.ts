@@ -1,0 +1,98 @@
+/**
+ * Every rule that a configuration and its files must meet. The start, `config check` and `doctor` run this one list.
+ * Runs on: main, the command line. Touches: the files of certificates and tokens.
+ */
+import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
+import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { advertisedAddresses } from '../../native-free-core/kafka/advertised.js'
+import { checkClusterConfig } from '../cluster/cluster-config.js'
+import { checkFrontEnd } from '../gateway/front-end-rule.js'
+import { ConfigError } from './config-problems.js'
+import { checkListener } from './listener-rule.js'
+import { type Log, silentLog } from './log-sink.js'
+import { loopbackWarningOf } from './loopback-warning.js'
+import { Security } from './security.js'
+
+/** A reason why the broker won't start. */
+export interface Refusal {
+  /** The line of `doctor` that reports it. */
+  readonly check: string
+  readonly error: StreamBusError
+}
+
+export interface StartVerdict {
+  readonly refusals: readonly Refusal[]
+  /** Undefined: its files are among the refusals. */
+  readonly security: Security | undefined
+  /** Resolves when the last warning is logged. That may take as long as a name server does. */
+  readonly warned: Promise<void>
+}
+
+/** Each throws its refusal, or may return a warning. */
+const rules: readonly (readonly [check: string, rule: (config: BrokerConfig) => string | void])[] = [
+  ['listener', checkListener],
+  ['configuration', (config) => (config.clusterPeers.length > 0 ? checkClusterConfig(config) : undefined)],
+  ['configuration', checkKafkaAddresses],
+  ['configuration', checkPortsDiffer],
+  ['front end', checkFrontEnd],
+]
+
+/** Warnings go to `log`. */
+export async function judgeStart(config: BrokerConfig, log: Log): Promise<StartVerdict> {
+  const refusals: Refusal[] = []
+  const refuse = (check: string, thrown: unknown): undefined => {
+    const error = StreamBusError.from(thrown)
+    if (!refusals.some((known) => known.error.message === error.message)) refusals.push({ check, error })
+    return undefined
+  }
+  for (const [check, rule] of rules) {
+    try {
+      const warning = rule(config)
+      if (typeof warning === 'string') log.warn(warning)
+    } catch (error) {
+      refuse(check, error)
+    }
+  }
+  const security = await Security.load(config, log).catch((error) => refuse('listener', error))
+  if (security === undefined) {
+    // A wrong certificate hides what is wrong with the tokens.
+    const withoutTls = { ...config, tlsCertificateFile: '', tlsKeyFile: '', tlsClientCaFile: '' }
+    await Security.load(withoutTls, silentLog).catch((error) => refuse('listener', error))
+  }
+  const warned = loopbackWarningOf(config).then((warning) => (warning === undefined ? undefined : log.warn(warning)))
+  return { refusals, security, warned }
+}
+
+/** Throws the first refusal. Resolves with the certificates and tokens. */
+export async function checkStart(config: BrokerConfig, log: Log): Promise<Security> {
+  const { refusals, security } = await judgeStart(config, log)
+  if (refusals.length > 0) throw refusals[0]!.error
+  return security!
+}
+
+function checkKafkaAddresses(config: BrokerConfig): void {
+  if (config.kafkaPort < 0) return
+  try {
+    advertisedAddresses(config, { internal: config.kafkaPort, external: config.kafkaExternalPort })
+  } catch (error) {
+    const { message, remedy } = StreamBusError.from(error)
+    throw new ConfigError([{ place: '', message }], remedy)
+  }
+}
+
+export type PortKey = 'port' | 'peerPort' | 'kafkaPort' | 'kafkaExternalPort'
+
+/** The settings of the ports that the broker opens, without those that take any free port. */
+export function portKeysOf(config: BrokerConfig): PortKey[] {
+  const keys = ['port', 'peerPort', 'kafkaPort', 'kafkaExternalPort'] as const
+  return keys.filter((key) => config[key] > 0 && (key !== 'peerPort' || config.clusterPeers.length > 0))
+}
+
+function checkPortsDiffer(config: BrokerConfig): void {
+  const keys = portKeysOf(config)
+  const problems = keys.flatMap((key) => {
+    const first = keys.find((other) => config[other] === config[key])
+    return first === key ? [] : [{ place: '', message: `${first} and ${key} are both ${config[key]}` }]
+  })
+  if (problems.length > 0) throw new ConfigError(problems, 'Give each its own port.')
+}

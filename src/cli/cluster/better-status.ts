@@ -1,0 +1,55 @@
+/**
+ * Asks other brokers for the cluster's status, when the one that answered has no majority.
+ * Runs on: main. Touches: a client for each broker that it asks.
+ */
+import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
+import { advertisedAddress } from '../../client/cluster/advertised-address.js'
+import { connect } from '../../client/index.js'
+import { parseServerAddress } from '../../client/server-address.js'
+import { connectOptionsOf, type Target } from '../target.js'
+
+export interface StatusAnswer {
+  readonly status: Readonly<Record<string, unknown>>
+  readonly server: string
+}
+
+const timeoutMs = 3000
+const mostAsked = 8
+
+/** Undefined for a broker on its own. */
+function clusterIn({ status }: StatusAnswer): ClusterDocument | undefined {
+  // The status is JSON, whose fields docs/protocol.md lists.
+  return status['cluster'] as ClusterDocument | undefined
+}
+
+/** Releases before 0.11 don't say that they are cut off. */
+function lacksMajority(cluster: ClusterDocument | undefined): cluster is ClusterDocument {
+  return cluster !== undefined && (cluster.isCutOff ?? cluster.metadataLeader < 0)
+}
+
+/** Undefined: `first` is good, or no broker of its cluster knows better. */
+export async function betterStatus(target: Target, first: StatusAnswer): Promise<StatusAnswer | undefined> {
+  const cluster = clusterIn(first)
+  if (!lacksMajority(cluster)) return undefined
+  const given = target.servers.map((server) => parseServerAddress(server, target.tls !== undefined))
+  const unheard = cluster.brokers.filter(({ state }) => state === 'down')
+  const learnt = unheard.flatMap((broker) => advertisedAddress(broker, given) ?? [])
+  const servers = [...new Set([...given, ...learnt].map(({ text }) => text))].filter((one) => one !== first.server)
+  const answers = servers.slice(0, mostAsked).map(async (server) => {
+    const answer = await ask(target, server)
+    if (answer.status['clusterId'] === first.status['clusterId'] && !lacksMajority(clusterIn(answer))) return answer
+    throw new Error(`${server} knows no better`)
+  })
+  // The first answer is shown then, and says whom its broker can't reach.
+  return Promise.any(answers).catch(() => undefined)
+}
+
+async function ask(target: Target, server: string): Promise<StatusAnswer> {
+  const limits = { discover: false, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs }
+  const client = await connect({ ...connectOptionsOf(target), ...limits, servers: [server] })
+  try {
+    return { status: await client.admin().clusterStatus(), server }
+  } finally {
+    await client.close()
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * Finds the broker that `doctor` is about, and asks it as much as the given credentials allow.
+ * Runs on: main. Touches: the client, the broker's health routes.
+ */
+import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
+import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { isCertifiedFor } from '../../broker/tls-files.js'
+import type { ConnectOptions } from '../../client/index.js'
+import { defaultServer, parseServerAddress } from '../../client/server-address.js'
+import { printable } from '../terminal/text-width.js'
+import { type Answer, askBroker, brokerCheck } from './broker-checks.js'
+import { type Finding, ok, warn } from './finding.js'
+import { probeListener } from './listener-probe.js'
+import type { Probes } from './probes.js'
+import { isSameCertificate, localAddressOf, type Rehearsal } from './start-rehearsal.js'
+
+export interface FoundBroker {
+  readonly findings: readonly Finding[]
+  /** Undefined: it wasn't asked, or didn't answer. */
+  readonly answer?: Answer | undefined
+  /** For the commands in remedies. */
+  readonly server: string
+}
+
+/** `target`: the default means the broker that the configuration would run. */
+export async function findBroker(
+  probes: Probes,
+  config: BrokerConfig,
+  rehearsal: Rehearsal,
+  target: ConnectOptions,
+): Promise<FoundBroker> {
+  const [server = defaultServer] = target.servers ?? []
+  if (server === defaultServer) return askOwn(probes, config, rehearsal, target)
+  const answer = await answerOf({ ...target, servers: [server] }, probes)
+  const isUntrusted = answer instanceof StreamBusError && answer.name === 'TLS_HANDSHAKE_FAILED'
+  if (isUntrusted && target.tls?.ca === undefined && (await showsOwnCertificate(server, rehearsal))) {
+    return { ...(await askOwn(probes, config, rehearsal, target)), server }
+  }
+  return judged(answer, server, true)
+}
+
+async function showsOwnCertificate(server: string, { certificate, running }: Rehearsal): Promise<boolean> {
+  const { host, hostname } = new URL(parseServerAddress(server).url)
+  if (running === undefined || certificate === undefined || !isCertifiedFor(certificate, hostname)) return false
+  return isSameCertificate((await probeListener(host, true)).certificate, certificate)
+}
+
+async function askOwn(
+  probes: Probes,
+  config: BrokerConfig,
+  { running, certificate }: Rehearsal,
+  { tls, ...target }: ConnectOptions,
+): Promise<FoundBroker> {
+  const address = localAddressOf(config)
+  if (running === undefined) return { findings: [ok('broker', `none runs at ${address}`)], server: address }
+  const { notReady } = running
+  const unready = notReady && warn('readiness', printable(notReady.message), printable(notReady.remedy))
+  const isSecure = running.certificate !== undefined
+  const server = isSecure ? `wss://${config.advertisedHost || 'HOST'}:${config.advertisedPort || config.port}` : address
+  const only = (finding: Finding) => ({ findings: unready ? [finding, unready] : [finding], server })
+  if (isSecure && !isSameCertificate(running.certificate, certificate)) {
+    const remedy = "Pass that broker's configuration with --config, or its address with --server and --tls-ca."
+    return only(warn('broker', `one answers at ${address}, with a certificate that is not the configured one`, remedy))
+  }
+  if (config.tlsClientCaFile !== '' && tls?.cert === undefined) {
+    return only(ok('broker', `${address} answers; to check more, pass --tls-cert and --tls-key`))
+  }
+  // This machine's own port has just shown the configured certificate, which says more than an authority could.
+  const trust = isSecure ? { tls: { ...tls, rejectUnauthorized: false } } : {}
+  const answer = await answerOf({ ...target, ...trust, servers: [isSecure ? `wss://${address}` : address] }, probes)
+  // A broker that waits for its cluster takes no clients.
+  if (unready && answer instanceof StreamBusError && answer.retriable) return only(ok('broker', `${address} answers`))
+  const found = judged(answer, address, false)
+  return { ...found, ...only(found.findings[0]!) }
+}
+
+function judged(answer: Answer | StreamBusError, server: string, isAsked: boolean): FoundBroker {
+  const findings = [brokerCheck(answer, server, isAsked)]
+  return { findings, answer: answer instanceof StreamBusError ? undefined : answer, server }
+}
+
+async function answerOf(options: ConnectOptions, { nowMs }: Probes): Promise<Answer | StreamBusError> {
+  try {
+    return await askBroker(options, nowMs)
+  } catch (error) {
+    return StreamBusError.from(error)
+  }
+}

@@ -1,0 +1,30 @@
+/**
+ * What to do when a command has timed out. The error's own advice is for producers.
+ * Runs on: main. Touches: nothing.
+ */
+import { errorTable } from '../../native-free-core/errors/error-table.js'
+import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { quoted } from './command-line.js'
+
+/** By command that changes something: the command that shows whether it did. NAME is its first argument. */
+const checks: readonly (readonly [command: RegExp, check: string])[] = [
+  [/^topic delete$/, 'topic list'],
+  [/^topic (?!list$|describe$)/, 'topic describe NAME'],
+  [/^group delete$/, 'group list'],
+  [/^group (?!list$|describe$)/, 'group describe NAME'],
+  [/^cluster (?!status$)/, 'cluster status'],
+  [/^transaction (?!list$)/, 'transaction list'],
+  [/^broker config set$/, 'broker config get'],
+]
+
+/** `command`: such as "topic create". Other errors are returned as they are. */
+export function withTimeoutAdvice(error: unknown, command: string, name: string, typed: string): unknown {
+  if (!StreamBusError.is(error) || error.name !== 'REQUEST_TIMED_OUT') return error
+  if (error.remedy !== errorTable.REQUEST_TIMED_OUT.remedy) return error
+  const check = checks.find(([pattern]) => pattern.test(command))?.[1].replace('NAME', () => quoted(name))
+  const remedy =
+    check === undefined
+      ? `The broker is busy or can't reach its cluster. See what is wrong: ${typed} cluster status`
+      : `The broker may still finish it. Before you run it again, check: ${typed} ${check}`
+  return new StreamBusError(error.name, error.message, { cause: error, remedy })
+}
