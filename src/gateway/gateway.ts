@@ -43,6 +43,7 @@ import { Router } from '../../native-free-core/frontend/router.js'
 import type { Session } from './session.js'
 import { endSilentSessions } from './session-timeouts.js'
 import { slowSubscriptions } from './slow-subscriptions.js'
+import { StrandedSessions } from './stranded-sessions.js'
 import { ticketCrypto } from './ticket-crypto.js'
 import { type TunnelOrigin, TunnelSession } from './tunnel-session.js'
 import { shuttingDown, turnAway } from './turn-away.js'
@@ -237,7 +238,7 @@ export class Gateway {
       turns,
       sessions: this.connections.all,
       publish: () => this.metrics.writer.publish(Number.POSITIVE_INFINITY),
-      problem: () => this.health.notReady(),
+      problem: () => this.health.problem(),
       warn: (message) => options.log.warn(message),
     })
     this.filters = new Filters({
@@ -281,6 +282,7 @@ export class Gateway {
       failures: this.failures,
       requireStatusRight: (requester) => this.guard.requireRight(requester, rowOf('ClusterStatus')),
       notReady: () => this.health.notReady(),
+      notServing: () => this.health.notServing(),
       damagedSegments: () => this.health.damagedSegments,
       metrics: () => this.health.metricsText(),
       console: () => (config.console ? options.consoleFiles : undefined),
@@ -390,9 +392,11 @@ export class Gateway {
     const streamSweeps = new SweepTimer(this.guard, (message) => this.context.warn(message))
     this.errands = new Errands(this.guard)
     this.errands.review()
+    const stranded = new StrandedSessions()
     this.sweep = setInterval(() => {
       this.errands?.review()
       endSilentSessions(this.connections.all, performance.now())
+      stranded.sweep(this.guard, this.connections.all, performance.now())
       this.endExpired()
       void streamSweeps.tick()
       this.guard.lagSampler.tick(this.historyIntervalMs)
