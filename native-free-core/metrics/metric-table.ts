@@ -276,6 +276,8 @@ export const metricTable = {
   streambus_cluster_clock_ahead_seconds: row('gauge', 'seconds', ['scrape'],
     'How far that broker\'s clock is ahead of the majority\'s. Negative if it is behind, absent if it is not known.',
     { labels: ['broker'] }),
+  streambus_cluster_broken_links: row('gauge', 'count', ['scrape'],
+    'Pairs of running brokers without a direct connection. Another broker may be relaying their traffic.'),
   streambus_cluster_moves: row('gauge', 'count', ['scrape'],
     'Replica sets and partitions that are moving to other brokers.'),
   streambus_cluster_problems: row('gauge', 'count', ['scrape'],

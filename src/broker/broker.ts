@@ -30,10 +30,10 @@ import type { Leaders } from '../../native-free-core/cluster/leaders.js'
 import type { ClusterManagement } from '../../native-free-core/cluster/management.js'
 import type { ClusterMember } from '../cluster/cluster-member.js'
 import type { Gateway } from '../gateway/gateway.js'
+import { advertisedUrlOf } from './advertised-names.js'
 import { CaseTwins } from './case-twins.js'
 import { CompactionJobs } from './compaction-jobs.js'
 import { consolePages } from './console-pages.js'
-import { checkListener } from './listener-rule.js'
 import type { FaultInjector } from './fault-injector.js'
 import { startFilterWorker } from './filter-worker.js'
 import { forgetAfterMs, Forgetting } from './forgetting.js'
@@ -48,7 +48,8 @@ import { openFileLimit, PartitionLimit } from './partition-limit.js'
 import { ReloadList } from './reload-list.js'
 import { ProducerIds, type ProducerIdBlock } from './producer-ids.js'
 import { Scrubber } from './scrubber.js'
-import { type Secured, Security } from './security.js'
+import type { Secured, Security } from './security.js'
+import { checkStart } from './start-checks.js'
 import { coresForShards, defaultShardCount } from './shard-count.js'
 import type { TemporaryFolder } from './temporary-folder.js'
 import { type Seams, type StartWorker, workersIn } from './surroundings.js'
@@ -168,9 +169,7 @@ export class Broker implements ClusterAccess {
    */
   async start(): Promise<void> {
     const started = performance.now()
-    const insecurity = checkListener(this.config)
-    if (insecurity !== undefined) this.around.log.warn(insecurity)
-    const security = await Security.load(this.config, this.around.log)
+    const security = await checkStart(this.config, this.around.log)
     this.security = security
     if (this.config.chaos) await this.allowFaults()
     const wantedShards = this.config.shards > 0 ? this.config.shards : defaultShardCount()
@@ -256,6 +255,7 @@ export class Broker implements ClusterAccess {
       host: this.config.host,
       port,
       url: `${security.tls === undefined ? 'ws' : 'wss'}://${urlHost(this.config.host)}:${port}`,
+      advertisedUrl: advertisedUrlOf(this.config, port, security.tls),
       kafkaAddresses: this.kafka?.addresses,
       clusterId: metadata.image.clusterId,
       brokerId: this.config.brokerId,

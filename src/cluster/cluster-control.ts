@@ -112,6 +112,7 @@ export class ClusterControl {
       metadataLeader: this.options.metadataLeader(),
       events: this.events.list(),
       links: this.options.peers.links(),
+      minority: this.leaders.minority,
       replaceAfterMs: this.options.config.replaceAfterMs,
     })
     return { ...document, isCutOff: this.leaders.minority !== undefined }
