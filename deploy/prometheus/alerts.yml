@@ -210,6 +210,24 @@ groups:
           summary: "{{ $value }} moves are under way, but no broker is copying records."
           action: streambus cluster status shows the moves. Check that their brokers are up and have free space.
 
+  - name: streambus-clocks
+    rules:
+      - alert: StreamBusClockDisagrees
+        expr: max by (job, broker) (abs(streambus_cluster_clock_ahead_seconds)) > 10
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The clock of broker {{ $labels.broker }} is {{ $value | humanizeDuration }} off the majority's.
+          action: Set its clock, and run a time server. Until then that broker expires nothing, so its disk can fill.
+
+      - alert: StreamBusExpiryPaused
+        expr: streambus_expiry_paused == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} doesn't trust its clock, and expires nothing."
+          action: Check its time now, because a hold ends by itself. streambus doctor says why, and for how long.
+
   - name: streambus-transactions
     rules:
       - alert: StreamBusTransactionHoldsUpReaders

@@ -52,6 +52,8 @@ export interface WorkerSettings {
   readonly mostOpenFiles?: number
   /** A RewriteCounter's, the same for all threads. Only tests without compaction leave it out. */
   readonly rewriteCounter?: SharedArrayBuffer
+  /** A BrokerClock's. Only tests leave it out. */
+  readonly clock?: SharedArrayBuffer
   /** In a cluster: names the data folder. */
   readonly storageId?: string | undefined
 }

@@ -18,6 +18,8 @@ export interface MetadataSettings {
   readonly diskModule: string | undefined
   /** The fault board, with `chaos: true`. */
   readonly faults?: SharedArrayBuffer | undefined
+  /** A BrokerClock's. Absent: no broker runs on the folder. */
+  readonly clock?: SharedArrayBuffer
   /** Tells this start of a broker from others in the same process, in broker.lock. */
   readonly lockToken?: string
   /** Of brokers of this process of which no thread runs any more: what they left locked is free. */

@@ -38,6 +38,8 @@ export interface MachineContext {
   readonly nowMs: number
   /** What has expired is judged by this. Minus infinity while the clock can't be trusted. */
   readonly trustedMs: number
+  /** In place of `trustedMs`, for a stream with a TTL that was last written at that time. */
+  trustedMsForTtl?(writtenMs: number): number
   /** No machine on any broker gets the same one. */
   newId(): number
 }
@@ -131,7 +133,13 @@ export class StreamMachine implements StreamHolder {
   /** Expiry is written down before anyone sees it, so a leader with another clock can't bring the stream back. */
   private expire(hot: HotStream): void {
     const { stream, usedMs } = hot
-    if (stream?.state.life !== 'live' || expiryMs(stream.state, usedMs) > this.context.trustedMs) return
+    const { context } = this
+    if (stream?.state.life !== 'live') return
+    const { state } = stream
+    const dueMs = expiryMs(state, usedMs)
+    if (dueMs > context.nowMs) return
+    const forTtl = state.ttlSeconds === undefined ? undefined : context.trustedMsForTtl?.(state.writtenMs)
+    if (dueMs > (forTtl ?? context.trustedMs)) return
     this.write(hot, rules.afterDelete(stream), 'expiry')
   }
 

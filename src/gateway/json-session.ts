@@ -19,6 +19,7 @@ import { fetch } from '../../native-free-core/frontend/operations/fetch.js'
 import type { Operation } from '../../native-free-core/frontend/operations/operation.js'
 import { produce } from '../../native-free-core/frontend/operations/produce.js'
 import type { ProduceOutcome } from '../../native-free-core/frontend/shard-proxy.js'
+import { eventLoop } from './event-loop.js'
 import { JsonRecords } from './json-records.js'
 import { type JsonId, type JsonRequest, RequestFrame } from './json-requests.js'
 import { senderOf } from '../../native-free-core/frontend/principal.js'
@@ -166,7 +167,7 @@ export class JsonSession extends Session {
   private produce(request: JsonRequest, text: RequestFrame, startedMs: number): void {
     const topic = this.guard.topicNamed(this, request['topic'] as string)
     const named = request['partition'] === undefined ? undefined : this.partitionOf(request)
-    const { bytes, firstKey } = readRecords(text, trueTimeOr(Date.now()), maxMessageBytesOf(topic))
+    const { bytes, firstKey } = readRecords(text, trueTimeOr(eventLoop.timeMs()), maxMessageBytesOf(topic))
     const { partition, partitionId } = named ?? this.partitionFor(topic, firstKey)
     const acks = request['acks'] === undefined || request['acks'] === 'all' ? -1 : (request['acks'] as number)
     const token = this.nextToken

@@ -6,6 +6,7 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypt
 import { Authenticator } from '../../native-free-core/frontend/authenticator.js'
 import type { Principal } from '../../native-free-core/frontend/principal.js'
 import { type TokenEntry, type TokenHashing, TokenTable } from '../../native-free-core/frontend/token-table.js'
+import { eventLoop } from '../shared/event-loop.js'
 
 const key = randomBytes(32)
 
@@ -21,7 +22,7 @@ export interface ScramAccount {
 }
 
 export class Credentials {
-  readonly authenticator = new Authenticator(undefined, () => Date.now())
+  readonly authenticator = new Authenticator(undefined, eventLoop.timeMs)
   private readonly accounts = new Map<string, ScramAccount[]>()
 
   /** Undefined: clients need no token. */

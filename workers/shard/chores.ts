@@ -3,8 +3,10 @@
  * folders of deleted partitions, files of idle ones.
  * Runs on: shard worker. Touches: its partitions and their folders.
  */
+import type { BrokerClock } from '../../native-free-core/clock/broker-clock.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { ShardLiveSettings, ShardSettings } from '../../native-free-core/mailbox/control.js'
+import { openBrokerClock } from '../shared/broker-clock.js'
 import { ClockWatch, jumpText } from './clock-watch.js'
 import { Compactor, type CompactorPort } from './compaction/compactor.js'
 import type { OpenedShard } from './open-shard.js'
@@ -34,11 +36,12 @@ export interface ThreadCare {
 
 export class Chores {
   readonly compactor: Compactor
+  readonly clock: BrokerClock
   private readonly opened: OpenedShard
   private readonly settings: ShardSettings
   private readonly care: ThreadCare
   private readonly warn: (message: string) => void
-  private readonly clock: ClockWatch
+  private readonly watch: ClockWatch
   private readonly transactionWaits = new TransactionWaits()
   private readonly reportedFuture = new WeakSet<object>()
   private isReserveReached = false
@@ -64,7 +67,9 @@ export class Chores {
     this.retentionIntervalMs = settings.config.retentionCheckIntervalMs
     this.producerIdExpirationMs = settings.config.producerIdExpirationMs
     const nowMs = performance.now()
-    this.clock = new ClockWatch(Date.now(), nowMs)
+    this.clock = openBrokerClock(settings.clock)
+    this.watch = new ClockWatch(Date.now(), nowMs)
+    opened.shard.streams.clock = this.clock
     this.pinAtMs = nowMs + pinDelayMs
     this.trimAtMs = nowMs + trimDelayMs
     this.nextCompactionMs = nowMs + this.compactionIntervalMs
@@ -106,7 +111,7 @@ export class Chores {
 
   /** As in Kafka, a record from the future keeps its segment and all later ones. */
   private reportFutureTimes(): void {
-    const latestMs = Date.now() + usualLeadMs
+    const latestMs = this.clock.timeMs() + usualLeadMs
     for (const partition of this.opened.shard.partitions.values()) {
       const { config, log } = partition
       if (config.retentionMs < 0 || log.oldestTimestamp <= latestMs || this.reportedFuture.has(partition)) continue
@@ -150,10 +155,10 @@ export class Chores {
 
   private trustedMs(nowMs: number): number {
     const wallMs = Date.now()
-    const jumpMs = this.clock.look(wallMs, nowMs)
+    const jumpMs = this.watch.look(wallMs, nowMs)
     // The others see the same.
     if (jumpMs !== 0 && this.settings.shard === 0) this.warn(jumpText(jumpMs))
-    return this.clock.trustedMs(wallMs, nowMs)
+    return this.clock.mayExpire ? this.watch.trustedMs(wallMs, nowMs) : Number.NEGATIVE_INFINITY
   }
 
   reconfigure(settings: ShardLiveSettings, nowMs: number): void {

@@ -53,6 +53,6 @@ export function jumpText(jumpMs: number): string {
   ] as const
   const [unitMs, name] = units.find(([size]) => Math.abs(jumpMs) >= size) ?? units[2]
   const amount = `${(Math.abs(jumpMs) / unitMs).toFixed(1)} ${name}`
-  const waits = `retention by time waits ${distrustMs / 60_000} minutes`
+  const waits = `retention by time waits ${distrustMs / 60_000} minutes or more`
   return `the clock was set ${jumpMs > 0 ? 'ahead' : 'back'} by ${amount}, or the machine slept: ${waits}`
 }

@@ -4,6 +4,7 @@
  */
 import { randomInt } from 'node:crypto'
 import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
+import type { BrokerClock } from '../../native-free-core/clock/broker-clock.js'
 import { streamLimits } from '../../native-free-core/config/stream-limits.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import { unpack } from '../../native-free-core/streams/packing.js'
@@ -18,10 +19,12 @@ import { type HostContext, journalIsFull, StreamHost } from './stream-host.js'
 export class StreamHosts implements HostContext {
   readonly largestBatchBytes: number
   readonly cache: StreamCache
+  /** Set before the first turn, except in tests that own the time. */
+  clock: BrokerClock | undefined
   private readonly shard: PartitionHost
   private readonly logError: (message: string) => void
   private readonly hosts = new Map<Partition, StreamHost>()
-  private clock: ClockWatch | undefined
+  private watch: ClockWatch | undefined
 
   constructor(shard: PartitionHost, { heapBytes, ports, log }: ShardOptions) {
     this.shard = shard
@@ -35,9 +38,13 @@ export class StreamHosts implements HostContext {
   }
 
   get trustedMs(): number {
-    const { nowMs, steadyMs } = this.shard.commit
-    const clock = this.watchClock()
-    return clock.trustedMs(nowMs, steadyMs)
+    return this.clock?.mayExpire === false ? Number.NEGATIVE_INFINITY : this.watchedMs()
+  }
+
+  /** A TTL that began during a hold has run by one clock, so it ends on time whether or not that clock is right. */
+  trustedMsForTtl(writtenMs: number): number {
+    const { clock } = this
+    return clock !== undefined && writtenMs >= clock.heldSinceMs && clock.isAgreed ? this.watchedMs() : this.trustedMs
   }
 
   /** 47 random bits, always packed to the same length. */
@@ -80,11 +87,16 @@ export class StreamHosts implements HostContext {
     this.hosts.delete(partition)
   }
 
+  private watchedMs(): number {
+    const { nowMs, steadyMs } = this.shard.commit
+    return this.watchClock().trustedMs(nowMs, steadyMs)
+  }
+
   private watchClock(): ClockWatch {
     const { nowMs, steadyMs } = this.shard.commit
-    this.clock ??= new ClockWatch(nowMs, steadyMs)
-    this.clock.look(nowMs, steadyMs)
-    return this.clock
+    this.watch ??= new ClockWatch(nowMs, steadyMs)
+    this.watch.look(nowMs, steadyMs)
+    return this.watch
   }
 
   private hostOf(partition: Partition): StreamHost {

@@ -2,11 +2,16 @@
  * Clock and event loop of a worker that is a front end.
  * Runs on: workers with an event loop. Touches: timers.
  */
+import { workerData } from 'node:worker_threads'
 import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
+import { openBrokerClock } from './broker-clock.js'
+
+/** Tests load this on their main thread, which has no workerData. */
+const clock = openBrokerClock(workerData?.clock)
 
 export const eventLoop: EventLoop = {
   nowMs: () => performance.now(),
-  timeMs: () => Date.now(),
+  timeMs: () => clock.timeMs(),
   nextTurn: (task) => void setImmediate(task),
   after: (delayMs, task) => void setTimeout(task, delayMs),
   every: (intervalMs, task) => {

@@ -10,6 +10,7 @@ import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
 import { abortTransaction, producersOf } from '../../../native-free-core/transaction/inspection.js'
 import type { TransactionDescription, TransactionState } from '../../../native-free-core/transaction/messages.js'
 import { checkTransactionalId, refusals } from '../../../native-free-core/transaction/refusals.js'
+import { eventLoop } from '../../shared/event-loop.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { distinct, findTopic, mapInTurns, may, unknownTopic } from '../apis/lookup.js'
 import { latest } from '../apis/offsets.js'
@@ -37,7 +38,7 @@ export const listTransactions = listenerApi(kafka.listTransactionsMessage, {
     const isWanted = ({ state, producerId, startedMs }: TransactionDescription): boolean =>
       (states.size === 0 || states.has(stateNames[state])) &&
       (producerIds.size === 0 || producerIds.has(producerId)) &&
-      (durationFilter < 0 || Date.now() - startedMs > durationFilter)
+      (durationFilter < 0 || eventLoop.timeMs() - startedMs > durationFilter)
     const onlyUnfinished = states.size > 0 && stateFilters.every((state) => unfinishedStates.includes(state))
     try {
       const all = await coordinatedHere(call, onlyUnfinished, producerIds.size === 1 ? producerIdFilters[0]! : -1)
