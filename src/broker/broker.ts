@@ -52,6 +52,7 @@ import type { Secured, Security } from './security.js'
 import { checkStart } from './start-checks.js'
 import { coresForShards, defaultShardCount } from './shard-count.js'
 import type { TemporaryFolder } from './temporary-folder.js'
+import { Timekeeper } from './timekeeper.js'
 import { type Seams, type StartWorker, workersIn } from './surroundings.js'
 import { type FleetStart, WorkerFleet, type WorkerProbe } from './worker-fleet.js'
 import type { BrokerFacts } from './broker-facts.js'
@@ -114,6 +115,7 @@ export class Broker implements ClusterAccess {
   private readonly compactions: CompactionJobs
   private readonly forgetting: Forgetting
   private readonly caseTwins: CaseTwins
+  private readonly timekeeper: Timekeeper
   private security: Security | undefined
   private known: BrokerFacts | undefined
   private closing: Promise<void> | undefined
@@ -126,6 +128,7 @@ export class Broker implements ClusterAccess {
     this.config = this.live.config
     this.dataFolder = resolve(this.config.dataFolder)
     this.around = around
+    this.timekeeper = new Timekeeper(this.config)
     this.caseTwins = new CaseTwins(this.dataFolder, () => this.image())
     this.compactions = new CompactionJobs(around.workerFolder, around.diskModule, this.config.compactionBytesPerSecond)
     this.forgetting = new Forgetting({
@@ -140,6 +143,7 @@ export class Broker implements ClusterAccess {
     this.gateway?.reconfigure()
     this.fleet?.reconfigure(config)
     this.kafka?.post({ kind: 'config', config })
+    this.timekeeper.clock.limitHold(config.maxExpiryHoldMs)
     this.scrubber?.schedule(config.scrubIntervalMs)
     this.compactions.throttle(config.compactionBytesPerSecond)
   }
@@ -243,7 +247,7 @@ export class Broker implements ClusterAccess {
     security.start(this.securedWith(this.gateway))
     if (member === undefined) await this.register(metadata)
     else this.gateway.health.catchingUp = () => member.notReady()
-    this.gateway.health.clusterSamples = member && (() => member.samples())
+    this.gateway.health.clusterSamples = () => [...this.timekeeper.samples(), ...(member?.samples() ?? [])]
     const { gateway } = this
     if (this.config.kafkaPort >= 0) await this.startKafka(fleet, gateway, security)
     this.scrubber = new Scrubber(this.config, this.dataFolder, workerFolder, log, (count) => {
@@ -326,6 +330,8 @@ export class Broker implements ClusterAccess {
       onFatal: (error) => this.fatal(error),
     })
     this.metadata = await this.member.enter()
+    this.timekeeper.compare(this.member, () => this.image(), log)
+    this.member.control.describeClocks = (document) => this.timekeeper.describe(document)
   }
 
   /** Recovery and the shards begin with the same image, whatever other brokers change meanwhile. */
@@ -366,7 +372,7 @@ export class Broker implements ClusterAccess {
   }
 
   private startWorker(): StartWorker {
-    const start = this.around.seams?.startWorker ?? workersIn(this.around.workerFolder)
+    const start = this.timekeeper.around(this.around.seams?.startWorker ?? workersIn(this.around.workerFolder))
     return this.faults?.around(start) ?? start
   }
 
@@ -380,6 +386,7 @@ export class Broker implements ClusterAccess {
         clusterId: uuidFromRandom(randomBytes(16)),
         diskModule,
         faults: this.faults?.memory,
+        clock: this.timekeeper.clock.memory,
         lockToken: this.incarnation,
         endedLockTokens: [...endedIncarnations],
         ...(this.member === undefined ? {} : { cluster: { electionTimeoutMs: this.config.electionTimeoutMs } }),
@@ -481,6 +488,7 @@ export class Broker implements ClusterAccess {
     await Promise.all([this.compactions.stop(), this.fleet?.stop()])
     await this.gateway?.close()
     await (this.member ?? this.metadata)?.stop()
+    this.timekeeper.stop()
     await this.around.temporaryFolder?.remove()
   }
 
@@ -499,6 +507,7 @@ export class Broker implements ClusterAccess {
     this.keys?.stop()
     await Promise.all([this.compactions.stop(), this.fleet?.terminate()])
     await (this.member ?? this.metadata)?.stop()
+    this.timekeeper.stop()
     endedIncarnations.add(this.incarnation)
     await this.around.temporaryFolder?.remove()
   }
@@ -624,6 +633,7 @@ export class Broker implements ClusterAccess {
       topics: ofUsers.length,
       partitions: ofUsers.reduce((sum, topic) => sum + topic.partitions.length, 0),
       residentBytes: process.memoryUsage.rss(),
+      clockProblems: this.timekeeper.problems(),
       cluster: this.member?.control.document(),
     }
   }

@@ -24,6 +24,8 @@ const storyAfterTicks = 3
 export class ClusterControl {
   readonly leaders = new LeaderTable()
   readonly admin: ClusterAdmin
+  /** Adds what the broker knows about clocks. */
+  describeClocks = (document: ClusterDocument): ClusterDocument => document
   private readonly planner: PlannerLoop
   readonly events: ClusterEvents
   private isStopped = false
@@ -115,7 +117,7 @@ export class ClusterControl {
       minority: this.leaders.minority,
       replaceAfterMs: this.options.config.replaceAfterMs,
     })
-    return { ...document, isCutOff: this.leaders.minority !== undefined }
+    return this.describeClocks({ ...document, isCutOff: this.leaders.minority !== undefined })
   }
 
   stop(): void {

@@ -163,7 +163,7 @@ export class Gateway {
     const memory = createMetricsMemory('main')
     this.metrics = new FrontEndMetrics(memory, 'main')
     this.gauges = new MainGauges(this.metrics.writer)
-    this.authenticator = new Authenticator(options.tokens, () => Date.now(), ticketCrypto)
+    this.authenticator = new Authenticator(options.tokens, eventLoop.timeMs, ticketCrypto)
     this.failures = new AuthenticationFailures(this.metrics, options.log, options.firstFailureDelayMs)
     const isOpenToAll = () => !this.authenticator.isRequired && options.tls?.clientCa === undefined
     const maxSockets = Math.floor(socketsWithin(options.openFiles) / (config.kafkaPort < 0 ? 1 : 2))

@@ -10,11 +10,13 @@ import { crc32cOf } from '../../native-free-core/log/crc32c.js'
 import type { FromMetadata, MetadataSettings, ToMetadata } from '../../native-free-core/metadata/metadata-control.js'
 import { MetadataNode } from '../../native-free-core/metadata/metadata-node.js'
 import { RaftInstance, type RaftHost } from '../../native-free-core/metadata/raft/raft-instance.js'
+import { openBrokerClock } from '../shared/broker-clock.js'
 import { holdsTopics, openDataFolder, type OpenDataFolder } from '../shared/data-folder.js'
 import { type Disk, loadDisk } from '../shared/disk.js'
 import { lockRenewalMs } from '../shared/folder-lock.js'
 import { fenceDisk } from '../shared/lock-fence.js'
 import { waitForDescriptors } from '../shared/wait-for-descriptors.js'
+import { ClockFile } from './clock-file.js'
 import { MetadataLog } from './metadata-log.js'
 import { MetadataLoop } from './metadata-loop.js'
 import type { QuorumAdapter } from './quorum-adapter.js'
@@ -29,6 +31,7 @@ let timer: NodeJS.Timeout | undefined
 let lockTimer: NodeJS.Timeout | undefined
 let ended = false
 let dataFolder: OpenDataFolder | undefined
+let clockFile: ClockFile | undefined
 let loop: MetadataLoop | undefined
 let quorum: QuorumAdapter | undefined
 let isRunScheduled = false
@@ -125,6 +128,7 @@ function begin(opened: MetadataLoop, intervalMs: number): void {
 
 function stop(): void {
   loop?.stop()
+  clockFile?.save()
   dataFolder?.unlock()
   dataFolder = undefined
   say({ kind: 'stopped' })
@@ -135,6 +139,7 @@ function stop(): void {
 function keepLock(disk: Disk): void {
   disk.fence?.()
   dataFolder?.renew()
+  clockFile?.step()
 }
 
 async function open(settings: MetadataSettings): Promise<void> {
@@ -144,6 +149,8 @@ async function open(settings: MetadataSettings): Promise<void> {
   // The folder is this broker's alone before anything is read in it.
   dataFolder = openDataFolder(disk, settings.dataFolder, settings)
   fenceDisk(disk, settings.dataFolder)
+  const log = (level: 'info' | 'warn', message: string): void => say({ kind: 'log', level, message })
+  clockFile = settings.clock && new ClockFile({ ...settings, disk, clock: openBrokerClock(settings.clock), log })
   lockTimer = setInterval(() => guarded(() => keepLock(disk)), lockRenewalMs)
   if (inCluster === undefined) begin(openLoop(disk, settings, dataFolder), tickMs)
   else quorum = new inCluster.QuorumAdapter(disk, settings, { instance: raft(), say, begin, work })

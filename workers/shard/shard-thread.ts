@@ -139,7 +139,7 @@ export class ShardThread {
   private run(running: Running): number {
     const { shard } = running.opened
     const nowMs = performance.now()
-    const worked = shard.turn(Date.now(), nowMs)
+    const worked = shard.turn(running.chores.clock.timeMs(), nowMs)
     this.tellCleared(running.opened, nowMs)
     running.chores.run(nowMs)
     if (running.isBehind) this.place(running, [])
@@ -250,7 +250,7 @@ export class ShardThread {
   private stop(running: Running): number {
     const { shard } = running.opened
     if (!shard.isSettled) {
-      if (shard.turn(Date.now(), performance.now())) return 0
+      if (shard.turn(running.chores.clock.timeMs(), performance.now())) return 0
       this.doorbell.park()
       if (!shard.hasWork()) return stopPollMs
       this.doorbell.unpark()
