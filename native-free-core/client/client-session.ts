@@ -199,6 +199,11 @@ export class ClientSession {
     return this.nextCorrelationId
   }
 
+  /** An answer is due. */
+  get isWaiting(): boolean {
+    return this.pending.count > 0
+  }
+
   /** Whether a batch of this size may be in flight besides those that are. */
   hasRoomFor(batchBytes: number): boolean {
     if (this.state !== 'ready') return false

@@ -6,7 +6,7 @@
  * Frames: what is written in one turn goes out as one frame. The session's buffer is free again when `send` returns:
  * every platform's socket promises that.
  */
-import type { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
+import { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
 import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
 import { backoffMs, retryBackoff } from '../../native-free-core/client/backoff.js'
 import { ClientSession, type ResponseHandler } from '../../native-free-core/client/client-session.js'
@@ -83,6 +83,8 @@ export interface CallOptions {
 }
 
 const tickIntervalMs = 100
+/** After this time without an open socket, the next server is tried as well. */
+const nextServerAfterMs = 750
 
 /** The broker did nothing, so any request may be sent again. */
 const notDoneErrors: ReadonlySet<ErrorName> = new Set(['NOT_CONTROLLER', 'STARTING', 'TOO_MANY_CONNECTIONS'])
@@ -107,7 +109,11 @@ export class Connection {
   /** As of the last handshake. */
   isInCluster = false
   /** The body of the last push Leaders on this socket. */
-  leaders: Uint8Array | undefined
+  private leadersBody: Uint8Array | undefined
+  /** Frames received, on all its sockets. */
+  frameCount = 0
+  /** Deliveries and new subscriptions. */
+  deliveryCount = 0
   cluster: Cluster | undefined
   private loadingCluster: Promise<void> | undefined
   readonly platform: Platform
@@ -122,7 +128,9 @@ export class Connection {
   private readonly waiters = new Set<Waiter>()
   readonly servers: ServerList
   private refusal: StreamBusError | undefined
-  private link: Link | undefined
+  /** Several only while they race to open. */
+  private links: Link[] = []
+  private raceTimer: ReturnType<typeof setTimeout> | undefined
   private timer: ReturnType<typeof setInterval> | undefined
   private isFlushScheduled = false
   private hasReportedWaiting = false
@@ -147,7 +155,10 @@ export class Connection {
         ready: (hello, isOtherCluster) => this.ready(hello, isOtherCluster),
         lost: (error) => this.lost(error),
         refused: (error) => this.refused(error),
-        delivered: (push) => this.subscriptions.get(push.subscriptionId)?.delivered(push),
+        delivered: (push) => {
+          this.deliveryCount++
+          this.subscriptions.get(push.subscriptionId)?.delivered(push)
+        },
         subscriptionEnded: (push) => this.subscriptions.get(push.subscriptionId)?.subscriptionEnded(push),
         pushed: (api, body) => {
           if (api === Api.Leaders) this.leadersPushed(body)
@@ -180,26 +191,38 @@ export class Connection {
   }
 
   private leadersPushed(body: ByteReader): void {
-    this.leaders = body.copyRest()
+    this.leadersBody = body.copyRest()
     this.isInCluster = true
-    if (!this.#options.discover) return
+    if (!this.mayDiscover && this.servers.count === 1) return
     // A page that can't load this part works on through its one broker.
     this.loadingCluster ??= import('./cluster/cluster.js').then(({ Cluster }) => {
       this.cluster = new Cluster(this)
     }, console.warn)
   }
 
+  /** Reads the last push Leaders. An import would give the part for clusters a copy of the reader's code. */
+  leaders(): ByteReader | undefined {
+    return this.leadersBody && new ByteReader(this.leadersBody)
+  }
+
   /** Opens a connection to another broker, with the same credentials. */
-  openAnother(server: string, signal: AbortSignal): Promise<Connection> {
+  openAnother(
+    server: string,
+    signal: AbortSignal,
+    credentials?: Pick<ConnectionOptions, 'token'>,
+  ): Promise<Connection> {
     const alone = { servers: [server], discover: false, waitForBroker: false, onStateChange: undefined }
-    return Connection.open({ ...this.#options, ...alone }, signal)
+    return Connection.open({ ...this.#options, ...alone, ...credentials }, signal)
   }
 
   /** Gives up this broker, or the attempt to reach it, and connects to another at once. */
   moveTo(address: ServerAddress, reason: StreamBusError): void {
     this.drop(reason)
     this.servers.tryNext(address)
-    if (this.session.state === 'offline') this.connect()
+    if (this.session.state !== 'offline') return
+    this.connect()
+    // The cluster watches this attempt, and knows better than the list which broker to try next.
+    clearTimeout(this.raceTimer)
   }
 
   private startTimer(): void {
@@ -208,7 +231,7 @@ export class Connection {
 
   /** Of the broker that is connected, or was last, or is tried now. */
   get address(): ServerAddress {
-    return this.link?.address ?? this.servers.current
+    return this.links[0]?.address ?? this.servers.current
   }
 
   /** For people. */
@@ -225,6 +248,19 @@ export class Connection {
 
   get isReady(): boolean {
     return this.session.state === 'ready'
+  }
+
+  /** An answer is due. */
+  get isWaiting(): boolean {
+    return this.session.isWaiting
+  }
+
+  get isSubscribed(): boolean {
+    return this.subscriptions.size > 0
+  }
+
+  get mayDiscover(): boolean | undefined {
+    return this.#options.discover
   }
 
   get clientName(): string {
@@ -261,6 +297,7 @@ export class Connection {
   /** Registers who gets a subscription's deliveries; returns its id. */
   addSubscription(handler: DeliveryHandler): number {
     const subscriptionId = this.nextSubscriptionId++
+    this.deliveryCount++
     this.subscriptions.set(subscriptionId, handler)
     return subscriptionId
   }
@@ -271,20 +308,46 @@ export class Connection {
 
   private connect(): void {
     this.session.connecting()
-    this.leaders = undefined
-    const link: Link = new Link(this.servers.current, this.#options, {
+    this.leadersBody = undefined
+    this.dial()
+  }
+
+  /** Starts an attempt at the current server, and later at the next. A slow attempt goes on, and may still win. */
+  private dial(): void {
+    const { servers } = this
+    this.raceTimer = setTimeout(() => {
+      // Without a timer, each server gets one attempt.
+      if (this.timer === undefined && servers.failureCount + this.links.length >= servers.count) return
+      servers.advance()
+      this.dial()
+    }, nextServerAfterMs)
+    if (this.links.some(({ address }) => address === servers.current)) return
+    const link: Link = new Link(servers.current, this.#options, {
       opened: (token) => {
+        this.dropLinks(link)
         this.session.opened(Date.now(), token)
         this.flush()
       },
       received: (frame) => this.received(frame),
-      ended: (error) => this.ended(error),
+      ended: (error) => {
+        if (this.links.length === 1) return this.drop(error)
+        this.links = this.links.filter((other) => other !== link)
+        servers.notReached(error)
+        if (this.hello === undefined && this.timer !== undefined) this.stillWaiting()
+      },
     })
-    this.link = link
+    this.links.push(link)
     link.start()
   }
 
+  private dropLinks(kept?: Link): void {
+    clearTimeout(this.raceTimer)
+    for (const link of this.links) if (link !== kept) link.drop()
+    this.links = kept === undefined ? [] : [kept]
+  }
+
   private received(frame: Uint8Array): void {
+    this.frameCount++
     try {
       this.session.received(frame)
     } catch (error) {
@@ -292,15 +355,10 @@ export class Connection {
     }
   }
 
-  /** Ends the connection from this side; it is opened again later. */
+  /** Ends the connection, or takes note that it has ended. It is opened again later. */
   private drop(error: StreamBusError): void {
-    if (this.link === undefined) return
-    this.link.drop()
-    this.ended(error)
-  }
-
-  private ended(error: StreamBusError): void {
-    this.link = undefined
+    if (this.links.length === 0) return
+    this.dropLinks()
     this.unansweredSends = []
     const reason = this.session.disconnected(error, Date.now(), Math.random())
     this.servers.notReached(reason)
@@ -324,9 +382,9 @@ export class Connection {
   }
 
   private ready(_hello: HelloResponse, isOtherCluster: boolean): void {
-    this.isInCluster = this.leaders !== undefined
+    this.isInCluster = this.leadersBody !== undefined
     this.servers.reached()
-    this.link?.established()
+    this.links[0]?.established()
     const waiters = [...this.waiters]
     this.waiters.clear()
     for (const waiter of waiters) waiter.resolve()
@@ -372,7 +430,7 @@ export class Connection {
 
   /** Sends what was written; called by itself at the end of the turn. */
   flush(): void {
-    const { link } = this
+    const link = this.links[0]
     if (link === undefined || !link.isOpen) return
     const frame = this.session.takeFrame()
     if (frame === undefined) return
@@ -510,8 +568,8 @@ export class Connection {
     this.session.close(closedError())
     this.cluster?.close()
     this.failWaiters(closedError())
-    this.link?.close()
-    this.link = undefined
+    this.links.shift()?.close()
+    this.dropLinks()
   }
 }
 

@@ -75,6 +75,10 @@ export class ServerList {
     this.errors = [...this.errors, error].slice(-this.count)
   }
 
+  get failureCount(): number {
+    return this.errors.length
+  }
+
   /** Whether each has been tried since one was last reached. */
   get isExhausted(): boolean {
     return this.errors.length === this.count

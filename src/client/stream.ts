@@ -2,6 +2,7 @@
  * The public face of streams. The work is done in streams/, which pages load when they first use a stream.
  * Runs on: main thread of clients, browsers. Touches: nothing by itself.
  */
+import { checkCallOptions, checkOptions } from './check-options.js'
 import type { CallOptions } from './connection.js'
 import { loadPart } from './load-part.js'
 import type { Platform } from './platform/platform.js'
@@ -28,7 +29,8 @@ export class StreamClient {
   constructor(platform: Platform, options: string | StreamClientOptions = {}, knownServer?: () => string) {
     this.#load = () =>
       (this.#loading ??= loadPart(import('./streams/streams.js')).then(
-        ({ Streams }) => (this.#streams = new Streams(platform, options, knownServer)),
+        ({ Streams }) =>
+          (this.#streams = new Streams(platform, { checkOptions, checkCallOptions }, options, knownServer)),
       ))
   }
 

@@ -1,5 +1,5 @@
 /**
- * The stream client on three broker processes, while the one that it talks to is killed.
+ * The stream client on three broker processes, while the one that it talks to is killed or falls silent.
  * Runs on: the test process, three broker processes.
  */
 import { resolve } from 'node:path'
@@ -8,6 +8,7 @@ import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
 import { connect, streamClient } from '../../src/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { collect, numbers } from '../support/stream-client-tools.js'
+import { TcpProxy } from '../support/tcp-proxy.js'
 
 describe('the client in a cluster', () => {
   it('continues its streams and live maps on another broker, and loses or repeats nothing', async () => {
@@ -43,6 +44,33 @@ describe('the client in a cluster', () => {
       expect(await counts.get('jobs/1')).to.equal(seen[1]!.length)
     } finally {
       await Promise.allSettled(clients.map((client) => client.close()))
+      await cluster.close()
+    }
+  })
+
+  it('leaves a broker that is silent to it alone, and says why', async () => {
+    const cluster = await LocalCluster.start({ program: [resolve('bin/streambus.js')] })
+    const proxy = await TcpProxy.start(cluster.brokers[0]!.port)
+    const servers = [proxy.address, ...cluster.servers.slice(1)]
+    const transports = ['websocket', 'http'] as const
+    const reasons: string[] = []
+    const onStateChange = (_: string, error?: Error) => void (error && reasons.push(error.message))
+    const writers = transports.map((transport) => streamClient({ servers, transport, onStateChange }))
+    const readers = transports.map((transport) => streamClient({ servers, transport, onStateChange }))
+    try {
+      const streams = writers.map((writer, index) => writer.stream<number>(`jobs/${index}`))
+      for (const stream of streams) await stream.create().then(() => stream.append(0))
+      const seen = streams.map((): number[] => [])
+      const reads = readers.map((reader, index) => collect(reader.stream(`jobs/${index}`).read(), seen[index]))
+      await until('both are read', () => seen.every((items) => items.length === 1))
+      reasons.length = 0
+      proxy.freeze()
+      await Promise.all([...streams.map((stream) => stream.append(1).then(() => stream.close())), ...reads])
+      expect(seen).to.deep.equal([numbers(2), numbers(2)])
+      expect(reasons.filter((reason) => reason.includes('while another broker does'))).to.have.length(4)
+    } finally {
+      await Promise.allSettled([...writers, ...readers].map((client) => client.close()))
+      await proxy.stop()
       await cluster.close()
     }
   })

@@ -3,7 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: the client's connections.
  *
  * The client's own connection, its home, carries everything but record batches. Those go over lines to the leaders. One
- * line is always open, because only another broker can report that the home has frozen.
+ * line is always open, because only another broker's answers can show that the fault is the home's.
  */
 import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
@@ -22,7 +22,7 @@ export class Cluster {
     this.home = home
     this.lines = new Lines(home, () => this.changed())
     this.routes = new Routes(home, this.lines)
-    this.failover = new Failover(home, this.lines)
+    this.failover = new Failover(home, this.lines, this.routes)
     home.addUser({
       ready: (isOtherCluster) => {
         if (isOtherCluster) this.close()
@@ -31,9 +31,9 @@ export class Cluster {
       lost: () => this.changed(),
       refused: () => this.close(),
       tick: (nowMs) => {
-        this.lines.tick(nowMs)
+        this.lines.tick(nowMs, this.failover.lacksWitness(nowMs))
         this.routes.expire(nowMs)
-        this.failover.review()
+        this.failover.tick(nowMs)
       },
       pushed: (api) => {
         if (api === Api.Leaders) this.changed()
@@ -47,9 +47,9 @@ export class Cluster {
     return this.lines.advertisedUrls
   }
 
-  /** Of other brokers that have proved to belong to this cluster. */
+  /** Of other brokers that have proved to belong to this cluster, and are in touch with it. */
   get spareUrls(): string[] {
-    return this.lines.spares.map(({ connection }) => connection.address.url)
+    return this.lines.soundSpares.map(({ connection }) => connection.address.url)
   }
 
   private changed(): void {
@@ -70,6 +70,7 @@ export class Cluster {
 
   /** Closes all lines, and forgets the cluster. */
   close(): void {
+    this.failover.close()
     this.lines.close()
     this.routes.expire(Number.POSITIVE_INFINITY)
   }

@@ -1,83 +1,70 @@
 /**
- * Moves the client's home to another broker when its broker is gone, frozen, or cut off from the others.
+ * Leaves brokers that are gone, silent, or cut off from the others: closes the lines to them, and moves the home.
  * Runs on: main thread of clients, browsers. Touches: the client's connections.
- *
- * Silence alone is no reason to move: on a slow network one frame can take seconds, from every broker.
  */
+import { BrokerChoice } from '../../../native-free-core/client/broker-choice.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
-import { delay } from '../waiter.js'
-import type { BrokerView, Lines } from './lines.js'
+import type { Lines } from './lines.js'
+import { Liveness } from './liveness.js'
+import type { Routes } from './routes.js'
 
-/** How long a suspicion must last. Brokers learn of an election at slightly different times. */
-const graceMs = 300
-const pingTimeoutMs = 1000
-const pauseAfterMoveMs = 100
 /** The client and its cluster. All others are producers and consumers. */
 const standingUsers = 2
+/** So that a broker that answers on its line, but takes no new connection, isn't tried in a tight loop. */
+const pauseAfterMoveMs = 100
 
 export class Failover {
   private readonly home: Connection
   private readonly lines: Lines
-  private isChecking = false
-  private hasHomeAnswered = false
-  private movedTo: { readonly brokerId: number; readonly address: Connection['address'] } | undefined
+  private readonly routes: Routes
+  private readonly liveness: Liveness
+  private readonly choice = new BrokerChoice()
+  private movedTo: Connection['address'] | undefined
+  private movedAtMs = 0
 
-  constructor(home: Connection, lines: Lines) {
+  constructor(home: Connection, lines: Lines, routes: Routes) {
     this.home = home
     this.lines = lines
+    this.routes = routes
+    // Not in the middle of the frame that brought the answer.
+    this.liveness = new Liveness(home, lines, () => queueMicrotask(() => this.review(Date.now())))
   }
 
-  review(): void {
-    if (this.isChecking) return
-    this.hasHomeAnswered = false
-    if (this.betterBrokers().length === 0) return
-    this.isChecking = true
-    void this.check().finally(() => {
-      this.isChecking = false
+  lacksWitness(nowMs: number): boolean {
+    return this.liveness.lacksWitness(nowMs)
+  }
+
+  tick(nowMs: number): void {
+    this.liveness.tick(nowMs, this.choice.targetId)
+    for (const { isSilent, line, connection } of this.lines.views) {
+      if (isSilent && !this.routes.hasUnsafeBatches(connection)) line?.close()
+    }
+    this.review(nowMs)
+  }
+
+  private review(nowMs: number): void {
+    const { home, lines, liveness } = this
+    if (home.isReady || home.address !== this.movedTo) this.choice.targetId = undefined
+    // A broker that pushes nothing is used like one on its own.
+    if (home.isReady ? lines.homeView === undefined : home.state !== 'lost') return
+    if (Math.abs(nowMs - this.movedAtMs) < pauseAfterMoveMs) return
+    const choice = this.choice.step(nowMs, {
+      home: lines.homeView,
+      spares: lines.spares,
+      needsRecords: home.userCount > standingUsers,
+      hasUnsafeBatches: this.routes.hasUnsafeBatches(home),
+      aliveAtMs: (spare) => liveness.aliveAtMs(spare),
     })
+    if (choice.kind === 'ping') for (const spare of choice.spares) liveness.ping(spare, nowMs)
+    if (choice.kind !== 'move') return
+    const reason = new StreamBusError('NETWORK_EXCEPTION', `the broker at ${home.address.text} ${choice.reason}`)
+    this.movedTo = choice.to.connection.address
+    this.movedAtMs = nowMs
+    home.moveTo(this.movedTo, reason)
   }
 
-  private betterBrokers(): BrokerView[] {
-    return this.lines.spares.filter((spare) => this.reasonToPrefer(spare) !== undefined)
-  }
-
-  private reasonToPrefer({ unreachable, isInSync }: BrokerView): string | undefined {
-    const { home, movedTo } = this
-    if (!home.isReady) {
-      const isOnItsWay = movedTo?.address === home.address && !unreachable.includes(movedTo.brokerId)
-      return isOnItsWay ? undefined : "can't be reached"
-    }
-    if (!this.hasHomeAnswered && unreachable.includes(home.hello!.brokerId)) {
-      return 'answers neither this client nor another broker'
-    }
-    // An operator may want to ask this very broker what is wrong with it.
-    const needsRecords = home.userCount > standingUsers
-    return needsRecords && isInSync && this.lines.homeView?.isInSync === false ? 'is behind its cluster' : undefined
-  }
-
-  /** Never rejects. */
-  private async check(): Promise<void> {
-    const { home } = this
-    if (home.isReady) {
-      ping(home).then(() => (this.hasHomeAnswered = true), ignore)
-      await delay(graceMs)
-    }
-    // The spare may be the one that is frozen, and its last push out of date.
-    const answered = await Promise.any(this.betterBrokers().map(({ connection }) => ping(connection))).catch(ignore)
-    const spare = this.betterBrokers().find(({ connection }) => connection === answered)
-    if (spare === undefined) return
-    const reason = `the broker at ${home.address.text} ${this.reasonToPrefer(spare)}`
-    this.movedTo = { brokerId: spare.brokerId, address: spare.connection.address }
-    home.moveTo(this.movedTo.address, new StreamBusError('NETWORK_EXCEPTION', reason))
-    await delay(pauseAfterMoveMs)
+  close(): void {
+    this.liveness.close()
   }
 }
-
-function ping(connection: Connection): Promise<Connection> {
-  const call = { api: Api.Ping, write: ignore, read: () => connection, isRepeatable: false }
-  return connection.request(call, { signal: AbortSignal.timeout(pingTimeoutMs) })
-}
-
-function ignore(): void {}

@@ -19,6 +19,7 @@ export class Line {
   private failureCount = 0
   private failedAtMs = 0
   private neededAtMs = 0
+  private openedAtMs = 0
   private hasWorked = false
   private readonly jitter = Math.random()
 
@@ -49,6 +50,7 @@ export class Line {
       return connection?.close()
     }
     this.connection = connection
+    this.openedAtMs = Date.now()
     this.hasWorked = true
     this.failureCount = 0
     connection.addUser({
@@ -69,6 +71,11 @@ export class Line {
 
   closeUnlessNeededSince(timeMs: number): void {
     if (this.neededAtMs < timeMs) this.close()
+  }
+
+  /** Leaves it open while answers are due. */
+  closeIfOpenedBefore(timeMs: number): void {
+    if (this.openedAtMs < timeMs && this.connection?.isWaiting === false) this.close()
   }
 
   close(): void {

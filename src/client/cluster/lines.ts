@@ -2,21 +2,21 @@
  * The connections of a client to the brokers of its cluster, and what each broker has pushed last.
  * Runs on: main thread of clients, browsers. Touches: its lines.
  */
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
+import { accuserCount, Fitness, fitnessOf, type KnownBroker } from '../../../native-free-core/client/broker-choice.js'
 import { type LeadersPush, readLeadersPush } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { advertisedAddress } from './advertised-address.js'
 import { Line } from './line.js'
 
 /** The cluster as one connected broker sees it. */
-export interface BrokerView extends LeadersPush {
-  readonly brokerId: number
+export interface BrokerView extends LeadersPush, KnownBroker {
   readonly connection: Connection
   /** Undefined: the connection is the home. */
   readonly line: Line | undefined
 }
 
 const idleLineMs = 60_000
+const misledLineMs = 10_000
 /** Between two addresses in the search for a spare. Also before the first: short programs need none. */
 const searchPauseMs = 200
 
@@ -28,6 +28,7 @@ export class Lines {
   private readonly byUrl = new Map<string, Line>()
   /** By broker id. They are kept while no broker is connected. */
   private advertised = new Map<number, string>()
+  private silentIds: readonly number[] = []
   private searchedAtMs = Date.now()
 
   constructor(home: Connection, onChange: () => void) {
@@ -49,13 +50,25 @@ export class Lines {
     return this.views.filter(({ brokerId }) => brokerId !== homeId)
   }
 
+  /** Those of the spares that nothing speaks against, except that their copies may be behind. */
+  get soundSpares(): BrokerView[] {
+    return this.spares.filter((spare) => fitnessOf(spare, this.views) >= Fitness.behind)
+  }
+
+  /** Names the brokers that this client can't reach, although it is connected to them. */
+  setSilent(brokerIds: readonly number[]): void {
+    if (brokerIds.join() === this.silentIds.join()) return
+    this.silentIds = brokerIds
+    this.onChange()
+  }
+
   /** Call it when a connection has come or gone, and after each push. */
   refresh(): void {
     const { home } = this
-    const ofHome = viewOf(home, undefined)
-    const ofLines = Array.from(this.byUrl.values(), (line) => viewOf(line.connection, line))
+    const ofHome = viewOf(home, undefined, this.silentIds)
+    const ofLines = Array.from(this.byUrl.values(), (line) => viewOf(line.connection, line, this.silentIds))
     this.views = [ofHome, ...ofLines].filter((view): view is BrokerView => view?.connection.isReady === true)
-    if (ofHome === undefined) return
+    if (ofHome === undefined || !home.mayDiscover) return
     this.advertised = new Map()
     for (const broker of ofHome.brokers) {
       const address = advertisedAddress(broker, home.servers.addresses)
@@ -63,11 +76,15 @@ export class Lines {
     }
   }
 
-  /** Undefined: it is not connected yet. */
+  /** Undefined: it is not connected yet, or silent. */
   reach(brokerId: number, nowMs: number): BrokerView | undefined {
-    for (const view of this.views) if (view.brokerId === brokerId) return view
+    for (const view of this.views) if (view.brokerId === brokerId) return view.isSilent ? undefined : view
     const url = this.advertised.get(brokerId)
-    if (url !== undefined) this.lineTo(url).need(nowMs)
+    if (url === undefined) return undefined
+    const line = this.lineTo(url)
+    // If it is connected, then to another broker. The name may lead to the right one by now.
+    line.closeIfOpenedBefore(nowMs - misledLineMs)
+    line.need(nowMs)
     return undefined
   }
 
@@ -77,10 +94,10 @@ export class Lines {
     return line
   }
 
-  tick(nowMs: number): void {
+  tick(nowMs: number, lacksWitness: boolean): void {
     const given = this.home.servers.addresses.map(({ url }) => url)
     const urls = new Set([...this.advertisedUrls, ...given])
-    if (this.home.isReady) this.keepSpare(urls, nowMs)
+    if (this.home.isReady) this.keepSpares(urls, lacksWitness, nowMs)
     else for (const url of urls) this.lineTo(url).need(nowMs)
     for (const [url, line] of this.byUrl) {
       line.closeUnlessNeededSince(nowMs - idleLineMs)
@@ -90,12 +107,14 @@ export class Lines {
     }
   }
 
-  private keepSpare(urls: ReadonlySet<string>, nowMs: number): void {
+  private keepSpares(urls: ReadonlySet<string>, lacksWitness: boolean, nowMs: number): void {
     const { homeView } = this
     if (homeView === undefined) return
-    const spare = this.spares.find(({ brokerId }) => !homeView.unreachable.includes(brokerId))
-    if (spare !== undefined) return void spare.line!.need(nowMs)
-    if (nowMs - this.searchedAtMs < searchPauseMs) return
+    // One broker's word against the home may be a broken link. A second one decides.
+    const wantedCount = lacksWitness || accuserCount(homeView.brokerId, this.views) > 0 ? 2 : 1
+    const kept = this.soundSpares.slice(0, wantedCount)
+    for (const { line } of kept) line!.need(nowMs)
+    if (kept.length === wantedCount || nowMs - this.searchedAtMs < searchPauseMs) return
     this.searchedAtMs = nowMs
     const own = [this.home.address.url, this.advertised.get(homeView.brokerId)]
     const others = [...urls].filter((url) => !own.includes(url))
@@ -111,11 +130,17 @@ export class Lines {
   }
 }
 
-function viewOf(connection: Connection | undefined, line: Line | undefined): BrokerView | undefined {
-  if (connection?.leaders === undefined) return undefined
+function viewOf(
+  connection: Connection | undefined,
+  line: Line | undefined,
+  silentIds: readonly number[],
+): BrokerView | undefined {
+  const body = connection?.leaders()
+  if (connection === undefined || body === undefined) return undefined
   try {
-    const push = readLeadersPush(new ByteReader(connection.leaders))
-    return { ...push, brokerId: connection.hello!.brokerId, connection, line }
+    const push = readLeadersPush(body)
+    const { brokerId } = connection.hello!
+    return { ...push, brokerId, isSilent: silentIds.includes(brokerId), connection, line }
   } catch {
     // The push is only a hint. Without it, this broker is used like one on its own.
     return undefined

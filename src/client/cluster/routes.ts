@@ -5,6 +5,7 @@
  * A partition's batches in flight are all on one connection, so none overtakes another. Before it takes another, they
  * are answered or given up. Those given up are sent again with their sequence numbers, and late answers don't count.
  */
+import { fitnessOf } from '../../../native-free-core/client/broker-choice.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import type { SenderOptions, Slot } from '../batch-sender.js'
 import type { Connection } from '../connection.js'
@@ -34,6 +35,8 @@ export class Routes {
   private readonly lines: Lines
   private readonly locations: Locations
   private readonly routes = new WeakMap<Slot, Route>()
+  /** A connection's `frameCount` when a producer that is not idempotent last had batches for it. */
+  private readonly unsafeAt = new WeakMap<Connection, number>()
   private readonly rerouted = new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'the way to the leader has changed')
   /** By set id. */
   private leads: (Lead | undefined)[] = []
@@ -45,11 +48,13 @@ export class Routes {
     this.locations = new Locations(home)
   }
 
-  /** Believes the highest term that any connected broker names a leader for. */
+  /** Believes the highest term that any connected broker names a leader for. The fittest of them is the witness. */
   refresh(): void {
     this.leads = []
     this.placementVersion = this.lines.homeView?.placementVersion ?? 0
-    for (const witness of this.lines.views) {
+    const { views } = this.lines
+    const heard = views.filter(({ isSilent }) => !isSilent)
+    for (const witness of heard.sort((a, b) => fitnessOf(b, views) - fitnessOf(a, views))) {
       for (const [setId, { leader, term }] of witness.sets.entries()) {
         if (leader >= 0 && term > (this.leads[setId]?.term ?? -1)) this.leads[setId] = { leader, term, witness }
       }
@@ -57,7 +62,21 @@ export class Routes {
   }
 
   /** Undefined: the slot must wait for the answers to its batches in flight. */
-  choose(slot: Slot, { acks, isIdempotent }: SenderOptions, nowMs: number): Connection | undefined {
+  choose(slot: Slot, options: SenderOptions, nowMs: number): Connection | undefined {
+    const chosen = this.connectionOf(slot, options, nowMs)
+    if (!options.isIdempotent && !slot.producer.isIdle) {
+      const used = chosen ?? slot.connection
+      this.unsafeAt.set(used, used.frameCount)
+    }
+    return chosen
+  }
+
+  /** Batches without sequence numbers may be on their way over it. They could still arrive after it is given up. */
+  hasUnsafeBatches(connection: Connection): boolean {
+    return this.unsafeAt.get(connection) === connection.frameCount
+  }
+
+  private connectionOf(slot: Slot, { acks, isIdempotent }: SenderOptions, nowMs: number): Connection | undefined {
     // Without answers there is no moment at which another connection could be taken in order.
     if (acks === 0) return this.home
     const lead = this.leadOf(slot, nowMs)

@@ -66,6 +66,12 @@ const firstRetryMs = 100
 const maxRetryMs = 2000
 /** So many unanswered heartbeats of each member mean that the connection is dead. */
 const maxUnanswered = 3
+/** With another broker at hand, an answer may take this long. Each miss doubles it, for the sake of slow networks. */
+const firstPatienceMs = 1500
+/** So many refused heartbeats of each member in a row mean that the broker can't reach the coordinator. */
+const maxRefused = 2
+/** The flag `error` of a frame's first message. */
+const errorFlag = { position: 7, bit: 2 }
 
 /** The connection to one broker, for all members there. */
 class Line {
@@ -76,7 +82,10 @@ class Line {
   private opening: Opening | undefined
   private socket: PacemakerSocket | undefined
   private timer: ReturnType<typeof setTimeout> | undefined
+  private answerTimer: ReturnType<typeof setTimeout> | undefined
   private retryMs = firstRetryMs
+  private patienceMs = firstPatienceMs
+  private refusedCount = 0
   private spares: readonly string[] = []
   private failureCount = 0
   /** Answers to the opening that are missing; the broker takes heartbeats after them. */
@@ -100,12 +109,14 @@ class Line {
 
   setSpares(urls: readonly string[]): void {
     this.spares = urls
+    this.awaitAnswer()
   }
 
   private connect(): void {
     const { frame, answerCount } = this.opening!
     this.missingAnswers = answerCount
     this.unanswered = []
+    this.refusedCount = 0
     const urls = [this.address!.url, ...this.spares]
     const address = { ...this.address!, url: urls[this.failureCount % urls.length]! }
     const socket = this.openSocket(address, {
@@ -114,25 +125,51 @@ class Line {
       ended: () => this.connectLater(),
     })
     this.socket = socket
+    this.awaitAnswer()
+  }
+
+  private awaitAnswer(): void {
+    const isDue = this.socket !== undefined && (this.missingAnswers > 0 || this.unanswered.length > 0)
+    if (!isDue || this.spares.length === 0) return
+    this.answerTimer ??= setTimeout(() => {
+      this.patienceMs = Math.min(4 * firstPatienceMs, 2 * this.patienceMs)
+      this.connectLater()
+    }, this.patienceMs)
+  }
+
+  private stopWaiting(): void {
+    clearTimeout(this.answerTimer)
+    this.answerTimer = undefined
   }
 
   private connectLater(): void {
-    this.socket = undefined
+    this.close()
     this.failureCount++
     this.timer = setTimeout(() => this.connect(), this.retryMs * (0.5 + Math.random() / 2))
     this.retryMs = Math.min(maxRetryMs, this.retryMs * 2)
   }
 
   private received(frame: Uint8Array): void {
+    this.stopWaiting()
     const wasOpening = this.missingAnswers > 0
     if (wasOpening) this.missingAnswers -= messagesIn(frame)
-    if (wasOpening && this.missingAnswers <= 0) {
-      this.retryMs = firstRetryMs
-      for (const beat of this.beats.values()) this.send(beat)
-    }
+    if (wasOpening && this.missingAnswers <= 0) for (const beat of this.beats.values()) this.send(beat)
     const askedAtMs = this.unanswered[0] ?? 0
     if (!wasOpening) this.unanswered.splice(0, messagesIn(frame))
     this.onFrame(frame, askedAtMs)
+    if (!wasOpening) this.judge(frame)
+    this.awaitAnswer()
+  }
+
+  private judge(answers: Uint8Array): void {
+    if (((answers[errorFlag.position] ?? 0) & errorFlag.bit) === 0) {
+      this.refusedCount = 0
+      this.retryMs = firstRetryMs
+      this.patienceMs = firstPatienceMs
+      return
+    }
+    this.refusedCount += messagesIn(answers)
+    if (this.spares.length > 0 && this.refusedCount >= maxRefused * this.beats.size) this.connectLater()
   }
 
   send({ frame, progressAtMs }: Beat): void {
@@ -140,17 +177,16 @@ class Line {
     if (socket === undefined || this.missingAnswers > 0) return
     // With another broker at hand, it does not wait until the session is over.
     const mostUnanswered = this.spares.length > 0 ? 1 : maxUnanswered
-    if (this.unanswered.push(Date.now()) > mostUnanswered * this.beats.size) {
-      socket.close()
-      return this.connectLater()
-    }
+    if (this.unanswered.push(Date.now()) > mostUnanswered * this.beats.size) return this.connectLater()
     const idleMs = progressAtMs === undefined ? 0 : performance.now() - progressAtMs
     new DataView(frame.buffer, frame.byteOffset).setUint32(frame.length - 4, Math.min(idleMs, 0xffffffff))
     socket.send(frame)
+    this.awaitAnswer()
   }
 
   close(): void {
     clearTimeout(this.timer)
+    this.stopWaiting()
     this.socket?.close()
     this.socket = undefined
   }

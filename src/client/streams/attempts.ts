@@ -5,8 +5,10 @@
 import { backoffMs, reconnectBackoff } from '../../../native-free-core/client/backoff.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { joinBytes, type TunnelHeaders } from '../../../native-free-core/protocol/tunnel-frame.js'
+import type * as checks from '../check-options.js'
 import type { Platform } from '../platform/platform.js'
 import { delay } from '../waiter.js'
+import type { BrokerWatch } from './broker-watch.js'
 import type { Brokers } from './brokers.js'
 import type { Answer, CarriedRequest, Carrier } from './carriers/carrier.js'
 import { slowestBytesPerSecond } from './carriers/tunnel.js'
@@ -23,9 +25,12 @@ export interface StreamProducer {
 export interface Endpoint {
   /** Unknown options are errors. */
   readonly isStrict?: boolean | undefined
+  /** Pages have them already, so this part doesn't import them. */
+  readonly checks: Pick<typeof checks, 'checkOptions' | 'checkCallOptions'>
   readonly platform: Pick<Platform, 'prepare' | 'causeOf'>
   readonly carrier: Carrier
   readonly brokers: Brokers
+  readonly watch: BrokerWatch
   readonly credentials: Credentials
   /** The encoded path of the stream's URL. */
   readonly path: string
@@ -94,7 +99,7 @@ export class Attempts {
 
   /** One attempt, which lasts until the scope ends. */
   async send({ query = '', headers = {}, ...rest }: StreamRequest, scope: Scope): Promise<Answer> {
-    const { platform, carrier, brokers, credentials, path } = this.endpoint
+    const { platform, carrier, brokers, watch, credentials, path } = this.endpoint
     await platform.prepare()
     this.server = brokers.current
     const token = await scope.wait(credentials.get())
@@ -102,7 +107,9 @@ export class Attempts {
     const request = { ...rest, server: this.server, target: path + query, headers, token }
     const uploadMs = (1000 * (rest.body?.length ?? 0)) / slowestBytesPerSecond
     const leftMs = Math.max(1000, this.deadlineMs - performance.now())
+    const heard = watch.add(request, scope)
     const answer = await scope.wait(carrier.send(request, scope.signal), Math.min(leftMs, answerTimeoutMs + uploadMs))
+    if (answer.status < 500) heard()
     if (answer.status >= 300) {
       const error = errorOf(new TextDecoder().decode(await bodyOf(answer, scope)), answer)
       if (refusalOf(error) !== undefined && !error.retriable) brokers.answered(answer.transport)
@@ -111,12 +118,18 @@ export class Attempts {
     brokers.answered(answer.transport)
     credentials.accepted(token, Number(answer.headers['credential-expires-in']))
     this.refusedTokens = 0
-    return answer
+    const read = async (): Promise<Uint8Array | undefined> => {
+      const piece = await answer.read()
+      heard()
+      return piece
+    }
+    return { ...answer, read }
   }
 
   /** The next failure is a new one, and gets the shortest pause. */
   progressed(): void {
     this.failures = 0
+    this.endpoint.watch.progressed()
   }
 
   /** Resolves when it is time for the next attempt. Throws if there won't be one. */
@@ -135,7 +148,9 @@ export class Attempts {
     if (!error.retriable || status === 404) throw error
     this.isInDoubt = true
     brokers.failed(this.server, error)
-    const pauseMs = backoffMs(this.failures++, reconnectBackoff, Math.random())
+    // Only a whole round of the brokers without success makes the pause longer.
+    const round = Math.floor(this.failures++ / (1 + brokers.othersThan(brokers.current).length))
+    const pauseMs = backoffMs(round, reconnectBackoff, Math.random())
     if (performance.now() + pauseMs >= this.deadlineMs) throw error
     await this.pause(pauseMs)
   }

@@ -6,9 +6,14 @@ import { StreamBusError } from '../../../native-free-core/errors/streambus-error
 import { defaultServer, parseServerAddress } from '../server-address.js'
 import type { StreamClientOptions, StreamTransport } from '../stream-types.js'
 
+/** How long a broker that was silent is left out of the turns. Each attempt there could cost seconds. */
+const avoidMs = 10_000
+
 export class Brokers {
   transport: StreamTransport | undefined
   current: string
+  readonly mayHaveOthers: boolean
+  private avoided = { server: '', witness: '', untilMs: 0 }
   private readonly list: () => readonly string[]
   private readonly onStateChange: StreamClientOptions['onStateChange']
   private state: StreamTransport | 'lost' | undefined
@@ -25,7 +30,17 @@ export class Brokers {
     const given = (servers ?? [server ?? defaultServer]).map(urlOf)
     this.list = () => [...new Set(knownServer === undefined ? given : [urlOf(knownServer()), ...given])]
     this.current = this.list()[0]!
+    this.mayHaveOthers = knownServer !== undefined || given.length > 1
     this.onStateChange = onStateChange
+  }
+
+  othersThan(server: string): string[] {
+    return this.list().filter((other) => other !== server)
+  }
+
+  /** The requests to `server` are about to fail, and `witness` has just answered. */
+  avoid(server: string, witness: string): void {
+    this.avoided = { server, witness, untilMs: performance.now() + avoidMs }
   }
 
   answered(transport: StreamTransport): void {
@@ -36,8 +51,10 @@ export class Brokers {
   /** Many requests fail together when a broker dies. Only the first of them moves on. */
   failed(server: string, error: StreamBusError): void {
     if (server !== this.current) return
-    const list = this.list()
-    this.current = list[(list.indexOf(server) + 1) % list.length]!
+    const avoided = performance.now() < this.avoided.untilMs ? this.avoided : undefined
+    const list = this.list().filter((one) => one !== avoided?.server)
+    this.current =
+      server === avoided?.server ? avoided.witness : (list[(list.indexOf(server) + 1) % list.length] ?? server)
     this.report('lost', error)
   }
 

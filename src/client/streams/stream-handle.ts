@@ -2,7 +2,7 @@
  * The calls on one stream. ../stream.ts documents them.
  * Runs on: main thread of clients, browsers. Touches: the endpoint.
  */
-import { checkCallOptions, checkOptions, type OptionNames } from '../check-options.js'
+import type { OptionNames } from '../check-options.js'
 import type { CallOptions } from '../connection.js'
 import type { CreateStreamOptions, PipeOptions, ReadStreamOptions, StreamChunk, StreamInfo } from '../stream-types.js'
 import { Appender } from './appender.js'
@@ -34,7 +34,7 @@ export class StreamHandle<Item> {
   }
 
   create(options: CreateStreamOptions = {}): Promise<StreamInfo> {
-    checkOptions('create()', options, createNames, this.endpoint.isStrict)
+    this.endpoint.checks.checkOptions('create()', options, createNames, this.endpoint.isStrict)
     const { ttlSeconds, signal } = options
     const ttl = ttlSeconds === undefined ? {} : { 'stream-ttl': String(Number(ttlSeconds)) }
     return this.write({ method: 'PUT', headers: { 'content-type': this.contentType, ...ttl } }, { signal })
@@ -50,7 +50,7 @@ export class StreamHandle<Item> {
   }
 
   pipeFrom(source: Source, options: PipeOptions = {}): Promise<'finished' | 'stopped'> {
-    checkOptions('pipeFrom()', options, pipeNames, this.endpoint.isStrict)
+    this.endpoint.checks.checkOptions('pipeFrom()', options, pipeNames, this.endpoint.isStrict)
     const { keepOpen, signal } = options
     const finish = () => (keepOpen ? undefined : this.close({ signal }))
     return this.track(
@@ -67,7 +67,7 @@ export class StreamHandle<Item> {
   }
 
   async *chunks(options: ReadStreamOptions = {}): AsyncGenerator<StreamChunk<Item>, void, undefined> {
-    checkOptions('read()', options, readNames, this.endpoint.isStrict)
+    this.endpoint.checks.checkOptions('read()', options, readNames, this.endpoint.isStrict)
     const { closing } = this.endpoint
     closing.throwIfAborted()
     const scope = new Scope(options.signal, closing)
@@ -127,7 +127,7 @@ export class StreamHandle<Item> {
   }
 
   private async ask(request: StreamRequest, options: CallOptions): Promise<StreamInfo> {
-    checkCallOptions(options, this.endpoint.isStrict)
+    this.endpoint.checks.checkCallOptions(options, this.endpoint.isStrict)
     return infoOf((await new Attempts(this.endpoint, options.signal).complete(request)).headers)
   }
 }

@@ -4,11 +4,12 @@
  */
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { tunnelSubprotocol } from '../../../native-free-core/protocol/tunnel-frame.js'
-import { checkOptions, type OptionNames } from '../check-options.js'
+import type { OptionNames } from '../check-options.js'
 import type { Token } from '../link.js'
 import type { Platform } from '../platform/platform.js'
 import type { StreamClientOptions, StreamOptions, StreamTransport } from '../stream-types.js'
 import type { Endpoint, StreamProducer } from './attempts.js'
+import { BrokerWatch } from './broker-watch.js'
 import { Brokers } from './brokers.js'
 import type { Carrier } from './carriers/carrier.js'
 import { DirectCarrier } from './carriers/direct-carrier.js'
@@ -42,16 +43,26 @@ export class Streams {
   private readonly closing = new Scope()
   private readonly closed = new Scope()
 
-  constructor(platform: Platform, given: string | StreamClientOptions, knownServer?: () => string) {
+  constructor(
+    platform: Platform,
+    checks: Endpoint['checks'],
+    given: string | StreamClientOptions,
+    knownServer?: () => string,
+  ) {
     const options = typeof given === 'string' ? { server: given } : given
-    checkOptions('streamClient()', options, clientNames, options?.strict)
+    checks.checkOptions('streamClient()', options, clientNames, options?.strict)
     platform.checkTls?.(options.tls, options.strict)
     this.#token = options.token
+    const brokers = new Brokers(options, knownServer)
+    const carrier = carrierFor(platform, options)
+    const newCarrier = () => directCarrier(platform, options, brokers.transport === 'http' ? 'http' : onlyOf(options))
     this.shared = {
       platform,
+      checks,
       isStrict: options.strict,
-      brokers: new Brokers(options, knownServer),
-      carrier: carrierFor(platform, options),
+      brokers,
+      carrier,
+      watch: new BrokerWatch(brokers, carrier, newCarrier),
       timeoutMs: options.requestTimeoutMs ?? 30_000,
       closing: this.closing.signal,
       closed: this.closed.signal,
@@ -63,7 +74,7 @@ export class Streams {
   }
 
   open<Item>(path: string, options: StreamOptions): StreamHandle<Item> {
-    checkOptions('stream()', options, streamNames, this.shared.isStrict)
+    this.shared.checks.checkOptions('stream()', options, streamNames, this.shared.isStrict)
     const { topic, contentType = 'application/json', token = this.#token } = options
     if (!/^[ -~]{1,256}$/.test(contentType)) throw new StreamBusError('USAGE', `"${contentType}" is not a content type`)
     const root = topic === undefined ? '/v1' : `/v1/topics/${encoded(topic)}`
@@ -96,7 +107,7 @@ export class Streams {
   }
 
   async close(options: { readonly timeoutMs?: number | undefined }): Promise<void> {
-    checkOptions('close()', options, { timeoutMs: 1 }, this.shared.isStrict)
+    this.shared.checks.checkOptions('close()', options, { timeoutMs: 1 }, this.shared.isStrict)
     const { timeoutMs = 5000 } = options
     const error = new StreamBusError('NETWORK_EXCEPTION', 'the client is closed', {
       remedy: 'Create a new client.',
@@ -109,22 +120,36 @@ export class Streams {
     await Promise.allSettled(this.writes)
     clearTimeout(timer)
     this.closed.end(error)
+    this.shared.watch.stop()
     this.shared.carrier.close()
   }
 }
 
-function carrierFor(platform: Platform, { tls, transport, workerUrl }: StreamClientOptions): Carrier {
+function carrierFor(platform: Platform, options: StreamClientOptions): Carrier {
+  const { tls, transport, workerUrl } = options
   // Certificates can't be passed to fetch.
   const allowed: readonly string[] = tls === undefined ? ['websocket', 'http'] : ['websocket']
   if (transport !== undefined && !allowed.includes(transport)) {
     throw new StreamBusError('USAGE', `transport is "${transport}"; with these options, use ${allowed.join(' or ')}`)
   }
-  const only = tls === undefined ? transport : 'websocket'
-  const own = new DirectCarrier(
+  const only = onlyOf(options)
+  const own = directCarrier(platform, options, only)
+  return only === undefined ? new SharedCarrier((listener) => connectToWorker(workerUrl, listener), own) : own
+}
+
+function onlyOf({ tls, transport }: StreamClientOptions): StreamClientOptions['transport'] {
+  return tls === undefined ? transport : 'websocket'
+}
+
+function directCarrier(
+  platform: Platform,
+  { tls }: StreamClientOptions,
+  only: StreamClientOptions['transport'],
+): Carrier {
+  return new DirectCarrier(
     (url, listener) => platform.openSocket({ url, protocol: tunnelSubprotocol, maxFrameBytes, tls }, listener),
     only,
   )
-  return only === undefined ? new SharedCarrier((listener) => connectToWorker(workerUrl, listener), own) : own
 }
 
 /** `fetch` would resolve "a/../b" to another stream, and a huge name would end the connection that tabs share. */

@@ -64,7 +64,8 @@ describe('the bundle for browsers', () => {
     }
     for (const [file, imports] of Object.entries(later)) {
       const { names, modules } = namesIn(readFileSync(`dist/client/${file}.js`, 'utf8'))
-      expect(names.has('Uint8Array') || names.has('Promise'), 'a name that must be there').to.equal(true)
+      const common = ['Uint8Array', 'Promise', 'WeakMap'].filter((name) => names.has(name))
+      expect(common, 'a name that must be there').not.to.be.empty
       expect(modules.sort(), file).to.deep.equal(imports)
       expect([...names].filter((name) => namesOfNode.has(name))).to.deep.equal([])
       expect(builtinModules.filter((name) => names.has(`node:${name}`))).to.deep.equal([])

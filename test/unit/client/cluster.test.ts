@@ -10,9 +10,11 @@ import { advertisedAddress } from '../../../src/client/cluster/advertised-addres
 import { type Client, connect, type ConnectOptions, type Producer } from '../../../src/client/index.js'
 import { parseServerAddress } from '../../../src/client/server-address.js'
 import { FakeBroker } from '../../support/fake-broker.js'
+import { TcpProxy } from '../../support/tcp-proxy.js'
 
 async function until(isTrue: () => boolean): Promise<void> {
-  for (const endMs = Date.now() + 5000; !isTrue(); await pass(2)) expect(Date.now(), String(isTrue)).to.be.below(endMs)
+  for (const endMs = Date.now() + 20_000; !isTrue(); await pass(2))
+    expect(Date.now(), String(isTrue)).to.be.below(endMs)
 }
 
 describe('client in a cluster', () => {
@@ -151,7 +153,9 @@ describe('client in a cluster', () => {
       brokers[0].holdAnswers()
       announce([1], 1, 1, { unreachable: [0] })
     },
-    'cut off': () => announce([0], -1, 1, { unreachable: [1, 2], isInSync: false }),
+    'cut off': () => announce([0], -1, 1, { unreachable: [0], isInSync: false }),
+    'cut off, and of release 0.10': () => announce([0], -1, 1, { unreachable: [1, 2], isInSync: false }),
+    'silent to this client only': () => brokers[0].holdAnswers(),
   }
   for (const [how, fail] of Object.entries(failures)) {
     it(`reads on exactly, elsewhere, when its broker is ${how}`, async () => {
@@ -171,6 +175,75 @@ describe('client in a cluster', () => {
       expect(read).to.deep.equal(sent)
     })
   }
+
+  it('lets another broker forward when the leader falls silent to this client only', async () => {
+    const producer = await open(1, { requestTimeoutMs: 600_000 })
+    await connectToBrokerOne(producer)
+    brokers[1].holdAnswers()
+    await send(producer, 12)
+    expectAllOnceWithOneId()
+  })
+
+  it('stays while a new connection to its silent broker works, as behind a large frame', async () => {
+    const states: string[] = []
+    const producer = await open(0, { onStateChange: (state) => states.push(state) })
+    await connectToBrokerOne(producer)
+    brokers[0].pauseAll()
+    const acknowledged = send(producer)
+    await until(() => countOf(0, Api.Hello) === 2)
+    await until(() => countOf(0, Api.Hello) === 3)
+    brokers[0].resumeAll()
+    await acknowledged
+    expect(states).to.deep.equal(['connected'])
+  })
+
+  it('keeps a batch without sequence numbers on its silent line, while other producers go round', async () => {
+    const producer = await open(1)
+    const plain = client.producer({ idempotent: false })
+    await connectToBrokerOne(producer)
+    const before = countOf(1, Api.Produce)
+    while (countOf(1, Api.Produce) === before) await send(plain)
+    brokers[1].holdAnswers()
+    const acknowledged = send(plain)
+    await producer.send({ topic: 't', partition: 1, value: '' })
+    brokers[1].releaseAnswers()
+    await acknowledged
+    expect(brokers[0].values('t')).to.deep.equal(sent)
+  })
+
+  it('connects while its first server is a black hole', async () => {
+    const hole = await TcpProxy.start(brokers[0].port)
+    hole.freeze()
+    try {
+      client = await connect({ servers: [hole.address, brokers[1].address], connectTimeoutMs: 600_000 })
+      expect(client.server).to.equal(brokers[1].address)
+    } finally {
+      await hole.stop()
+    }
+  })
+
+  it('lets a slow first server win after it has tried the next', async () => {
+    const slow = await TcpProxy.start(brokers[0].port)
+    const hole = await TcpProxy.start(brokers[1].port)
+    for (const proxy of [slow, hole]) proxy.freeze()
+    try {
+      const connecting = connect({ servers: [slow.address, hole.address] })
+      await until(() => hole.connectionCount === 1)
+      slow.thaw()
+      client = await connecting
+      expect([client.server, slow.connectionCount]).to.deep.equal([slow.address, 1])
+    } finally {
+      await Promise.all([slow.stop(), hole.stop()])
+    }
+  })
+
+  it('leaves a silent broker for another that it was given, even if it may not discover others', async () => {
+    announce([0, 1, 2], 0, 1)
+    client = await connect({ servers: [brokers[0].address, brokers[2].address], discover: false })
+    brokers[0].holdAnswers()
+    await client.admin().listTopics({ signal: AbortSignal.timeout(20_000) })
+    expect([client.server, brokers[1].connectionCount]).to.deep.equal([brokers[2].address, 0])
+  })
 
   const strangers = {
     'belongs to another cluster': () => (brokers[1].clusterId = 'f'.repeat(32)),

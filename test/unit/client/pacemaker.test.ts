@@ -67,6 +67,22 @@ describe('the pacemaker', () => {
     expect(sockets[1]!.url).to.equal('ws://spare')
   })
 
+  it('turns to a spare broker when its own never answers the opening', async () => {
+    pacemaker.take({ kind: 'spares', line: 1, urls: ['ws://spare'] })
+    await until(() => sockets.length === 2)
+    expect([sockets[0]!.isClosed, sockets[1]!.url]).to.deep.equal([true, 'ws://spare'])
+  })
+
+  it('turns to a spare broker when its own keeps refusing heartbeats', () => {
+    const refusal = frameOf(0, 0, 0, 3)
+    pacemaker.take({ kind: 'spares', line: 1, urls: ['ws://spare'] })
+    greet(sockets[0]!)
+    for (const answer of [refusal, frameOf(7), refusal]) sockets[0]!.events.received(answer)
+    expect(sockets[0]!.isClosed).to.equal(false)
+    sockets[0]!.events.received(refusal)
+    expect(sockets[0]!.isClosed).to.equal(true)
+  })
+
   it('sends heartbeats when the opening is answered, each with the time without progress', async () => {
     const [socket] = sockets
     socket!.events.opened()

@@ -1,0 +1,115 @@
+/**
+ * Decides which brokers a client believes, and when it moves its home to which other broker.
+ * Runs on: clients, browsers. Touches: nothing. Never: sockets, clocks.
+ */
+import type { LeadersPush } from '../protocol/codecs.generated.js'
+
+/** A connected broker, with what it has pushed last. */
+export interface KnownBroker extends Pick<LeadersPush, 'brokers' | 'unreachable' | 'isInSync'> {
+  readonly brokerId: number
+  /** This client can't reach it, although the connection is open. */
+  readonly isSilent: boolean
+}
+
+/**
+ * A broker without a majority lists itself as unreachable. One of 0.9 or 0.10 lists the healthy brokers instead,
+ * so its word about them counts for nothing.
+ */
+export function isCutOff({ brokerId, brokers, unreachable, isInSync }: KnownBroker): boolean {
+  return unreachable.includes(brokerId) || (!isInSync && 2 * unreachable.length >= Math.max(1, brokers.length))
+}
+
+/** How many of the brokers that can be believed don't reach this one. */
+export function accuserCount(brokerId: number, known: readonly KnownBroker[]): number {
+  const accusers = known.filter((one) => one.unreachable.includes(brokerId) && !one.isSilent && !isCutOff(one))
+  return new Set(accusers.map((one) => one.brokerId)).size
+}
+
+/** How fit a broker is to be the home. A client only moves upwards, so it can't go round in circles. */
+export const Fitness = { gone: 0, cutOff: 1, accused: 2, behind: 3, fit: 4 } as const
+
+export function fitnessOf(broker: KnownBroker, known: readonly KnownBroker[]): number {
+  if (broker.isSilent) return Fitness.gone
+  const accusers = accuserCount(broker.brokerId, known)
+  // It may not have noticed yet, or it may still hear the brokers that don't hear it.
+  if (isCutOff(broker) || 2 * accusers > broker.brokers.length) return Fitness.cutOff
+  if (accusers > 0) return Fitness.accused
+  return broker.isInSync ? Fitness.fit : Fitness.behind
+}
+
+export interface Situation<Broker extends KnownBroker> {
+  /** Undefined: the client is not connected to its home. */
+  readonly home: Broker | undefined
+  /** The other brokers that it is connected to. */
+  readonly spares: readonly Broker[]
+  /** It has a producer or a consumer. Other calls are served by a broker whose copies are behind, too. */
+  readonly needsRecords: boolean
+  /** Batches may be on their way to the home that could be stored twice, or out of order, after a move. */
+  readonly hasUnsafeBatches: boolean
+  /** When the last ping was sent that this spare has answered. */
+  readonly aliveAtMs: (spare: Broker) => number
+}
+
+export type Choice<Broker> =
+  | { readonly kind: 'stay' }
+  | { readonly kind: 'ping'; readonly spares: readonly Broker[] }
+  | { readonly kind: 'move'; readonly to: Broker; readonly reason: string }
+
+/** Brokers learn of an election at slightly different times. */
+const graceMs = 300
+/** Before it settles for a broker that is cut off, the client looks for a better one. */
+const searchMs = 1000
+const stay = { kind: 'stay' } as const
+
+export class BrokerChoice {
+  /** The broker that the home is connecting to after a move. Clear it when that attempt ends. */
+  targetId: number | undefined
+  /** Since when a better broker is known. */
+  private sinceMs: number | undefined
+
+  /** Call it about ten times a second, and when a ping is answered. */
+  step<Broker extends KnownBroker>(nowMs: number, situation: Situation<Broker>): Choice<Broker> {
+    const { home, spares, aliveAtMs } = situation
+    const known = home === undefined ? spares : [home, ...spares]
+    const own = this.ownFitness(situation, known)
+    const best = Math.max(...spares.map((spare) => fitnessOf(spare, known)))
+    if (best <= own) {
+      this.sinceMs = undefined
+      return stay
+    }
+    this.sinceMs ??= nowMs
+    const dueMs = this.sinceMs + (best === Fitness.cutOff ? searchMs : own === Fitness.gone ? 0 : graceMs)
+    if (nowMs < dueMs) return stay
+    const candidates = spares.filter((spare) => fitnessOf(spare, known) === best)
+    // The spare may be the one that is frozen, and its last push out of date.
+    const to = candidates.find((spare) => aliveAtMs(spare) >= dueMs)
+    if (to === undefined) return { kind: 'ping', spares: candidates }
+    this.sinceMs = undefined
+    this.targetId = to.brokerId
+    return { kind: 'move', to, reason: reasonToLeave(home, own) }
+  }
+
+  private ownFitness<Broker extends KnownBroker>(situation: Situation<Broker>, known: readonly Broker[]): number {
+    const { home, spares, needsRecords, hasUnsafeBatches } = situation
+    if (home === undefined) {
+      const target = spares.find(({ brokerId }) => brokerId === this.targetId)
+      // A handshake may be slow. It gets its time for as long as nothing speaks against that broker.
+      if (target === undefined) return Fitness.gone
+      const fitness = fitnessOf(target, known)
+      return fitness >= Fitness.behind ? Fitness.fit : fitness
+    }
+    const fitness = fitnessOf(home, known)
+    if (fitness === Fitness.gone) {
+      return hasUnsafeBatches && accuserCount(home.brokerId, known) === 0 ? Fitness.fit : fitness
+    }
+    if (fitness === Fitness.cutOff) return fitness
+    // One broken link between brokers is no reason to leave a home that answers.
+    return needsRecords && !home.isInSync ? Fitness.behind : Fitness.fit
+  }
+}
+
+function reasonToLeave(home: KnownBroker | undefined, fitness: number): string {
+  if (home === undefined) return "can't be reached"
+  if (fitness === Fitness.gone) return "doesn't answer, while another broker does"
+  return fitness === Fitness.cutOff ? 'is cut off from its cluster' : 'is behind its cluster'
+}

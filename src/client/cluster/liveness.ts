@@ -1,0 +1,143 @@
+/**
+ * Finds the connected brokers that this client can't reach. It sends the pings and probes that `SilenceWatch` asks for.
+ * Runs on: main thread of clients, browsers. Touches: the client's connections, and one more for each probe.
+ */
+import { accuserCount } from '../../../native-free-core/client/broker-choice.js'
+import { type Expectation, rareAfterMs, SilenceWatch } from '../../../native-free-core/client/silence-watch.js'
+import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { Connection } from '../connection.js'
+import type { BrokerView, Lines } from './lines.js'
+
+interface Watched {
+  readonly watch: SilenceWatch
+  probe: AbortController | undefined
+}
+
+interface Pulse {
+  /** At the last tick. */
+  frameCount: number
+  isPinging: boolean
+  /** When the last ping was sent that has been answered. */
+  aliveAtMs: number
+}
+
+export class Liveness {
+  private readonly home: Connection
+  private readonly lines: Lines
+  private readonly onAnswer: () => void
+  /** By broker id. The home and a line may lead to the same broker, and fall silent together. */
+  private readonly watched = new Map<number, Watched>()
+  private readonly pulses = new WeakMap<Connection, Pulse>()
+  private deliveryCount = 0
+  private deliveredAtMs = 0
+
+  constructor(home: Connection, lines: Lines, onAnswer: () => void) {
+    this.home = home
+    this.lines = lines
+    this.onAnswer = onAnswer
+  }
+
+  /** `targetId`: a broker that the home is connecting to. */
+  tick(nowMs: number, targetId: number | undefined): void {
+    const { home, lines, watched } = this
+    if (home.deliveryCount !== this.deliveryCount) this.deliveredAtMs = nowMs
+    this.deliveryCount = home.deliveryCount
+    const brokerIds = new Set(lines.views.map(({ brokerId }) => brokerId))
+    for (const brokerId of watched.keys()) if (!brokerIds.has(brokerId)) this.forget(brokerId)
+    for (const brokerId of brokerIds) this.step(brokerId, brokerId === targetId, nowMs)
+    lines.setSilent([...brokerIds].filter((brokerId) => watched.get(brokerId)?.watch.state === 'unreachable'))
+  }
+
+  lacksWitness(nowMs: number): boolean {
+    return [...this.watched.values()].some(({ watch }) => watch.lacksWitness(nowMs))
+  }
+
+  aliveAtMs({ connection }: BrokerView): number {
+    return this.pulseOf(connection).aliveAtMs
+  }
+
+  private step(brokerId: number, isTarget: boolean, nowMs: number): void {
+    const { views } = this.lines
+    const own = views.filter((view) => view.brokerId === brokerId)
+    const watched = this.watched.get(brokerId) ?? { watch: new SilenceWatch(nowMs), probe: undefined }
+    this.watched.set(brokerId, watched)
+    const action = watched.watch.step(nowMs, {
+      hasHeard: own.filter(({ connection }) => this.takeHeard(connection)).length > 0,
+      expects: isTarget ? 'an answer' : this.expectationOf(own, nowMs),
+      isAccused: accuserCount(brokerId, views) > 0,
+    })
+    if (!watched.watch.isProbing) watched.probe?.abort()
+    if (action === 'ping') for (const view of own) this.ping(view, nowMs)
+    if (action === 'probe') void this.probe(own[0]!, watched)
+    if (watched.watch.needsWitness(nowMs)) for (const view of views) if (!own.includes(view)) this.ping(view, nowMs)
+  }
+
+  private takeHeard(connection: Connection): boolean {
+    const pulse = this.pulseOf(connection)
+    const hasHeard = pulse.frameCount !== connection.frameCount
+    pulse.frameCount = connection.frameCount
+    return hasHeard
+  }
+
+  private expectationOf(own: readonly BrokerView[], nowMs: number): Expectation {
+    if (own.some(({ connection }) => connection.isWaiting)) return 'an answer'
+    if (!own.some(({ connection }) => connection.isSubscribed)) return 'nothing'
+    return nowMs - this.deliveredAtMs < rareAfterMs ? 'records' : 'rare records'
+  }
+
+  private pulseOf(connection: Connection): Pulse {
+    const pulse = this.pulses.get(connection) ?? { frameCount: -1, isPinging: false, aliveAtMs: 0 }
+    this.pulses.set(connection, pulse)
+    return pulse
+  }
+
+  /** Does nothing while the last one is unanswered. */
+  ping({ connection, brokerId }: BrokerView, nowMs: number): void {
+    const pulse = this.pulseOf(connection)
+    if (pulse.isPinging || !connection.isReady) return
+    pulse.isPinging = true
+    connection.start(Api.Ping, () => {}, {
+      succeeded: () => {
+        pulse.isPinging = false
+        pulse.aliveAtMs = nowMs
+        for (const [id, { watch }] of this.watched) if (id !== brokerId) watch.witnessAnswered(brokerId)
+        this.onAnswer()
+      },
+      // The connection has ended, and reports that itself.
+      failed: () => void (pulse.isPinging = false),
+    })
+  }
+
+  /** Never rejects. */
+  private async probe({ connection, brokerId }: BrokerView, watched: Watched): Promise<void> {
+    const { watch } = watched
+    watched.probe = new AbortController()
+    const { signal } = watched.probe
+    const { url } = connection.address
+    let isExcused = true
+    // Without a token the broker can't be tested, and no other could be used.
+    const credentials = await this.home.credentials().catch(() => undefined)
+    if (signal.aborted) return
+    if (credentials !== undefined) {
+      watch.probeBegan(Date.now())
+      try {
+        const probe = await this.home.openAnother(url, signal, credentials)
+        isExcused = probe.hello!.brokerId === brokerId
+        probe.close()
+      } catch (error) {
+        isExcused = StreamBusError.is(error) && error.name === 'TOO_MANY_CONNECTIONS'
+      }
+    }
+    if (isExcused && !signal.aborted) watch.probeSucceeded(Date.now())
+  }
+
+  private forget(brokerId: number): void {
+    this.watched.get(brokerId)!.probe?.abort()
+    this.watched.delete(brokerId)
+  }
+
+  close(): void {
+    for (const brokerId of this.watched.keys()) this.forget(brokerId)
+  }
+}
