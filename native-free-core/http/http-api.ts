@@ -170,7 +170,9 @@ export class HttpApi implements CallOwner {
   private tick(): void {
     const nowMs = this.guard.context.loop.nowMs()
     const { authenticator } = this.options
+    const isCutOff = this.guard.context.cluster.leaders?.minority !== undefined
     for (const call of this.calls) {
+      if (isCutOff) call.failIfStranded()
       if (!call.isClosed && authenticator.hasExpired(call.principal)) call.fail(authenticator.whyEnded(call.principal))
       call.tick(nowMs)
     }

@@ -8,6 +8,8 @@ import { StreamBusError } from '../errors/streambus-error.js'
 import { type ListedConnection, patienceMs } from '../frontend/figures/connection-state.js'
 import type { Guard } from '../frontend/guard.js'
 import { senderOf } from '../frontend/principal.js'
+import { strandedError } from '../frontend/stranded.js'
+import { addressText } from '../kafka/advertised.js'
 import type { Backlog } from './backlog.js'
 import type { Call, Content, Framing, Headers } from './call.js'
 import type { Exchange, ExchangeListener } from './exchange.js'
@@ -18,6 +20,7 @@ import { problemHeaders, problemText } from './problem.js'
 import type { RecordFormats } from './record-formats.js'
 import { bodyTooLarge } from './request-body.js'
 import type { Route } from './route.js'
+import { beginSse } from './sse.js'
 
 export interface CallOwner {
   readonly guard: Guard
@@ -45,6 +48,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   params: Call['params'] = none
   query: Call['query'] = none
   commonHeaders = safetyHeaders
+  following: Call['following']
   private readonly owner: CallOwner
   private readonly number: number
   private readonly openedMs: number
@@ -161,11 +165,37 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     if (this.isClosed) return
     const error = StreamBusError.from(thrown)
     const status = ownStatus ?? errorTable[error.name].http
-    const problem = problemText(error, status)
+    const elsewhere = status === 503 && this.isAdmitted ? this.otherBrokers() : undefined
+    const problem = problemText(error, status, elsewhere)
+    if (elsewhere !== undefined) this.sendAway()
     if (!this.isStreaming) return this.answer(status, { ...problemHeaders(status), ...headers }, `${problem}\n`)
     if (this.framing === undefined) return this.abort()
     this.exchange.write(this.framing.failure(problem))
     this.end()
+  }
+
+  /** The addresses of the brokers that this one is cut off from. Undefined: it has a majority. */
+  private otherBrokers(): string[] | undefined {
+    const { cluster } = this.guard.context
+    const minority = cluster.leaders?.minority?.brokers
+    if (minority === undefined) return undefined
+    return cluster.image().brokers.flatMap((broker) => (minority.includes(broker.brokerId) ? [] : addressText(broker)))
+  }
+
+  /** Behind a load balancer, only a new connection reaches another broker. */
+  private sendAway(): void {
+    this.exchange.connection?.retire()
+    // An EventSource that reconnects gives up for good at a 503, but tries again after an answer that ends.
+    const isEventSource = this.header('accept') === 'text/event-stream' && this.header('last-event-id') !== undefined
+    if (isEventSource && !this.isStreaming) beginSse(this)
+  }
+
+  /** Call it while the broker is cut off. */
+  failIfStranded(): void {
+    if (this.isClosed) return
+    const { guard, following } = this
+    const error = strandedError(guard, following === undefined ? this.subscriptions.values() : [following])
+    if (error !== undefined) this.fail(error)
   }
 
   begin(status: number, headers: Headers, framing?: Framing): void {

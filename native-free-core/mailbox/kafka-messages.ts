@@ -3,7 +3,8 @@
  * Runs on: main, Kafka worker. Touches: types only.
  */
 import type { KafkaAddresses } from '../cluster/broker-report.js'
-import type { SetLeader } from '../cluster/leaders.js'
+import type { Minority, SetLeader } from '../cluster/leaders.js'
+import type { ListedBroker } from '../kafka/listed-brokers.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { ErrorName } from '../errors/error-table.js'
 import type { AuditEntry } from '../frontend/audit.js'
@@ -28,10 +29,12 @@ export interface KafkaPorts {
 }
 
 export interface ClusterView {
-  /** The brokers that are up. */
-  readonly brokers: readonly { readonly brokerId: number; readonly kafka: KafkaAddresses | undefined }[]
+  readonly brokers: readonly ListedBroker[]
   /** By set id. */
   readonly sets: readonly SetLeader[]
+  readonly minority?: Minority | undefined
+  /** The broker is cut off and leads nothing, while the others may work: clients should take it for dead. */
+  readonly refusesClients?: boolean
 }
 
 export interface KafkaSettings {

@@ -11,7 +11,6 @@ import { StreamBusError } from '../../native-free-core/errors/streambus-error.js
 import type { ClusterAccess } from '../../native-free-core/frontend/cluster-access.js'
 import { addressText } from '../../native-free-core/kafka/advertised.js'
 import type {
-  ClusterView,
   FromKafka,
   KafkaPorts,
   KafkaQuestion,
@@ -20,6 +19,7 @@ import type {
 } from '../../native-free-core/mailbox/kafka-messages.js'
 import type { QuorumProgress } from '../../native-free-core/quorum/quorum-progress.js'
 import type { ClusterControl } from '../cluster/cluster-control.js'
+import type { KafkaView } from '../cluster/kafka-view.js'
 import { eventLoop } from '../gateway/event-loop.js'
 import type { Gateway } from '../gateway/gateway.js'
 import type { TlsMaterial } from '../gateway/transport.js'
@@ -54,6 +54,7 @@ export class KafkaProxy {
   private stopChecks: (() => void) | undefined
   /** Checks are counted, not time: a paused process must not look like a stuck thread. */
   private silentChecks = 0
+  private view: KafkaView | undefined
   private sentView = ''
 
   constructor(options: KafkaProxyOptions) {
@@ -64,8 +65,13 @@ export class KafkaProxy {
 
   /** Throws ADDRESS_IN_USE, INVALID_CONFIG. */
   async start(): Promise<void> {
-    const { control, every = eventLoop.every } = this.options
-    control?.onReport(() => this.sendView(control))
+    const { broker, control, every = eventLoop.every } = this.options
+    if (control !== undefined) {
+      const { KafkaView } = await import('../cluster/kafka-view.js')
+      this.view = new KafkaView(broker.brokerId, control)
+      control.onReport(() => this.sendView())
+      control.leaders.onChange(() => this.sendView())
+    }
     await this.spawn()
     this.stopChecks = every(1000, () => this.check())
   }
@@ -111,7 +117,7 @@ export class KafkaProxy {
   }
 
   private settingsOf(channel: FrontEndChannel): KafkaSettings {
-    const { broker, security, control, gateway } = this.options
+    const { broker, security, gateway } = this.options
     this.sentView = ''
     return {
       ...channel,
@@ -120,7 +126,7 @@ export class KafkaProxy {
       ports: this.ports,
       maxSockets: gateway.maxSockets,
       image: broker.image().share(),
-      view: control && this.viewOf(control),
+      view: this.view?.of(broker.image()),
       tokens: security.tokens?.entries,
       tls: security.tls && secureContextOf(security.tls),
     }
@@ -192,20 +198,10 @@ export class KafkaProxy {
     return question.type === 'coordinate' ? gateway.coordinate(question) : broker.change(question)
   }
 
-  private sendView(control: ClusterControl): void {
-    const view = this.viewOf(control)
+  private sendView(): void {
+    const view = this.view!.of(this.options.broker.image())
     const text = JSON.stringify(view)
     if (text !== this.sentView) this.post({ kind: 'view', view })
     this.sentView = text
-  }
-
-  private viewOf(control: ClusterControl): ClusterView {
-    const { brokers, cluster } = this.options.broker.image()
-    return {
-      brokers: brokers
-        .filter(({ brokerId }) => control.isUp(brokerId))
-        .map(({ brokerId }) => ({ brokerId, kafka: control.kafkaAddressesOf(brokerId) })),
-      sets: (cluster?.sets ?? []).map(({ setId }) => control.leaders.of(setId)),
-    }
   }
 }

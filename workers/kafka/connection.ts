@@ -12,7 +12,7 @@ import type { Connection } from '../../native-free-core/frontend/connections.js'
 import { type ListedConnection, patienceMs } from '../../native-free-core/frontend/figures/connection-state.js'
 import { nobody, type Principal } from '../../native-free-core/frontend/principal.js'
 import { Usage } from '../../native-free-core/frontend/usage.js'
-import { produceMessage } from '../../native-free-core/kafka/messages.generated.js'
+import { fetchMessage, produceMessage } from '../../native-free-core/kafka/messages.generated.js'
 import type { KafkaCaller } from './api.js'
 import { BatchesInFlight } from './batches-in-flight.js'
 import { bareFrame, readRequest, type RequestHead, writeResponse } from './envelope.js'
@@ -37,6 +37,10 @@ const elementBytes = 256
 const readAheadBytes = 16 * 1024
 const mostUnsentBytes = 64 * 1024
 const mostPending = 1024
+/** How long a broker that is cut off answers a new connection that it knows no leader. */
+const leaderlessMs = 1000
+/** The same for one that reads or writes here. After this long, librdkafka reconnects without a pause. */
+const leaderlessWithRecordsMs = 10_000
 /** Of the client id, in lists of connections. */
 const listedCharacters = 200
 const noSubscriptions: ListedConnection['subscriptions'] = new Map()
@@ -72,6 +76,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private isFlushDue = false
   private isAdvanceDue = false
   private hasClientLeft = false
+  private movesRecords = false
 
   constructor(broker: KafkaThread, socket: Socket, origin: Origin) {
     this.broker = broker
@@ -131,6 +136,15 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   groupChanged(): void {
     this.onGroupChanged?.()
+  }
+
+  /**
+   * Clients keep asking the broker that they are connected to, so closing makes them ask another. One that has nowhere
+   * better to go comes back, and gets its answer.
+   */
+  lacksLeader(): void {
+    if (this.broker.cluster.leaders?.minority === undefined) return
+    if (performance.now() - this.openedMs > (this.movesRecords ? leaderlessWithRecordsMs : leaderlessMs)) this.close()
   }
 
   private receive(chunk: Buffer): void {
@@ -209,6 +223,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     const startedMs = performance.now()
     const { head, clientId, body, request, elementCount } = readRequest(frame)
     this.login.admit(head.api.message)
+    this.movesRecords ||= pending.isProduce || head.api.message.key === fetchMessage.key
     // A slice would keep all of a long id in memory.
     this.clientId = clientId.length <= listedCharacters ? clientId : clientId.split('', listedCharacters).join('')
     this.lastRequest = head.api.message.name
