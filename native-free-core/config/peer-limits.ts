@@ -19,6 +19,10 @@ export const peerLimits = {
   /** A dropped frame ends a channel. Its own flow control allows a request and a few answers of the largest size. */
   forwardQueueBytes: 80 * MiB,
   connectionsPerBroker: 32,
+  /** Connections that this broker passes on between two others. A broken link takes eight. */
+  relayedConnections: 128,
+  /** What waits in each direction of one of them before its source is paused. */
+  relayQueueBytes: 256 * KiB,
   /** Forwarded to one broker: bytes that it has not taken, and requests that it has not answered. */
   forwardedBytes: 8 * MiB,
   forwardedRequests: 100_000,
