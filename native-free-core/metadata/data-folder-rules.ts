@@ -27,7 +27,7 @@ export function checkFolderOwner(folder: string, known: BrokerMeta, { brokerId, 
 }
 
 /** Names that say nothing of whose folder it is: ours, those of file systems, and hidden ones. */
-const harmlessName = /^(journals|metadata|topics|broker\.(lock|meta).*|lost\+found|\..*)$/
+const harmlessName = /^(journals|metadata|topics|broker\.(clock|lock|meta).*|lost\+found|\..*)$/
 
 /** For a folder without broker.meta. `list` returns nothing for a missing folder. Throws DATA_FOLDER_UNUSABLE. */
 export function checkFolderIsUnused(folder: string, list: (folder: string) => readonly string[]): void {

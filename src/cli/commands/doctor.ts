@@ -19,6 +19,7 @@ import {
 } from '../doctor/broker-checks.js'
 import { diskChecks } from '../doctor/disk-checks.js'
 import { findBroker } from '../doctor/find-broker.js'
+import { expiryChecks } from '../doctor/expiry-check.js'
 import { fail, type Finding, ok, warn } from '../doctor/finding.js'
 import { clockCheck, coresCheck, filesCheck, frontEndCheck, memoryCheck, nodeCheck } from '../doctor/machine-checks.js'
 import { machine, type Probes } from '../doctor/probes.js'
@@ -113,6 +114,7 @@ export async function examine(
 function answerChecks(answer: Answer, server: string): Finding[] {
   return [
     brokerClockCheck(answer),
+    ...expiryChecks(answer),
     clusterCheck(answer, server),
     groupsCheck(answer, server),
     transactionsCheck(answer, server),

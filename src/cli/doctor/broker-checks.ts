@@ -29,6 +29,8 @@ export interface Answer {
   /** Its clock minus ours; at most `uncertaintyMs` wrong. */
   readonly clockDifferenceMs: number
   readonly uncertaintyMs: number
+  /** As the status has them; see expiryChecks. */
+  readonly clockProblems?: unknown
   /** How many consumer groups it lists, or why it can't list them. */
   readonly groups: number | StreamBusError
   /** Undefined: the broker is too old to have any, or the token may not ask. */
@@ -52,6 +54,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
       pid: typeof pid === 'number' ? pid : Number.NaN,
       clockDifferenceMs: typeof timeMs === 'number' ? timeMs - (startMs + uncertaintyMs) : Number.NaN,
       uncertaintyMs,
+      clockProblems: status['clockProblems'],
       cluster: clusterSummaryOf(status),
       stopBytes: typeof diskReserveBytes === 'number' && diskReserveBytes > 0 ? diskReserveBytes : undefined,
       transactions: await transactionsOf(client),

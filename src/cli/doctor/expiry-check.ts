@@ -1,0 +1,20 @@
+/**
+ * Whether the broker trusts its clock, and those of its cluster, enough to expire what is old.
+ * Runs on: main. Touches: nothing.
+ */
+import { listOf, objectOf } from '../../../native-free-core/cluster/json-shape.js'
+import type { ClusterProblem } from '../../../native-free-core/cluster/cluster-document.js'
+import { printable } from '../terminal/text-width.js'
+import { type Finding, ok, warn } from './finding.js'
+
+const isString = (value: unknown): boolean => typeof value === 'string'
+const areProblems = listOf(objectOf({ what: isString, remedy: isString }))
+
+/** `clockProblems` is the field of the broker's status. Empty: the broker is too old to tell. */
+export function expiryChecks(answer: { readonly clockProblems?: unknown }): Finding[] {
+  if (!areProblems(answer.clockProblems)) return []
+  // areProblems has checked the fields that are read.
+  const problems = answer.clockProblems as readonly ClusterProblem[]
+  if (problems.length === 0) return [ok('expiry', 'the broker knows of no wrong clock')]
+  return problems.map(({ what, remedy }) => warn('expiry', printable(what), printable(remedy)))
+}
