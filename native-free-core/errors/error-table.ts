@@ -32,7 +32,7 @@ export const errorTable = {
   NOT_LEADER_OR_FOLLOWER: row(6, true, 503, 'The partition has no leader that this broker can reach.',
     'Try again in a moment. If it lasts, run `streambus cluster status`.'),
   REQUEST_TIMED_OUT: row(7, true, 504, 'The request took longer than its time limit. It may still have succeeded.',
-    'Send it again. An idempotent producer can do this without storing records twice.'),
+    'Check whether it took effect, and send it again if not. An idempotent producer can always do that safely.'),
   MESSAGE_TOO_LARGE: row(10, false, 413, 'The record batch is larger than the topic accepts.',
     'Send smaller batches, or raise the topic\'s max.message.bytes.'),
   OFFSET_METADATA_TOO_LARGE: row(12, false, 413, 'The text that was committed with an offset is too long.',
