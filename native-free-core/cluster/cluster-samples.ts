@@ -8,7 +8,7 @@ import type { PeerLink } from './peers.js'
 import type { ShardReport } from './shard-report.js'
 
 export function clusterSamples(
-  { metadataLeader, brokers, sets, moves, problems, isCutOff }: ClusterDocument,
+  { metadataLeader, brokers, sets, moves, problems, brokenLinks = [], isCutOff }: ClusterDocument,
   ownShards: readonly ShardReport[],
   links: readonly PeerLink[],
 ): ScrapedSample[] {
@@ -17,6 +17,7 @@ export function clusterSamples(
     { name: 'streambus_cluster_cut_off', value: Number(isCutOff === true) },
     { name: 'streambus_cluster_sets', value: sets.length },
     { name: 'streambus_cluster_sets_without_leader', value: sets.filter(({ leader }) => leader < 0).length },
+    { name: 'streambus_cluster_broken_links', value: brokenLinks.length },
     { name: 'streambus_cluster_moves', value: moves.length },
     ...['critical', 'warning', 'note'].map((severity): ScrapedSample => {
       const value = problems.filter((problem) => problem.severity === severity).length
