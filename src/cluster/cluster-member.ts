@@ -17,7 +17,7 @@ import type { MetadataHandle } from '../broker/metadata-handle.js'
 import type { MetadataProxy } from '../broker/metadata-proxy.js'
 import type { FleetCluster, WorkerFleet } from '../broker/worker-fleet.js'
 import type { TlsMaterial } from '../gateway/transport.js'
-import { checkClusterConfig, shardCountFor } from './cluster-config.js'
+import { shardCountFor } from './cluster-config.js'
 import { ClusterControl } from './cluster-control.js'
 import type { ControlOptions } from './control-options.js'
 import { CutOffMonitor } from './cut-off-monitor.js'
@@ -99,7 +99,6 @@ export class ClusterMember {
   /** Resolves with the cluster's metadata. Only a broker that has none yet waits for others. */
   async enter(): Promise<MetadataProxy> {
     const { config, tls, wantedShards, startMetadata } = this.options
-    checkClusterConfig(config)
     startMetadata().then(
       (metadata) => (this.metadata = metadata),
       (error) => this.fail(error),
