@@ -53,7 +53,7 @@ import { fetchOffsets } from '../../src/client/processing/group-calls.js'
 import { stopReasonOf } from '../../src/client/processing/offset-metadata.js'
 
 /** What only reads is sent again after a lost connection. */
-function ask<Response>(
+export function ask<Response>(
   client: Client,
   api: number,
   write: (writer: ByteWriter) => void,
