@@ -174,6 +174,14 @@ groups:
           summary: "{{ $value }} brokers can't reach broker {{ $labels.broker }}."
           action: Start it, or check the network to its peerPort. Stop no other broker meanwhile.
 
+      - alert: StreamBusLinkBroken
+        expr: max by (job) (streambus_cluster_broken_links) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} pairs of running brokers can't talk to each other directly."
+          action: streambus cluster status names each link and the port to check. Stop no broker meanwhile.
+
       - alert: StreamBusCopiesBehind
         expr: >-
           max by (job, broker) (streambus_cluster_behind_seconds and streambus_cluster_broker_up == 1) > 30
