@@ -23,7 +23,7 @@ export function listenError(error: unknown, host: string, port: number): StreamB
     case 'EAI_AGAIN':
       return new StreamBusError('INVALID_CONFIG', `host is ${host}: this machine has no such address`, {
         cause: error,
-        remedy: 'Set host to an address of this machine, such as 127.0.0.1.',
+        remedy: 'Set host to 127.0.0.1. For other machines, set it to 0.0.0.0, and put the name into advertisedHost.',
       })
     case undefined:
     default:

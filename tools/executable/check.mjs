@@ -37,6 +37,8 @@ async function check(folder) {
   for (const name of ['StreamBus', 'Node.js v', 'etcd raft', 'commander 1', 'ws 8']) {
     expect(licenses.includes(name), `--licenses does not name ${name}`)
   }
+  const certified = run(executable, ['certificate', 'create', 'localhost'], machine.environment())
+  expect(certified.includes('localhost.crt'), `certificate create printed ${certified}`)
   await checkBroker(machine, executable)
   await checkWithoutTemporaryFolder(machine, executable)
 }

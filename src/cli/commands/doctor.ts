@@ -126,7 +126,9 @@ function withRehearsal(finding: Finding, { refusals, warnings }: Rehearsal): Fin
   const { check } = finding
   const problems = [
     ...refusals.filter((one) => one.check === check).map(({ error }) => fail(check, error.message, error.remedy)),
-    ...(check === 'listener' ? warnings : []).map((text) => warn(check, text, 'See docs/security.md.')),
+    ...(check === 'listener' ? warnings : []).map((text) =>
+      warn(check, text, 'See docs/security.md and docs/first-cluster.md.'),
+    ),
   ]
   if (problems.length === 0) return [finding]
   const isCovered = finding.status === 'ok' || problems.some(({ found }) => found === finding.found)

@@ -4,6 +4,7 @@
  */
 import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { addressText } from '../../../native-free-core/kafka/advertised.js'
 import { isCertifiedFor } from '../../broker/tls-files.js'
 import type { ConnectOptions } from '../../client/index.js'
 import { defaultServer, parseServerAddress } from '../../client/server-address.js'
@@ -24,6 +25,19 @@ export interface FoundBroker {
 
 /** `target`: the default means the broker that the configuration would run. */
 export async function findBroker(
+  probes: Probes,
+  config: BrokerConfig,
+  rehearsal: Rehearsal,
+  target: ConnectOptions,
+): Promise<FoundBroker> {
+  const found = await askChosen(probes, config, rehearsal, target)
+  const notReady = rehearsal.running?.notReady
+  if (notReady === undefined) return found
+  const unready = warn('readiness', `on this machine: ${printable(notReady.message)}`, printable(notReady.remedy))
+  return { ...found, findings: [...found.findings, unready] }
+}
+
+async function askChosen(
   probes: Probes,
   config: BrokerConfig,
   rehearsal: Rehearsal,
@@ -53,11 +67,11 @@ async function askOwn(
 ): Promise<FoundBroker> {
   const address = localAddressOf(config)
   if (running === undefined) return { findings: [ok('broker', `none runs at ${address}`)], server: address }
-  const { notReady } = running
-  const unready = notReady && warn('readiness', printable(notReady.message), printable(notReady.remedy))
+  const { advertisedHost, advertisedPort, port } = config
+  const advertised = { host: advertisedHost, port: advertisedPort || port }
   const isSecure = running.certificate !== undefined
-  const server = isSecure ? `wss://${config.advertisedHost || 'HOST'}:${config.advertisedPort || config.port}` : address
-  const only = (finding: Finding) => ({ findings: unready ? [finding, unready] : [finding], server })
+  const server = isSecure ? `wss://${advertisedHost === '' ? address : addressText(advertised)}` : address
+  const only = (finding: Finding) => ({ findings: [finding], server })
   if (isSecure && !isSameCertificate(running.certificate, certificate)) {
     const remedy = "Pass that broker's configuration with --config, or its address with --server and --tls-ca."
     return only(warn('broker', `one answers at ${address}, with a certificate that is not the configured one`, remedy))
@@ -69,9 +83,9 @@ async function askOwn(
   const trust = isSecure ? { tls: { ...tls, rejectUnauthorized: false } } : {}
   const answer = await answerOf({ ...target, ...trust, servers: [isSecure ? `wss://${address}` : address] }, probes)
   // A broker that waits for its cluster takes no clients.
-  if (unready && answer instanceof StreamBusError && answer.retriable) return only(ok('broker', `${address} answers`))
-  const found = judged(answer, address, false)
-  return { ...found, ...only(found.findings[0]!) }
+  if (running.notReady && answer instanceof StreamBusError && answer.retriable)
+    return only(ok('broker', `${address} answers`))
+  return { ...judged(answer, address, false), server }
 }
 
 function judged(answer: Answer | StreamBusError, server: string, isAsked: boolean): FoundBroker {

@@ -60,6 +60,10 @@ export async function rehearseStart(probes: Probes, config: BrokerConfig): Promi
     ...refusalOf('configuration', () => checkJournals(probes, config, folder)),
     ...ports.refusals,
   ]
+  const user = liveHolderOf(config)
+  if (user !== undefined && ports.running?.isAnother !== false) {
+    warnings.push(`the broker with pid ${user} is using the data folder ${folder}; stop it before the start`)
+  }
   return { refusals, warnings, certificate, running: ports.running }
 }
 
@@ -143,11 +147,12 @@ async function brokerAt(
 ): Promise<RunningBroker | undefined> {
   const address = localAddressOf(config)
   const holder = lockHolderOf(config)
+  const isAnother = holder === undefined || (pid !== undefined && pid !== holder)
   const hasTls = config.tlsCertificateFile !== ''
   for (const isSecure of [hasTls, !hasTls]) {
     const listener = await probeListener(address, isSecure)
     const wantsCertificate = config.tlsClientCaFile !== '' && isSameCertificate(listener.certificate, certificate)
-    if (listener.isBroker || wantsCertificate) return { ...listener, address, pid, isAnother: holder === undefined }
+    if (listener.isBroker || wantsCertificate) return { ...listener, address, pid, isAnother }
   }
   return undefined
 }
@@ -163,6 +168,13 @@ export function localAddressOf({ host, port }: BrokerConfig): string {
 /** The pid of the broker that has the data folder, or had it when it was killed. */
 function lockHolderOf({ dataFolder }: BrokerConfig): number | undefined {
   return Number.parseInt(textOf(`${dataFolder}/${brokerLockName}`), 10) || undefined
+}
+
+/** The same, if that process is known to run: the lock has its start time, as /proc does. */
+function liveHolderOf({ dataFolder }: BrokerConfig): number | undefined {
+  const [pid = '', startTicks = ''] = textOf(`${dataFolder}/${brokerLockName}`).split(' ')
+  const stat = textOf(`/proc/${Number(pid)}/stat`)
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] === startTicks ? Number(pid) : undefined
 }
 
 function textOf(file: string): string {

@@ -7,6 +7,8 @@ import { errorTable } from '../../../native-free-core/errors/error-table.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { commandLineRemedyOf } from '../../../src/cli/command-line-remedies.js'
 import { typedFor } from '../../../src/cli/environment.js'
+import { withTimeoutAdvice } from '../../../src/cli/timeout-advice.js'
+import { nodeCauseOf } from '../../../src/client/platform/node-errors.js'
 
 describe('the advice of a failed command', () => {
   it('names options, where the library names arguments', () => {
@@ -24,6 +26,22 @@ describe('the advice of a failed command', () => {
   it('is that of the error table for everything else', () => {
     const { remedy } = errorTable.SHUTTING_DOWN
     expect(commandLineRemedyOf(new StreamBusError('SHUTTING_DOWN', 'bye'), 'streambus')).to.equal(remedy)
+  })
+
+  it('fits the command that timed out', () => {
+    const error = new StreamBusError('REQUEST_TIMED_OUT', 'late')
+    const adviceOf = (command: string) => StreamBusError.from(withTimeoutAdvice(error, command, 'wide', 'sb')).remedy
+    expect(adviceOf('topic create')).to.match(/may still finish.*: sb topic describe wide$/)
+    expect(adviceOf('topic list')).to.match(/busy.*: sb cluster status$/)
+  })
+
+  it('is to start a broker only when this machine refuses the connection', () => {
+    const adviceOf = (address: string) => {
+      const { remedy } = nodeCauseOf(Object.assign(new Error('refused'), { code: 'ECONNREFUSED', address }), false)
+      return commandLineRemedyOf(new StreamBusError('NETWORK_EXCEPTION', '', { remedy }), 'streambus --server h:1')
+    }
+    expect(adviceOf('127.0.0.1')).to.contain('`streambus broker`')
+    expect(adviceOf('10.0.0.2')).to.contain('host: 0.0.0.0').and.not.contain('npm start')
   })
 
   it('has commands that reach the same broker as the one that failed', () => {

@@ -28,7 +28,7 @@ describe('config', () => {
   })
 
   it('check says what it found when all is right', async () => {
-    writeFileSync(join(folder, 'right.yaml'), 'port: 1\n')
+    writeFileSync(join(folder, 'right.yaml'), 'port: 0\n')
     const { stdout } = await run(['check', 'right.yaml'], { STREAMBUS_SHARDS: '1' })
     expect(stdout).to.equal('right.yaml has no mistakes: 1 key, 1 key from the environment\n')
     const json = await run(['check', 'right.yaml', '--json'])
