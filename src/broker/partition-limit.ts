@@ -1,6 +1,6 @@
 /**
- * Limits how many topics and partitions this broker has. Each partition takes memory of its shard and open files; a
- * broker that has run out of either can't write any more.
+ * Limits how many topics and partitions this broker has. Each partition takes memory of its shard, and a broker
+ * that has run out of it can't write any more.
  * Runs on: main. Touches: /proc/self/limits.
  *
  * Only new topics are refused: whatever a data folder holds is opened. In a cluster, the fullest broker counts,
@@ -17,15 +17,22 @@ import type { MetadataImage, TopicImage } from '../../native-free-core/metadata/
 
 export class PartitionLimit {
   readonly most: number
+  private readonly remedy: string
   private readonly image: () => MetadataImage
   /** Topics that are being created, and their partitions. */
   private pendingTopics = 0
   private pendingPartitions = 0
 
-  constructor(shardHeapBytes: number, shardCount: number, openFiles: number, image: () => MetadataImage) {
+  constructor(shardHeapBytes: number, shardCount: number, ...rest: [...number[], () => MetadataImage]) {
     const byHeap = Math.floor(shardHeapBytes / fixedLimits.heapBytesPerPartition) * shardCount
-    this.most = Math.min(fixedLimits.partitions, byHeap, Math.floor(openFiles / 2 / fixedLimits.filesPerPartition))
-    this.image = image
+    this.most = Math.min(fixedLimits.partitions, byHeap)
+    this.remedy =
+      byHeap < fixedLimits.partitions
+        ? `Delete topics that you don't need, add brokers, or raise shardHeapBytes: a shard holds one partition for ` +
+          `every ${fixedLimits.heapBytesPerPartition / 1024} KiB of it, up to ${fixedLimits.partitions} for the broker.`
+        : "Delete topics that you don't need, or add brokers. No setting raises this limit."
+    // The image comes last.
+    this.image = rest.at(-1) as () => MetadataImage
   }
 
   /** Creates a topic. Rejects if the broker has no room, or none yet. */
@@ -39,6 +46,7 @@ export class PartitionLimit {
       throw new StreamBusError(
         'TOO_MANY_PARTITIONS',
         `topic ${topic}: the broker has ${fixedLimits.topics} topics already`,
+        { remedy: "Delete topics that you don't need. No setting raises this limit." },
       )
     }
     this.pendingTopics++
@@ -66,7 +74,7 @@ export class PartitionLimit {
     const copies = this.heldByBroker().reduce((sum, held) => sum + held, more)
     if (more <= 0 || this.shareOfCopies(copies) <= this.most) return
     const what = `each broker would hold ${this.shareOfCopies(copies)} partitions, and has room for ${this.most}`
-    throw new StreamBusError('TOO_MANY_PARTITIONS', `with ${factor} copies, ${what}`)
+    throw new StreamBusError('TOO_MANY_PARTITIONS', `with ${factor} copies, ${what}`, { remedy: this.remedy })
   }
 
   /** Throws unless the cluster has room for what the command assigns to brokers. */
@@ -83,7 +91,7 @@ export class PartitionLimit {
     const present = Math.max(...this.heldByBroker()) + this.pendingPartitions
     if (present + count <= this.most) return
     const what = `${subject}: the broker has ${present} partitions and room for ${this.most}`
-    throw new StreamBusError('TOO_MANY_PARTITIONS', `${what}; ${count} more don't fit`)
+    throw new StreamBusError('TOO_MANY_PARTITIONS', `${what}; ${count} more don't fit`, { remedy: this.remedy })
   }
 
   private heldByBroker(): number[] {

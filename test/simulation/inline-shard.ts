@@ -66,6 +66,8 @@ export interface InlineOptions {
   readonly ringBytes?: number
   /** As of `openShard`. */
   readonly mostReplayBytes?: number
+  /** See `openShard`. */
+  readonly mostOpenedAtOnce?: number
   /** As of ShardSettings; a minute if left out. */
   readonly clearAfterMs?: number
   /** From the configuration; decides how many producers a shard remembers. */
@@ -169,10 +171,12 @@ export class InlineBroker {
 
   private openShard(settings: ShardSettings): void {
     const { disk, random, image, journalBytes, mostReplayBytes, machines, log, replication } = this.options
+    const { mostOpenedAtOnce } = this.options
     const bounds = {
       replication,
       journalBytes,
       ...(mostReplayBytes === undefined ? {} : { mostReplayBytes }),
+      ...(mostOpenedAtOnce === undefined ? {} : { mostOpenedAtOnce }),
       ...(machines === undefined ? {} : { machines }),
       ...(log === undefined ? {} : { log }),
     }

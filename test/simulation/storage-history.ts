@@ -158,7 +158,7 @@ export class StorageHistory {
     const shardCount = this.random.pick([3, 1, 2])
     this.broker = undefined
     const { disk, random, image } = this
-    const bounds = { journalBytes, ...this.replayBound(), ...this.clearingBound() }
+    const bounds = { journalBytes, ...this.replayBound(), ...this.clearingBound(), mostOpenedAtOnce: shardCount - 1 }
     this.broker = new InlineBroker({ disk, random, image, shardCount, ...bounds }, this.nowMs)
   }
 

@@ -38,7 +38,7 @@ export class Clearing {
     this.clearAfterMs = clearAfterMs
   }
 
-  /** Call when every partition is closed here that `image` has not, and every other one open. */
+  /** Call when every partition is closed here that `image` has not, and every other one open or listed as unopened. */
   applied({ version, deletedTopics }: MetadataImage): void {
     const last = deletedTopics.at(-1)
     if (last !== undefined && last.version > this.clearedVersion) this.want(version)
@@ -65,8 +65,9 @@ export class Clearing {
 
   /** Undefined while an entry is not in a commit yet. */
   private markNow(nowMs: number): Mark | undefined {
-    const { journal, commit } = this.shard
-    if (commit.hasMetadataEntries || journal.hasOpenCommit) return undefined
+    const { journal, commit, unopened } = this.shard
+    // The name of an unopened partition may still be on a deleted topic's folder.
+    if (unopened.size > 0 || commit.hasMetadataEntries || journal.hasOpenCommit) return undefined
     return { version: this.wantedVersion, position: journal.committedPosition, dueMs: nowMs + this.clearAfterMs }
   }
 

@@ -5,16 +5,19 @@
  */
 import { assert } from '../../native-free-core/errors/assert.js'
 
-const initialSize = 16
+const initialSize = 8
+/** Shared until the first batch, because most of very many partitions are idle. */
+const noFloats = new Float64Array(0)
+const noIntegers = new Uint32Array(0)
 
 export class ExtentIndex {
-  private baseOffsets = new Float64Array(initialSize)
-  private positions = new Float64Array(initialSize)
-  private maxTimestamps = new Float64Array(initialSize)
-  private lengths = new Uint32Array(initialSize)
-  private counts = new Uint32Array(initialSize)
+  private baseOffsets = noFloats
+  private positions = noFloats
+  private maxTimestamps = noFloats
+  private lengths = noIntegers
+  private counts = noIntegers
   /** The bytes of all batches up to the end of this one, since the first that was ever added. */
-  private endBytes = new Float64Array(initialSize)
+  private endBytes = noFloats
   private addedBytes = 0
   private first = 0
   /** Extents, resident and perhaps settled. */
@@ -115,7 +118,7 @@ export class ExtentIndex {
 
   /** All slots are taken: copied whole, because a closure for each element takes milliseconds (measured: 20 times). */
   private grow(): void {
-    const size = this.lengths.length * 2
+    const size = Math.max(initialSize, this.lengths.length * 2)
     this.baseOffsets = unrolled(this.baseOffsets, this.first, new Float64Array(size))
     this.positions = unrolled(this.positions, this.first, new Float64Array(size))
     this.maxTimestamps = unrolled(this.maxTimestamps, this.first, new Float64Array(size))

@@ -28,11 +28,13 @@ import { ShardMetrics } from './shard-metrics.js'
 import { SyncPort } from './sync-port.js'
 
 /**
- * A start opens every partition and replays the headers of what came since its last snapshot. All partitions together
+ * Opening a partition replays the headers of what came since its last snapshot. All partitions together
  * have so many journals' worth of it, however many they are: read cold, one header of 64 KiB costs as much as 64 KiB in
  * a row (measured: 0.12 ms).
  */
 const mostReplayJournals = 8
+/** These take a tenth of a second. Damage in them stops the start; in the others, it takes the shard offline. */
+const mostOpenedAtOnce = 256
 
 export interface OpenShardOptions {
   readonly settings: ShardSettings
@@ -43,6 +45,8 @@ export interface OpenShardOptions {
   readonly journalBytes: number
   /** Bytes whose headers the next start replays; without it eight journals' worth. */
   readonly mostReplayBytes?: number
+  /** How many partitions are opened before the first turn; tests choose fewer. */
+  readonly mostOpenedAtOnce?: number
   /** The sync thread has to run from now on. */
   readonly onFirstSync?: () => void
   /** The coordinators that it runs; tests bring their own. */
@@ -88,7 +92,9 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     options.onFirstSync ?? (() => undefined),
   )
   const partitions = new Map<number, Partition>()
+  const files = new OpenFiles(settings.mostOpenFiles)
   const settler = new Settler({
+    mostUnsyncedLogs: files.mostUnsyncedLogs,
     disk,
     journal,
     volatileRing,
@@ -100,7 +106,6 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     bytesInFlight: settings.config.settleBytesInFlight,
     mostReplayBytes: options.mostReplayBytes ?? journal.lapBytes * mostReplayJournals,
   })
-  const files = new OpenFiles(settings.mostOpenFiles)
   const shard = new Shard({
     disk,
     dataFolder: settings.dataFolder,
@@ -129,6 +134,7 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     deletions: new DeletionProgress(settings.deletionProgress),
     topicsFolder: `${settings.dataFolder}/topics`,
     files,
+    mostOpenedAtOnce: options.mostOpenedAtOnce ?? mostOpenedAtOnce,
     recoveryPoints: new Map(points.partitions.map((point) => [partitionKey(point.topicId, point.partition), point])),
   })
   placement.start(options.image, shard)

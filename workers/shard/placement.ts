@@ -5,6 +5,9 @@
  * Each shard follows at its own pace, so one name can mean a deleted topic to one shard and a new topic to another.
  * A shard therefore opens no partition until all shards have carried out the deletions that it knows of. After that,
  * no other shard uses the folder's name, and a folder of another topic under it is a leftover.
+ *
+ * Only the first few partitions are opened here and now. The others wait in UnopenedPartitions, and own their folders'
+ * names just as open ones do.
  */
 import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
 import type { Uuid } from '../../native-free-core/bytes/uuid.js'
@@ -17,7 +20,12 @@ import { EntryType } from '../../native-free-core/journal/entry-format.js'
 import { shardOf } from '../../native-free-core/mailbox/control.js'
 import type { DeletionProgress } from '../../native-free-core/mailbox/deletion-progress.js'
 import { ProducerState } from '../../native-free-core/log/producer-state.js'
-import type { MetadataImage, PartitionImage, TopicImage } from '../../native-free-core/metadata/metadata-image.js'
+import type {
+  MetadataImage,
+  PartitionImage,
+  PartitionPlace,
+  TopicImage,
+} from '../../native-free-core/metadata/metadata-image.js'
 import type { Disk } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import { PartitionFolders } from '../shared/partition-folders.js'
@@ -35,6 +43,8 @@ export interface PlacementOptions {
   readonly deletions: DeletionProgress
   /** What recovery left, by partitionKey. */
   readonly recoveryPoints: Map<string, RecoveryPoint>
+  /** How many partitions are opened before the shard starts. Later changes open no more at once. */
+  readonly mostOpenedAtOnce: number
 }
 
 /** Partitions that are created or deleted between two turns of the shard: each takes up to a millisecond. */
@@ -50,6 +60,10 @@ export class Placement {
   private deletionVersion = 0
   /** Topics that this shard has not followed wholly yet. */
   private readonly changed = new Set<Uuid>()
+  /** The newest; `start` sets it. */
+  private image!: MetadataImage
+  /** Every partition that the image has for this shard is open or listed as unopened, and no other. */
+  private isFollowed = false
   /** Of the last image that took a partition from this shard and left it to other brokers. */
   givenUpVersion = 0
 
@@ -58,27 +72,31 @@ export class Placement {
     this.folders = new PartitionFolders(options.disk, options.topicsFolder, options.files)
   }
 
-  /** Opens everything that the image says is here, and creates what is missing. All shards start with one image. */
+  /** Takes everything that the image says is here, and creates what is missing. All shards start with one image. */
   start(image: MetadataImage, shard: Shard): void {
+    this.image = image
     shard.gate.nextProducerId = image.nextProducerId
     shard.coordinators.follow(image)
     shard.gate.isInCluster = shard.sets !== undefined
     shard.sets?.beginImage(image)
     this.options.deletions.note(this.options.shard, image.version)
-    this.openAll(image, image.topics, shard, Number.POSITIVE_INFINITY)
-    shard.sets?.endImage(image)
+    this.openAll(this.reconfigureAll(image.topics, shard), shard, this.options.mostOpenedAtOnce)
+    this.isFollowed = true
+    this.endImageIfOpen(shard)
     this.folders.deleted.takeShare(this.folders.root, this.options.shard, this.options.shardCount)
   }
 
   /**
-   * Deletes what is gone, then opens what is new and takes over changed configurations: of the topics that changed, and
+   * Deletes what is gone, then takes what is new and takes over changed configurations: of the topics that changed, and
    * of those that were left over. When it isn't known what changed, of all.
    *
-   * False when there is more to do than fits between two turns of the shard, or when a new partition has to wait for
+   * False when there is more to delete than fits between two turns of the shard, or when a new partition has to wait for
    * another shard's deletions. Call it again soon.
    * A disk that refuses takes the shard offline; it tries again at the next change.
    */
   apply(image: MetadataImage, shard: Shard, changedTopics?: readonly Uuid[]): boolean {
+    this.image = image
+    this.isFollowed = false
     const mayHaveDeleted = changedTopics?.some((topicId) => image.topicById(topicId) === undefined) ?? true
     if (mayHaveDeleted) this.deletionVersion = image.version
     for (const topicId of changedTopics ?? allTopics(image, shard)) this.changed.add(topicId)
@@ -95,28 +113,43 @@ export class Placement {
     shard.coordinators.follow(image)
     if (shard.sets?.beginImage(image) === true) for (const { topicId } of image.topics) this.changed.add(topicId)
     const topics = Array.from(this.changed).flatMap((topicId) => image.topicById(topicId) ?? [])
-    let left = changesAtOnce
-    if (topics.length < this.changed.size || shard.sets !== undefined) {
-      for (const partition of shard.partitions.values()) {
-        const topic = image.topicById(partition.identity.topicId)
-        if (topic !== undefined && holds(shard, topic, topic.partitions[partition.identity.partition]!)) continue
-        if (left-- === 0) return false
-        this.delete(shard, image, partition)
-      }
-    }
+    const mayHaveLost = topics.length < this.changed.size || (shard.sets !== undefined && topics.length > 0)
+    const left = mayHaveLost ? this.deleteGone(shard) : changesAtOnce
+    if (left < 0) return false
     const { deletions } = this.options
     deletions.note(this.options.shard, image.version)
-    if (!this.openAll(image, topics, shard, deletions.haveAllReached(this.deletionVersion) ? left : 0)) return false
+    const missing = this.reconfigureAll(topics, shard)
+    if (missing.length > 0 && !deletions.haveAllReached(this.deletionVersion)) return false
+    this.openAll(missing, shard, Math.min(left, this.options.mostOpenedAtOnce))
     if (this.changed.size > 0) shard.coordinators.topicsChanged()
     this.changed.clear()
-    shard.sets?.endImage(image)
+    this.isFollowed = true
+    this.endImageIfOpen(shard)
     return true
   }
 
-  /** False when more than `most` partitions are to be opened. Those that are open get their configuration anyway. */
-  private openAll(image: MetadataImage, topics: readonly TopicImage[], shard: Shard, most: number): boolean {
-    let isDone = true
-    let left = most
+  private endImageIfOpen({ sets, unopened }: Shard): void {
+    if (this.isFollowed && unopened.size === 0) sets?.endImage(this.image)
+  }
+
+  /** Returns how many more changes fit before the next turn; -1: there is more to delete. */
+  private deleteGone(shard: Shard): number {
+    let left = changesAtOnce
+    for (const partitionId of heldIds(shard)) {
+      const place = this.image.partitionById(partitionId)
+      if (place !== undefined && holds(shard, place.topic, place.partition)) continue
+      if (left-- === 0) return -1
+      // Its folder goes the same way as any other, with an entry in the journal.
+      shard.unopened.open(partitionId)
+      const partition = shard.partitions.get(partitionId)
+      if (partition !== undefined) this.delete(shard, this.image, partition)
+    }
+    return left
+  }
+
+  /** Gives open partitions their configuration. Returns those that the shard should have, and doesn't know yet. */
+  private reconfigureAll(topics: readonly TopicImage[], shard: Shard): PartitionPlace[] {
+    const missing: PartitionPlace[] = []
     for (const topic of topics) {
       const config = this.configOf(topic)
       for (const row of topic.partitions) {
@@ -124,13 +157,37 @@ export class Placement {
         if (shardOf(partitionId, this.options.shardCount) !== this.options.shard) continue
         const known = shard.partitions.get(partitionId)
         if (known !== undefined) this.reconfigure(shard, known, row, config)
-        else if (!holds(shard, topic, row)) continue
-        else if (most === 0) isDone = false
-        else if (left-- === 0) return false
-        else this.open(shard, image, topic, row, config)
+        else if (!shard.unopened.has(partitionId) && holds(shard, topic, row)) missing.push({ topic, partition: row })
       }
     }
-    return isDone
+    return missing
+  }
+
+  /** Opens `most` at once, and the others later. Coordinators don't wait: they have deadlines to keep. */
+  private openAll(places: readonly PartitionPlace[], shard: Shard, most: number): void {
+    for (const [index, place] of places.entries()) {
+      if (index < most || place.topic.isInternal === true) this.open(shard, place)
+      else this.openLater(shard, place)
+    }
+  }
+
+  private openLater(shard: Shard, place: PartitionPlace): void {
+    const { partitionId, setId } = place.partition
+    const endOffset = this.pointOf(place)?.endOffset ?? 0
+    const open = (): void => {
+      try {
+        // It may have been altered meanwhile, or deleted.
+        this.open(shard, this.image.partitionById(partitionId) ?? place)
+        this.endImageIfOpen(shard)
+      } catch (error) {
+        shard.takeOffline(error)
+      }
+    }
+    shard.unopened.add(partitionId, { topicId: place.topic.topicId, setId, endOffset, open })
+  }
+
+  private pointOf({ topic, partition }: PartitionPlace): RecoveryPoint | undefined {
+    return this.options.recoveryPoints.get(partitionKey(topic.topicId, partition.partition))
   }
 
   /** The same object for equal entries: thousands of topics have the defaults. */
@@ -144,10 +201,11 @@ export class Placement {
     return config
   }
 
-  private open(shard: Shard, image: MetadataImage, topic: TopicImage, row: PartitionImage, config: TopicConfig): void {
+  private open(shard: Shard, place: PartitionPlace): void {
+    const { topic, partition: row } = place
+    const config = this.configOf(topic)
     const ids = { partition: row.partition, partitionId: row.partitionId, leaderEpoch: row.leaderEpoch }
-    const point = this.options.recoveryPoints.get(partitionKey(topic.topicId, ids.partition))
-    const log = this.folders.openOrCreate(topic.topicId, topic.name, ids.partition, config, point)
+    const log = this.folders.openOrCreate(topic.topicId, topic.name, ids.partition, config, this.pointOf(place))
     // Records that only the page cache holds: recovery left them, because they are in no journal.
     const { isUnproven, isNew } = log
     log.writeAgain()
@@ -171,7 +229,7 @@ export class Placement {
     shard.commit.queueMetadataEntry(
       partition,
       EntryType.create,
-      createPayload(image.version, ids.partitionId, topic.name),
+      createPayload(this.image.version, ids.partitionId, topic.name),
     )
   }
 
@@ -229,10 +287,16 @@ function ringOf(shard: Shard, { setId, move }: PartitionImage, config: TopicConf
   return setId === undefined && move === undefined ? shard.ringFor(config) : shard.journal
 }
 
+function* heldIds({ partitions, unopened }: Shard): Iterable<number> {
+  yield* partitions.keys()
+  yield* unopened.ids()
+}
+
 /** Those of the image, and those that have partitions here. */
 function allTopics(image: MetadataImage, shard: Shard): Uuid[] {
   const open = Array.from(shard.partitions.values(), ({ identity }) => identity.topicId)
-  return [...open, ...image.topics.map(({ topicId }) => topicId)]
+  const unopened = Array.from(shard.unopened.values(), ({ topicId }) => topicId)
+  return [...open, ...unopened, ...image.topics.map(({ topicId }) => topicId)]
 }
 
 function versionPayload(version: number): Uint8Array {

@@ -24,6 +24,8 @@ export class ProducerLimits {
   /** So many more fit before they have to be counted again. */
   private room: number
   private nextSearchMs = 0
+  /** How many the files of all partitions named when they were opened. */
+  private storedCount = 0
 
   constructor(partitions: ReadonlyMap<number, Partition>, shardHeapBytes: number) {
     this.partitions = partitions
@@ -75,6 +77,9 @@ export class ProducerLimits {
    */
   opened({ producers }: Partition): void {
     this.room -= producers.producerCount
+    this.storedCount += producers.producerCount
+    // New producers may have taken the room while this partition was unopened. That costs no active one its place.
+    if (this.storedCount <= this.perShard || producers.producerCount === 0) return
     for (let most = this.perPartition; this.room < 0; most >>= 1) {
       for (const partition of this.partitions.values()) partition.keepNewestProducers(most)
       this.room = this.perShard - this.count()

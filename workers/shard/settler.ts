@@ -5,7 +5,8 @@
  *   idle -> writing (slices of a round, one a turn of the shard's loop) -> syncing (files and folders)
  *        -> publishing (the recovery point) -> head advances -> idle
  *
- * A round settles all entries below the commit boundary where it began, bounded by settleBytesInFlight.
+ * A round settles all entries below the commit boundary where it began, bounded by settleBytesInFlight. One with very many
+ * logs goes in parts, back from syncing to writing, so that few files are open and no turn is long.
  */
 import { assert } from '../../native-free-core/errors/assert.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
@@ -17,6 +18,7 @@ import type { Journal } from '../shared/journal.js'
 import { encodeRecoveryPoints, type RecoveryPoint } from '../shared/recovery-point.js'
 import { writeWhole } from '../shared/segmented-log/replaced-files.js'
 import type { SyncWork } from '../shared/segmented-log/sync-list.js'
+import { EarlySettling } from './early-settling.js'
 import type { Partition } from './partition.js'
 import { RingSwitch } from './ring-switch.js'
 import { errorOf, SyncErrands } from './sync-errands.js'
@@ -37,6 +39,10 @@ const callWork = 8
 const snapshotWork = 64
 /** More partitions than these add up to more: snapshots would take more time than records. */
 const boundedPartitions = 2048
+/** One part of a round syncs so many logs at most: handing their work over takes some 20 ms. */
+const logsPerPart = 1024
+/** Finished syncs that are noted in one turn. Each may rename a file. */
+const syncsPerTurn = 256
 
 export interface SettlerOptions {
   readonly disk: Disk
@@ -48,6 +54,8 @@ export interface SettlerOptions {
   readonly bytesInFlight: number
   /** A start replays the headers of no more, in all partitions together. */
   readonly mostReplayBytes: number
+  /** So many logs may keep a file open because it is not synced yet. */
+  readonly mostUnsyncedLogs: number
   readonly partitions: ReadonlyMap<number, Partition>
   /** The ring of topics that do not ask for synced writes. */
   readonly volatileRing: Journal
@@ -84,9 +92,18 @@ export class Settler {
   /** Settle even a little: at a stop. */
   private urgent = false
   private nowMs = 0
+  private readonly early: EarlySettling
+  /** The round is not for a full journal, and many logs wait behind it. */
+  private isCatchingUp = false
+  /** The part that is being synced is the round's last. */
+  private isLastPart = true
+  /** What to do about finished syncs, oldest first. */
+  private readonly synced: (() => void)[] = []
+  private syncsLeft = syncsPerTurn
 
   constructor(options: SettlerOptions) {
     this.options = options
+    this.early = new EarlySettling(options.partitions, options.journal)
     this.errands = new SyncErrands(options.syncPort)
   }
 
@@ -104,6 +121,7 @@ export class Settler {
   step(nowMs: number): boolean {
     if (this.failure !== undefined) return false
     this.nowMs = nowMs
+    this.syncsLeft = syncsPerTurn
     try {
       return this.act(nowMs)
     } catch (error) {
@@ -121,7 +139,9 @@ export class Settler {
       case 'syncing':
       case 'publishing':
         this.errands.send(nowMs, this.isCalm)
-        return false
+        if (this.synced.length === 0) return false
+        this.noteSyncs()
+        return true
     }
   }
 
@@ -129,9 +149,15 @@ export class Settler {
     const { journal } = this.options
     const settleable = journal.unsettledBytes
     const hurry = this.urgent || !this.ringSwitch.isEmpty
-    const isDue = this.volatileFlush.takeDue(nowMs, hurry, this.touched)
+    const isCrowded = this.volatileFlush.size >= this.options.mostUnsyncedLogs
+    const isFlushDue = this.volatileFlush.takeDue(nowMs, hurry || isCrowded, this.touched)
+    // Logs that were opened or created bring sync work without any records.
+    const isDue = isFlushDue || this.touched.size >= logsPerPart
     const isEnough = settleable >= this.options.startBytes || journal.headPosition < this.wantedPosition
-    if (settleable > 0 && (hurry || isEnough)) this.gather()
+    const early = hurry || isEnough ? undefined : this.early.nextRound(nowMs)
+    this.isCatchingUp = early?.isFarBehind === true
+    if (settleable > 0 && (hurry || isEnough)) this.gather(journal.committedPosition)
+    else if (early !== undefined) this.gather(early.endPosition)
     else if (isDue || !this.ringSwitch.isEmpty || (this.urgent && this.touched.size > 0))
       this.target = journal.headPosition
     else return false
@@ -145,10 +171,10 @@ export class Settler {
    * its fixed costs (some synced files, a rename, a superblock) would otherwise bound the throughput (measured:
    * 80 MiB/s with rounds of 8 MiB where the disk takes 260).
    */
-  private gather(): void {
+  private gather(endPosition: number): void {
     const { journal, bytesInFlight } = this.options
     const roundBytes = this.isUnderPressure ? journal.capacityBytes : bytesInFlight
-    const wanted = Math.max(journal.nextBoundaryPosition, journal.positionAfterHead(roundBytes))
+    const wanted = Math.max(journal.nextBoundaryPosition, Math.min(endPosition, journal.positionAfterHead(roundBytes)))
     this.target = this.beforeUnagreed(Math.min(journal.committedPosition, wanted))
     for (const partition of this.options.partitions.values()) {
       if (!partition.isSettled) this.queue.push(partition)
@@ -197,7 +223,7 @@ export class Settler {
 
   private write(): boolean {
     let budget = sliceBytes
-    let work = this.isCalm ? calmSliceWork : pressedSliceWork
+    let work = this.isCalm && !this.isCatchingUp ? calmSliceWork : pressedSliceWork
     while (budget > 0 && work > 0 && this.queue.length > 0) {
       const partition = this.queue[this.queue.length - 1]!
       const { settledCount } = partition.extents
@@ -211,7 +237,8 @@ export class Settler {
       budget -= written
       work -= callWork + partition.extents.settledCount - settledCount
     }
-    if (this.queue.length === 0 && this.storeProducers(work)) this.beginSync()
+    const isPartFull = this.touched.size >= Math.min(logsPerPart, this.options.mostUnsyncedLogs)
+    if (this.queue.length === 0 ? this.storeProducers(work) : isPartFull) this.beginSync()
     return true
   }
 
@@ -244,7 +271,11 @@ export class Settler {
 
   private beginSync(): void {
     this.phase = 'syncing'
+    this.isLastPart = this.queue.length === 0 && this.touched.size <= logsPerPart
+    let left = logsPerPart
     for (const partition of this.touched) {
+      if (left-- === 0) break
+      this.touched.delete(partition)
       for (const work of partition.log.takeSyncWork()) {
         this.errands.add({ work, whenDone: () => this.noteSynced(partition, work) })
       }
@@ -252,7 +283,6 @@ export class Settler {
       this.points.set(partition.identity.partitionId, pointOf(partition, { endOffset, position }))
     }
     for (const path of this.touchedFolders) this.errands.add({ work: { path, kind: 'folder' } })
-    this.touched.clear()
     this.touchedFolders.clear()
     this.errands.send(this.nowMs, this.isCalm)
     this.completePhase()
@@ -279,19 +309,26 @@ export class Settler {
       return true
     }
     try {
-      if ('work' in errand) errand.whenDone?.()
-      this.completePhase()
+      if ('work' in errand && errand.whenDone !== undefined) this.synced.push(errand.whenDone)
+      this.noteSyncs()
     } catch (error) {
       this.failOn(error)
     }
     return true
   }
 
+  private noteSyncs(): void {
+    const { synced } = this
+    for (; this.syncsLeft > 0 && synced.length > 0; this.syncsLeft--) synced.shift()!()
+    this.completePhase()
+  }
+
   private completePhase(): void {
     // After a failed sync no recovery point may cover what it was for, however well the others went.
     if (this.failure !== undefined) return
-    if (!this.errands.isDone) return
-    if (this.phase === 'syncing') this.publish()
+    if (!this.errands.isDone || this.synced.length > 0) return
+    if (this.phase === 'syncing' && !this.isLastPart) this.phase = 'writing'
+    else if (this.phase === 'syncing') this.publish()
     else if (this.phase === 'publishing') this.finish()
   }
 
@@ -306,7 +343,7 @@ export class Settler {
       else {
         // Not above what the point covers: a power cut may take the records between, and then the log ends there.
         const logStartOffset = Math.min(partition.logStartOffset, Math.max(point.endOffset, point.logStartOffset))
-        points.push({ ...point, logStartOffset })
+        points.push(logStartOffset === point.logStartOffset ? point : { ...point, logStartOffset })
         this.trimming.publishing(partition, logStartOffset)
       }
     }

@@ -133,6 +133,10 @@ export class ShardAdapter {
       frontEnd.isHeld = false
       const untilMs = (sets?.clockMs ?? 0) + requestsMs
       while (taken < requestsPerTurn && commit.openBytes < commitBudgetBytes && requests.next()) {
+        if (this.shard.unopened.size > 0 && !this.openPartitionsOf(frontEnd.port)) {
+          requests.retry()
+          break
+        }
         if (!this.handle(frontEnd)) {
           requests.retry()
           // Whoever met the failure is refused in the next turn, at once.
@@ -145,6 +149,20 @@ export class ShardAdapter {
       }
     }
     return taken
+  }
+
+  /** False when the next request needs more partitions opened than fit into this turn. */
+  private openPartitionsOf({ requests }: ReplyPort): boolean {
+    const { unopened } = this.shard
+    const { type, view, bodyPosition: at } = requests
+    if (type !== RequestType.survey && type !== RequestType.unread) {
+      return unopened.tryOpen(view.getUint32(at + partitionIdAt, true))
+    }
+    const { countAt, offsetsAt, offsetBytes, partitionIdAt: idAt } = UnreadRequest
+    for (let index = 0; index < view.getUint32(at + countAt, true); index++) {
+      if (!unopened.tryOpen(view.getUint32(at + offsetsAt + index * offsetBytes + idAt, true))) return false
+    }
+    return true
   }
 
   /** False when the request has to wait for room in the journal. */

@@ -3,7 +3,7 @@
  * Runs on: shard worker, in one loop without promises and events. Touches: its journal, its partitions, its rings.
  *
  * One turn:  answers of the sync thread -> requests (until the commit is big enough) -> commit -> replies
- *            -> a slice of settling -> timers
+ *            -> a few unopened partitions -> a slice of settling -> timers
  *
  * Who does what: ShardAdapter reads requests, Partition appends, PartitionReads reads, OpenCommit writes the journal,
  * Settler moves records into segments.
@@ -25,6 +25,7 @@ import { DeadlineHeap } from './parked-fetches.js'
 import type { Partition, PartitionHost } from './partition.js'
 import { ProducerLimits } from './producer-limits.js'
 import type { ReplyPort } from './reply-port.js'
+import { RetentionCheck } from './retention-check.js'
 import { ReplicaSets, type ReplicaSetsOptions } from './sets/replica-sets.js'
 import type { Settler } from './settler.js'
 import { ShardAdapter } from './shard-adapter.js'
@@ -80,6 +81,7 @@ export class Shard implements PartitionHost {
   readonly coordinators: Coordinators
   readonly streams: StreamHosts
   readonly sets: ReplicaSets | undefined
+  private readonly retention = new RetentionCheck(this)
   private readonly syncPort: SyncPort
   readonly adapter: ShardAdapter
 
@@ -124,12 +126,16 @@ export class Shard implements PartitionHost {
     this.checkReserve(steadyMs)
     const hadSetWork = this.sets?.hasWork === true
     const synced = this.syncPort.drain((token, result, errno) => this.onSynced(token, result, errno))
+    this.unopened.renewAllowance()
     const taken = this.adapter.drain()
+    const isChecking = this.retention.step()
     if (this.mayCoordinate) this.coordinators.beforeCommit(this.adapter.isCaughtUp())
     if (this.sets === undefined) this.commit.write()
     else this.writeWithSets(this.sets, steadyMs)
     // Those who wait for answers are woken before time goes into settling.
     this.adapter.flush()
+    const { isOpening } = this
+    if (isOpening) this.unopened.openNext()
     const settling = this.settle(steadyMs)
     if (this.settler.failed !== undefined) this.commit.fail(this.settler.failed)
     const expired = this.expireFetches(steadyMs)
@@ -140,10 +146,16 @@ export class Shard implements PartitionHost {
       this.streams.review()
       this.metrics.gauges(steadyMs, this.gauges())
     }
-    return synced + taken + expired > 0 || settling || hadSetWork
+    return synced + taken + expired > 0 || settling || hadSetWork || isOpening || isChecking
+  }
+
+  private get isOpening(): boolean {
+    return this.unopened.size > 0 && this.failure === undefined && !this.gate.isStopping
   }
 
   private writeWithSets(sets: ReplicaSets, steadyMs: number): void {
+    // Clients must not use up what the sets need to follow their leaders.
+    this.unopened.renewAllowance()
     if (this.failure === undefined) sets.beforeWrite(steadyMs)
     // What a majority has agreed on since the last turn doesn't wait for this turn's write.
     this.adapter.flush()
@@ -168,12 +180,13 @@ export class Shard implements PartitionHost {
       journalUsedBytes: this.journal.usedBytes,
       freeDiskBytes: reserve.freeBytes,
       diskReserveBytes: reserve.bytes,
-      partitionCount: this.partitions.size,
+      partitionCount: this.partitions.size + this.unopened.size,
     }
   }
 
   hasWork(): boolean {
     if (this.syncPort.hasReplies() || this.adapter.hasRequests || this.sets?.hasWork === true) return true
+    if (this.isOpening || this.retention.isUnderWay) return true
     return this.mayCoordinate && this.coordinators.hasWork
   }
 
@@ -238,25 +251,7 @@ export class Shard implements PartitionHost {
    */
   applyRetention(nowMs: number): void {
     this.coordinators.trustClock(nowMs)
-    if (this.failure !== undefined || this.gate.isStopping) return
-    for (const partition of this.partitions.values()) {
-      // Only segments expire, and a quiet journal would never fill up enough to be settled.
-      if (partition.hasExpiredInJournal(nowMs)) this.settler.settleUpTo(this.journal.committedPosition)
-      try {
-        const { segmentCount } = partition.log
-        const retained = partition.log.retentionStart(nowMs, partition.highWatermark)
-        const start = Math.max(retained, this.streams.retentionStart(partition))
-        // It has sealed an expired segment, which can go only once that is synced.
-        if (partition.log.segmentCount > segmentCount) this.settler.volatileFlush.add(partition, 0)
-        // Such a copy stores no entries, not even those that would free its disk.
-        if (partition.set !== undefined && this.gate.reserve.isExhausted) partition.applyLogStart(start)
-        // Where the journal is full, at the next check.
-        if (start > partition.nextLogStartOffset) partition.moveLogStart(start)
-        else this.settler.trim(partition)
-      } catch (error) {
-        this.takeOffline(error)
-      }
-    }
+    this.retention.begin(nowMs)
   }
 
   /** Expires producers that were silent for `expirationMs`; `nowMs` is of a clock that never jumps. */

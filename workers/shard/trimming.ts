@@ -9,6 +9,9 @@
  */
 import type { Partition } from './partition.js'
 
+/** Their files are deleted in one turn. That makes sync work, and so another round for the rest. */
+const partitionsPerRound = 128
+
 export class Trimming {
   /** Partitions with segments below their log start. */
   private readonly waiting = new Set<Partition>()
@@ -29,6 +32,7 @@ export class Trimming {
 
   /** The recovery point that is about to be published names this log start. */
   publishing(partition: Partition, logStartOffset: number): void {
+    if (this.published.size === partitionsPerRound) return
     if (this.waiting.delete(partition)) this.published.set(partition, logStartOffset)
   }
 

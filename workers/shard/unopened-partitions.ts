@@ -5,8 +5,10 @@
  *
  * Nothing is ever answered from here. Whoever needs a partition waits until it is open, and so gets what its files say.
  */
+import type { Uuid } from '../../native-free-core/bytes/uuid.js'
 
 export interface UnopenedPartition {
+  readonly topicId: Uuid
   /** Undefined: it has one copy. */
   readonly setId: number | undefined
   /** According to the recovery point. The log may go further. */
@@ -33,6 +35,10 @@ export class UnopenedPartitions {
 
   ids(): Iterable<number> {
     return this.byId.keys()
+  }
+
+  values(): Iterable<UnopenedPartition> {
+    return this.byId.values()
   }
 
   /** The sum of the end offsets, for the figures that copies report. */

@@ -35,6 +35,10 @@ export class VolatileFlush {
     return this.dueMs.has(partition)
   }
 
+  get size(): number {
+    return this.dueMs.size
+  }
+
   get isEmpty(): boolean {
     return this.dueMs.size === 0
   }

@@ -54,8 +54,12 @@ export function encodeRecoveryPoints(
   view.setUint32(8, points.length, true)
   view.setUint32(12, setBytes.length, true)
   let at = headerBytes
+  let topicId: Uuid | undefined
   for (const point of points) {
-    uuidToBytes(point.topicId, bytes, at)
+    // Most rows follow one of their own topic, and copying is much faster than parsing.
+    if (point.topicId === topicId) bytes.copyWithin(at, at - rowBytes, at - rowBytes + 16)
+    else uuidToBytes(point.topicId, bytes, at)
+    topicId = point.topicId
     view.setInt32(at + 16, point.partition, true)
     writeUint64LE(view, at + 24, point.logStartOffset)
     writeUint64LE(view, at + 32, point.endOffset)

@@ -10,7 +10,7 @@ import { readUint64LE } from '../../native-free-core/bytes/int64.js'
 import { decodeUtf8, encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
 import { type Holder, holdingOf } from '../../native-free-core/cluster/holding.js'
 import { journalShapeOf } from '../../native-free-core/config/batch-limits.js'
-import { topicConfigOf } from '../../native-free-core/config/topic-config.js'
+import { type TopicConfig, topicConfigOf } from '../../native-free-core/config/topic-config.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import { walkChain } from '../../native-free-core/journal/chain.js'
 import type { Crc32c, RunId } from '../../native-free-core/journal/commit-format.js'
@@ -23,7 +23,7 @@ import type { SetPoint } from '../../native-free-core/replica-set/set-point.js'
 import type { Disk } from './disk.js'
 import { chainSourceOf, createJournalFile, emptyJournal, folderOf, loadSuperblock } from './journal-file.js'
 import { PartitionFolders } from './partition-folders.js'
-import { OpenFiles } from './segmented-log/open-files.js'
+import { OpenFiles, type SyncMany } from './segmented-log/open-files.js'
 import { publishFile } from './publish-file.js'
 import { decodeRecoveryPoints, encodeRecoveryPoints, partitionKey, type RecoveryPoint } from './recovery-point.js'
 import type { SegmentedLog } from './segmented-log/segmented-log.js'
@@ -39,9 +39,6 @@ interface Replayed {
   readonly partition: number
   readonly folder: string
 }
-
-/** Syncs all of these paths at once; false: it can't, and each has to be synced by itself. */
-export type SyncMany = (paths: readonly string[]) => boolean
 
 /** Throws JOURNAL_DAMAGED, SEGMENT_DAMAGED or DATA_FORMAT_TOO_NEW: then no shard may start. */
 export function recoverDataFolder(
@@ -103,6 +100,7 @@ class Recovery {
   private readonly points = new Map<string, RecoveryPoint>()
   private readonly sets: SetRecovery
   private readonly open = new Map<string, Replayed>()
+  private readonly configs = new Map<TopicImage, TopicConfig>()
   /** By partition: the offset after the last record that a journal holds. */
   private readonly journalEnds = new Map<string, number>()
   /** Partitions whose segments hold records that are newer than the journal. */
@@ -124,7 +122,8 @@ class Recovery {
     this.image = image
     this.crc = crc
     this.journals = `${settings.dataFolder}/journals`
-    this.folders = new PartitionFolders(disk, `${settings.dataFolder}/topics`, new OpenFiles(settings.mostOpenFiles))
+    const files = new OpenFiles(settings.mostOpenFiles, syncMany)
+    this.folders = new PartitionFolders(disk, `${settings.dataFolder}/topics`, files)
     this.holder = { brokerId: settings.config.brokerId, storageId: settings.storageId ?? '' }
     this.sets = new SetRecovery((partitionId) => this.logById(partitionId), image, this.holder)
   }
@@ -388,7 +387,8 @@ class Recovery {
     }
     if (this.isElsewhere(topic, partition)) return undefined
     const folder = this.folders.pathOf(topic.name, partition)
-    const config = topicConfigOf(topic.configs)
+    const config = this.configs.get(topic) ?? topicConfigOf(topic.configs)
+    this.configs.set(topic, config)
     const point = this.points.get(key)
     const log = this.folders.openOrCreate(topicId, topic.name, partition, config, point)
     const replayed = { log, topicId, partition, folder }

@@ -14,6 +14,8 @@ import type { WholeFileSystem } from '../shared/whole-file-system.js'
 export const defaultManyFiles = 12
 /** Somebody else's writes were in it: files of a settling round are written in less. */
 const longMs = 1000
+/** Thousands of files would take longer than that one by one. */
+const singleSyncMs = 1
 /** Then files are synced one by one for so long. */
 const pauseMs = 60_000
 
@@ -54,7 +56,7 @@ export class ManyFiles {
       return false
     }
     const endedMs = clock()
-    if (endedMs - startedMs > longMs) this.pausedUntilMs = endedMs + pauseMs
+    if (endedMs - startedMs > Math.max(longMs, paths.length * singleSyncMs)) this.pausedUntilMs = endedMs + pauseMs
     return true
   }
 

@@ -6,6 +6,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
+import { brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
+import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
 import { type DeletedTopic, MetadataImage, type TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
 import { PartitionLimit, openFileLimit } from '../../../src/broker/partition-limit.js'
@@ -31,7 +33,7 @@ function imageWith(partitionCount: number): MetadataImage {
 
 describe('the partition limit', () => {
   it('refuses a topic whose partitions have no room, also beside topics that are being created', async () => {
-    const limit = new PartitionLimit(320 * KiB, 2, 1e6, () => imageWith(10))
+    const limit = new PartitionLimit(160 * KiB, 2, () => imageWith(10))
     expect(limit.most).to.equal(20)
     const done = async () => 'created'
     let finish: (text: string) => void = () => undefined
@@ -52,7 +54,7 @@ describe('the partition limit', () => {
     const image = imageOf(
       Array.from({ length: fixedLimits.topics - 1 }, (_, id) => ({ ...topicWith(1), topicId: `${id}` })),
     )
-    const limit = new PartitionLimit(512 << 20, 8, 1e6, () => image)
+    const limit = new PartitionLimit(512 << 20, 8, () => image)
     let finish: () => void = () => undefined
     const last = limit.admit('last', 1, () => new Promise<void>((resolve) => (finish = resolve)))
     const refused = await limit.admit('more', 1, async () => undefined).catch((error: unknown) => error)
@@ -67,7 +69,7 @@ describe('the partition limit', () => {
       [],
       Array.from({ length: fixedLimits.topics }, () => deleted),
     )
-    const limit = new PartitionLimit(512 << 20, 8, 1e6, () => image)
+    const limit = new PartitionLimit(512 << 20, 8, () => image)
     const refused = await limit.admit('more', 1, async () => undefined).catch((error: unknown) => error)
     expect(refused).to.include({ name: 'THROTTLING_QUOTA_EXCEEDED' })
   })
@@ -80,7 +82,7 @@ describe('the partition limit', () => {
       const admin = client.admin()
       await admin.createTopic({ name: 'orders', partitions: 1 })
       // The lowest limit that can be configured takes seconds to reach.
-      Object.assign(broker, { partitionLimit: new PartitionLimit(32 * KiB, 1, 1e6, () => imageWith(1)) })
+      Object.assign(broker, { partitionLimit: new PartitionLimit(16 * KiB, 1, () => imageWith(1)) })
       const refused = await admin.createTopic({ name: 'more', partitions: 1 }).catch((error: unknown) => error)
       expect(refused).to.include({ name: 'TOO_MANY_PARTITIONS' })
       expect(await admin.resetOffsets('shop', 'earliest', { topic: 'orders' })).to.have.lengthOf(1)
@@ -91,8 +93,20 @@ describe('the partition limit', () => {
     }
   })
 
-  it('leaves half of the files for connections and segments', () => {
-    expect(new PartitionLimit(512 << 20, 8, 1024, () => imageWith(0)).most).to.equal(512)
+  it('has room for 30,000 with one shard of the default size', () => {
+    expect(new PartitionLimit(brokerConfigOf({}).shardHeapBytes, 1, () => imageWith(0)).most).to.be.at.least(30_000)
+  })
+
+  it('advises a larger heap only where that helps', async () => {
+    const remedyWith = (shardCount: number) =>
+      new PartitionLimit(512 << 20, shardCount, () => imageWith(0))
+        .admit('a', 50_001, async () => '')
+        .catch((error: unknown) => StreamBusError.from(error).remedy)
+    expect(await remedyWith(1)).to.include('raise shardHeapBytes')
+    expect(await remedyWith(2)).to.include('No setting raises this limit')
+  })
+
+  it('finds the limit of open files', () => {
     expect(openFileLimit()).to.be.above(0)
   })
 })

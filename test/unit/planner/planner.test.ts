@@ -65,7 +65,7 @@ describe('new topics in a cluster', () => {
 
   it('count against the limit of partitions by what each broker holds', async () => {
     const model = withTopic(3, 18, 1)
-    const limit = new PartitionLimit(10 * fixedLimits.heapBytesPerPartition, 1, Infinity, () => model.image)
+    const limit = new PartitionLimit(10 * fixedLimits.heapBytesPerPartition, 1, () => model.image)
     const outcome = (count: number, factor: number) =>
       limit.admit('u', count, async () => 'created', factor).catch(({ name }) => name)
     expect([await outcome(12, 1), await outcome(4, 3), await outcome(5, 3)]).to.deep.equal([

@@ -51,6 +51,15 @@ describe('OpenFiles', () => {
     expect(first!.endOffset).to.equal(16)
   })
 
+  it('syncs segments to close them when twice as many files are open as there should be', () => {
+    disk.syncFolder('/')
+    for (const log of logs) appendSingles(log, 1)
+    expect(files.count).to.be.at.most(16)
+    expect(openOf(logs[0]!)).to.deep.equal([])
+    disk.restart()
+    expect(SegmentedLog.open(disk, logs[0]!.folder, smallConfig, undefined).endOffset).to.equal(13)
+  })
+
   it('closes what was not used between two looks', () => {
     files.closeIdle()
     write(logs[3]!, 1)

@@ -48,6 +48,7 @@ describe('a topic with many partitions', () => {
 
     for (let version = 2; version < 6; version += 2) {
       follow(imageWith(version, 600))
+      broker.until(() => shard.unopened.size === 0, 'all are open')
       expect(shard.partitions.size).to.equal(600)
       follow(imageWith(version + 1, 0))
     }

@@ -23,7 +23,9 @@ export class PullBudget {
   }
 
   mayPull(nowMs: number): boolean {
-    const { journal, settler, gate } = this.shard
+    const { journal, settler, gate, unopened } = this.shard
+    // A request names open partitions only, so no answer could complete it.
+    if (unopened.size > 0) return false
     const isCrowded = journal.usedBytes > journal.lapBytes / 2
     // With a high settleStartPercent, nothing else would make room.
     if (isCrowded) settler.settleUpTo(journal.committedPosition)

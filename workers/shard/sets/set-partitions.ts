@@ -24,6 +24,8 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   appliedPlacement = 0
   /** The image's `nextPartitionId` when this leadership last announced its topics. */
   private announcedPartitionId = -1
+  /** The sum of the open partitions' high watermarks. Heartbeats ask for it, so it is not added up each time. */
+  private openRecords = 0
   private readonly setId: number
   private readonly context: SetContext
   private readonly partitions = new Map<number, Partition>()
@@ -36,17 +38,18 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
 
   add(partition: Partition): void {
     this.partitions.set(partition.identity.partitionId, partition)
+    this.openRecords += partition.highWatermark
     if (this.leadership !== undefined) partition.lead(this.leadership.term)
   }
 
   remove(partition: Partition): void {
-    if (this.partitions.delete(partition.identity.partitionId) && this.leadership !== undefined) partition.unlead()
+    if (!this.partitions.delete(partition.identity.partitionId)) return
+    this.openRecords -= partition.highWatermark
+    if (this.leadership !== undefined) partition.unlead()
   }
 
   get records(): number {
-    let records = 0
-    for (const { highWatermark } of this.partitions.values()) records += highWatermark
-    return records
+    return this.openRecords + this.context.shard.unopened.recordsOf(this.setId)
   }
 
   // ---- leading
@@ -82,10 +85,11 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   // ---- applying
 
   canApply(body: Uint8Array): boolean {
-    const { image } = this.context
+    const { image, shard } = this.context
     let isKnown = true
     const check = (id: number): void => {
       if (this.partitions.has(id)) return
+      if (shard.unopened.tryOpen(id) && this.partitions.has(id)) return
       isKnown &&= id < image.nextPartitionId && image.partitionById(id)?.partition.setId !== this.setId
     }
     const placement = (version: number): void => void (isKnown &&= version <= image.version)
@@ -102,7 +106,9 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
         const partition = this.partitions.get(partitionId)
         if (partition === undefined) return
         this.batch.set(journal.bytes, journal.view, journal.indexOf(position + at), length)
+        const { highWatermark } = partition
         partition.applyBatch(this.batch, position + at)
+        this.openRecords += partition.highWatermark - highWatermark
         grown.add(partition)
       },
       logStart: (partitionId, offset) => {
@@ -127,7 +133,9 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   }
 
   answerPull({ bounds, imageVersion }: PullRequest, appliedIndex: number): PullAnswer | undefined {
-    const { image, pullAnswers } = this.context
+    const { image, pullAnswers, shard } = this.context
+    // A partition that isn't open, or failed to open, would pass for one of which they lack nothing.
+    if (shard.unopened.size > 0 || shard.gate.failure !== undefined) return undefined
     // With an older image they may not have asked for a new partition, or still serve one that is deleted here.
     return pullAnswers.answer(bounds, (id) => this.partitions.get(id), imageVersion >= image.version ? appliedIndex : 0)
   }

@@ -9,7 +9,15 @@ export interface LogFiles {
   readonly openFileCount: number
   /** Closes as many as it can do without. */
   closeFiles(): void
+  /** Of the file that it keeps open while that has unsynced records. */
+  readonly activePath: string
+  syncActiveFile(): void
+  /** Call it only right after that file was synced. */
+  closeAllFiles(): void
 }
+
+/** Syncs all of these paths at once; false: it can't, and each has to be synced by itself. */
+export type SyncMany = (paths: readonly string[]) => boolean
 
 interface Use {
   fileCount: number
@@ -23,14 +31,24 @@ const closedPerCall = 100
 
 export class OpenFiles {
   private readonly most: number
+  private readonly syncMany: SyncMany | undefined
   private fileCount = 0
   /** Least recently used first. */
   private readonly uses = new Map<LogFiles, Use>()
   private round = 0
 
-  /** `most`: more are open only if no log can do without. */
-  constructor(most = Number.POSITIVE_INFINITY) {
+  /**
+   * More than `most` are open only if no log can do without. At twice as many, files are synced here so that they can
+   * be closed: one at a time, or all together where `syncMany` is given.
+   */
+  constructor(most = Number.POSITIVE_INFINITY, syncMany?: SyncMany) {
     this.most = most
+    this.syncMany = syncMany
+  }
+
+  /** Whoever has the logs synced before more than these are unsynced never waits for a sync in `used`. */
+  get mostUnsyncedLogs(): number {
+    return Math.ceil(0.75 * this.most)
   }
 
   get count(): number {
@@ -41,6 +59,18 @@ export class OpenFiles {
   used(log: LogFiles): void {
     this.note(log)
     for (let left = closedPerUse; left > 0 && this.fileCount > this.most; left--) this.close(this.oldest!)
+    while (this.fileCount > 2 * this.most) this.syncAndClose()
+  }
+
+  /** Their sync work stays listed: this only makes sure that closing a file hides no failed write-back. */
+  private syncAndClose(): void {
+    const logs = this.syncMany === undefined ? [this.oldest!] : [...this.uses.keys()]
+    const areSynced = this.syncMany?.(logs.map(({ activePath }) => activePath)) === true
+    for (const log of logs) {
+      if (!areSynced) log.syncActiveFile()
+      log.closeAllFiles()
+      this.note(log)
+    }
   }
 
   /** The log has closed all its files, and opens none any more. */

@@ -24,6 +24,7 @@ import { readWhole } from './replaced-files.js'
 
 const initialEntryCount = 32
 const noBytes = new Uint8Array(0)
+const noView = new DataView(noBytes.buffer)
 
 /** Entries of one size in growing memory, of which the first `persistedCount` are in the file. */
 class EntryFile {
@@ -40,8 +41,8 @@ class EntryFile {
   constructor(path: string, entryBytes: number) {
     this.path = path
     this.entryBytes = entryBytes
-    this.bytes = new Uint8Array(0)
-    this.view = new DataView(this.bytes.buffer)
+    this.bytes = noBytes
+    this.view = noView
   }
 
   /** Makes room for one entry and returns where it starts. */

@@ -121,6 +121,10 @@ export class Segment {
     this.index?.close()
   }
 
+  syncIfOpen(): void {
+    if (this.file !== undefined) this.disk.sync(this.file)
+  }
+
   closeFile(): void {
     if (this.file !== undefined) this.disk.close(this.file)
     this.file = undefined

@@ -202,6 +202,19 @@ export class SegmentedLog {
     if (active.sizeBytes === 0 || !this.syncs.includes(active.path)) active.closeFile()
   }
 
+  get activePath(): string {
+    return this.segments.active.path
+  }
+
+  syncActiveFile(): void {
+    if (this.syncs.includes(this.activePath)) this.segments.active.syncIfOpen()
+  }
+
+  closeAllFiles(): void {
+    this.segments.active.closeIndexFiles()
+    this.segments.active.closeFile()
+  }
+
   /** The partition was deleted, and another one may take the folder's name: nothing is opened there any more. */
   movedAway(): void {
     this.isMovedAway = true

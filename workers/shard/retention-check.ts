@@ -1,0 +1,68 @@
+/**
+ * One check of retention: looks at every open partition of a shard, a slice in each turn, and moves log starts up.
+ * Runs on: shard worker. Touches: segments (seals expired ones), the open commit.
+ */
+import type { Partition } from './partition.js'
+import type { Shard } from './shard.js'
+
+/** Looking at a partition is one unit of work. Sealing its segment makes five files and takes about a millisecond. */
+const sliceWork = 4096
+const sealWork = 128
+
+export class RetentionCheck {
+  private readonly shard: Shard
+  private left: Iterator<Partition, undefined> | undefined
+  private nowMs = Number.NEGATIVE_INFINITY
+
+  constructor(shard: Shard) {
+    this.shard = shard
+  }
+
+  get isUnderWay(): boolean {
+    return this.left !== undefined
+  }
+
+  /** Does the first slice. A check that is under way goes on where it is, so that the last partitions get their turn. */
+  begin(nowMs: number): void {
+    this.nowMs = nowMs
+    this.left ??= this.shard.partitions.values()
+    this.step()
+  }
+
+  /** False: no check was under way. */
+  step(): boolean {
+    if (this.left === undefined) return false
+    const { shard } = this
+    for (let work = 0; work < sliceWork && this.left !== undefined; work++) {
+      const partition = this.left.next().value
+      if (partition === undefined || shard.failure !== undefined || shard.gate.isStopping) this.left = undefined
+      else if (this.check(partition)) work += sealWork
+    }
+    return true
+  }
+
+  /** True if it has sealed a segment. */
+  private check(partition: Partition): boolean {
+    const { nowMs, shard } = this
+    const { settler, journal, streams, gate } = shard
+    // Only segments expire, and a quiet journal would never fill up enough to be settled.
+    if (partition.hasExpiredInJournal(nowMs)) settler.settleUpTo(journal.committedPosition)
+    try {
+      const { segmentCount } = partition.log
+      const retained = partition.log.retentionStart(nowMs, partition.highWatermark)
+      const start = Math.max(retained, streams.retentionStart(partition))
+      const hasSealed = partition.log.segmentCount > segmentCount
+      // The expired segment can go only once that is synced.
+      if (hasSealed) settler.volatileFlush.add(partition, 0)
+      // Such a copy stores no entries, not even those that would free its disk.
+      if (partition.set !== undefined && gate.reserve.isExhausted) partition.applyLogStart(start)
+      // Where the journal is full, at the next check.
+      if (start > partition.nextLogStartOffset) partition.moveLogStart(start)
+      else settler.trim(partition)
+      return hasSealed
+    } catch (error) {
+      shard.takeOffline(error)
+      return false
+    }
+  }
+}
