@@ -19,12 +19,7 @@ export const fixedLimits = {
   adminConnections: 16,
   /** Beyond maxUnauthenticatedConnections: for probes, scrapers, and connections that are refused with a reason. */
   untrustedSockets: 256,
-  /**
-   * Half of the files that the system lets the broker open are for connections, half for partitions. One whose records
-   * are not synced yet keeps its segment open; all others can do without (see workers/shared/segmented-log/open-files).
-   */
-  filesPerPartition: 1,
-  /** Of the half for connections: journals, pipes and threads. */
+  /** For journals, pipes and threads. They come out of the half of the open files that logs leave to connections. */
   ownFiles: 128,
   /** For so long a connection may take to authenticate before newer ones can displace it. */
   newcomerPatienceMs: 5000,
@@ -90,7 +85,7 @@ export const fixedLimits = {
   topics: 10_000,
   partitions: 50_000,
   /** A shard has room for one partition for so much of its heap. One takes about 7 KB. */
-  heapBytesPerPartition: 32 * KiB,
+  heapBytesPerPartition: 16 * KiB,
   /** Folders of deleted partitions that wait for their removal, in each shard. */
   deletedFolders: 1000,
   /** One partition may use this part of its shard's producers. */

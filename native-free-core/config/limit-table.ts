@@ -748,7 +748,7 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       setting: 'shardHeapBytes',
       limit:
         `${count(fixedLimits.partitions)}. Less if the shards have less heap than ` +
-        `${bytes(fixedLimits.heapBytesPerPartition)} each, or if the system allows less than two open files for each`,
+        `${bytes(fixedLimits.heapBytesPerPartition)} for each`,
       effect: 'The broker refuses to create the topic with `TOO_MANY_PARTITIONS`.',
       test: 'unit/broker/partition-limit.test.ts > refuses a topic whose partitions have no room',
     },

@@ -183,7 +183,7 @@ export class Broker implements ClusterAccess {
     const shardCount = member?.shardCount ?? wantedShards
     const { shardHeapBytes } = this.config
     const openFiles = openFileLimit()
-    this.partitionLimit = new PartitionLimit(shardHeapBytes, shardCount, openFiles, () => this.image())
+    this.partitionLimit = new PartitionLimit(shardHeapBytes, shardCount, () => this.image())
     const cores = this.mayPin ? coresForShards(shardCount) : undefined
     const { workerFolder, diskModule, log } = this.around
     const metadataStart = Promise.resolve(this.metadata ?? this.startMetadata(thread))

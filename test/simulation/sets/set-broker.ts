@@ -181,7 +181,8 @@ export class SetBroker {
     const shardCount = random.between(1, this.mostShards)
     const machines = this.makeMachines()
     const options = { disk, random, image, shardCount, journalBytes, replication, holder, machines }
-    this.run = new InlineBroker(options, this.clockMs)
+    // With one shard, every partition waits to be opened, as most of very many do.
+    this.run = new InlineBroker(shardCount === 1 ? { ...options, mostOpenedAtOnce: 0 } : options, this.clockMs)
   }
 
   private act(nowMs: number, action: () => void): void {
