@@ -99,6 +99,7 @@ export class KafkaThread implements KafkaBroker {
       accept: (socket, origin) => this.connections.add(new KafkaConnection(this, socket, origin)),
       refused: (address, why) => this.connections.logRefusal('TLS', address, why),
     })
+    this.cluster.leaders?.onChange(() => this.closeIfRefusing())
   }
 
   private createRouter(): Router {
@@ -208,6 +209,13 @@ export class KafkaThread implements KafkaBroker {
   private review(): void {
     const nowMs = eventLoop.nowMs()
     for (const connection of this.connections.all) connection.review(nowMs)
+    // A TLS handshake may have been under way.
+    this.closeIfRefusing()
+  }
+
+  private closeIfRefusing(): void {
+    this.servers.isOpen = !this.cluster.refusesClients
+    if (!this.servers.isOpen) for (const connection of this.connections.all) connection.close()
   }
 
   /** A producer that misses its acknowledgement sends the batch again, and not all producers are idempotent. */
