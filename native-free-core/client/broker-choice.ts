@@ -57,6 +57,10 @@ export type Choice<Broker> =
 
 /** Brokers learn of an election at slightly different times. */
 const graceMs = 300
+/** A healthy broker is behind for a moment after each change of leaders, and a move ends the calls in flight. */
+const catchUpMs = 1000
+/** The same, while a move could store a batch twice. */
+const unsafeCatchUpMs = 5000
 /** Before it settles for a broker that is cut off, the client looks for a better one. */
 const searchMs = 1000
 const stay = { kind: 'stay' } as const
@@ -78,7 +82,7 @@ export class BrokerChoice {
       return stay
     }
     this.sinceMs ??= nowMs
-    const dueMs = this.sinceMs + (best === Fitness.cutOff ? searchMs : own === Fitness.gone ? 0 : graceMs)
+    const dueMs = this.sinceMs + (best === Fitness.cutOff ? searchMs : patienceMs(own, situation.hasUnsafeBatches))
     if (nowMs < dueMs) return stay
     const candidates = spares.filter((spare) => fitnessOf(spare, known) === best)
     // The spare may be the one that is frozen, and its last push out of date.
@@ -104,8 +108,13 @@ export class BrokerChoice {
     }
     if (fitness === Fitness.cutOff) return fitness
     // One broken link between brokers is no reason to leave a home that answers.
-    return needsRecords && !home.isInSync ? Fitness.behind : Fitness.fit
+    return needsRecords && !home.isInSync ? fitness : Fitness.fit
   }
+}
+
+function patienceMs(fitness: number, hasUnsafeBatches: boolean): number {
+  if (fitness === Fitness.behind) return hasUnsafeBatches ? unsafeCatchUpMs : catchUpMs
+  return fitness === Fitness.gone ? 0 : graceMs
 }
 
 function reasonToLeave(home: KnownBroker | undefined, fitness: number): string {

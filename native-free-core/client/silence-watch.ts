@@ -25,8 +25,8 @@ export interface SignsOfLife {
 
 const pingAfterMs: Readonly<Record<Expectation, number>> = {
   nothing: Number.POSITIVE_INFINITY,
-  'an answer': 500,
-  records: 1000,
+  'an answer': 400,
+  records: 750,
   'rare records': 5000,
 }
 

@@ -53,6 +53,11 @@ describe('the choice of a broker', () => {
     expect([target(situation), target({ ...situation, needsRecords: false })]).to.deep.equal([1, undefined])
   })
 
+  it('gives a broker that is behind more time while a move could store a batch twice', () => {
+    const home = broker(0, { isInSync: false })
+    expect(target({ home, spares: [broker(1)], hasUnsafeBatches: true })).to.equal(undefined)
+  })
+
   it('moves only to a broker that has just answered', () => {
     expect(target({ spares: [broker(1)], aliveAtMs: () => -1 })).to.equal(undefined)
   })

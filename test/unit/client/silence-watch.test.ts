@@ -54,7 +54,7 @@ function play(network: Network): { verdictMs: number; pings: number; probes: num
 describe('the watch on a silent broker', () => {
   it('gives it up in time to continue elsewhere within three seconds', () => {
     expect(play({}).verdictMs).to.be.within(1500, 1800)
-    expect(play({ expects: 'records' }).verdictMs).to.be.within(2000, 2300)
+    expect(play({ expects: 'records' }).verdictMs).to.be.within(1800, 2100)
   })
 
   it('needs no probe if another broker has lost it too, even in an idle client', () => {
