@@ -50,12 +50,11 @@ export class KafkaView {
     const sets = (image.cluster?.sets ?? []).map(({ setId }) => control.leaders.of(setId))
     const leadsNothing = (): boolean =>
       sets.every(({ brokerId }) => brokerId !== self) && Census.of(image).at({ brokerId: self }).length === 0
-    const view = {
+    return {
       brokers: this.listed.update(brokers, minority !== undefined, performance.now()),
       sets,
       minority,
       refusesClients: minority?.mayOthersWork === true && leadsNothing(),
     }
-    return view
   }
 }

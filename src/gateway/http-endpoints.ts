@@ -23,7 +23,7 @@ export interface HttpSources {
   /** Why the broker is not ready; undefined: it is. */
   notReady(): StreamBusError | undefined
   /** The same, except that a disk at its reserve never counts. */
-  notServing?(): StreamBusError | undefined
+  notServing(): StreamBusError | undefined
   /** They keep nobody but their own readers from anything: the broker is ready all the same. */
   damagedSegments(): number
   metrics(): string
@@ -73,7 +73,7 @@ function answerHttp(request: HttpRequest, sources: HttpSources): HttpAnswer {
       return jsonAnswer(200, { status: 'live' })
     case '/health/ready':
     case '/health/serving': {
-      const reason = request.path === '/health/ready' ? sources.notReady() : sources.notServing?.()
+      const reason = request.path === '/health/ready' ? sources.notReady() : sources.notServing()
       if (reason !== undefined) return errorAnswer(503, reason)
       const damagedSegments = sources.damagedSegments()
       return jsonAnswer(200, { status: 'ready', ...(damagedSegments === 0 ? {} : { damagedSegments }) })

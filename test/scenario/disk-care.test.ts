@@ -62,6 +62,7 @@ describe('care for the disk', () => {
       const health = await fetch(`http://127.0.0.1:${port}/health/ready`)
       expect(health.status).to.equal(503)
       expect(await health.json()).to.have.nested.property('error.name', 'DISK_RESERVE_REACHED')
+      expect((await fetch(`http://127.0.0.1:${port}/health/serving`)).status).to.equal(200)
       const status = await runCli(['cluster', 'status', '--server', `127.0.0.1:${port}`])
       expect(status.exitCode).to.equal(1)
       expect(status.stdout).to.contain('does not work as it should').and.to.contain('The disk is full')

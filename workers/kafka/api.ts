@@ -51,6 +51,8 @@ export interface KafkaCaller extends GroupAsker {
   onAbort: (() => void) | undefined
   /** The same for `groupChanged`. */
   onGroupChanged: (() => void) | undefined
+  /** The answer will name no leader or coordinator. A broker that is cut off may close the connection instead. */
+  lacksLeader(): void
 }
 
 export interface KafkaNode {

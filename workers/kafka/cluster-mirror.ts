@@ -48,9 +48,13 @@ export class ClusterMirror implements TopicAccess {
     this.send = send
     this.current = MetadataImage.parse(new Uint8Array(image))
     this.view = view ?? { brokers: [], sets: [] }
+    const minority = () => this.view.minority
     this.leaders = view && {
+      get minority() {
+        return minority()
+      },
       of: (setId) => this.view.sets[setId] ?? noLeader,
-      isUp: (id) => this.view.brokers.some(({ brokerId }) => brokerId === id),
+      isUp: (id) => this.view.brokers.some(({ brokerId, isUp }) => brokerId === id && isUp),
       onChange: (listener) => void this.listeners.push(listener),
     }
   }
@@ -64,8 +68,17 @@ export class ClusterMirror implements TopicAccess {
     this.own = addresses
   }
 
-  /** Undefined: the broker is down, or lacks the caller's listener. */
-  nodeOf(nodeId: number, { listener }: KafkaCaller): KafkaNode | undefined {
+  get refusesClients(): boolean {
+    return this.view.refusesClients === true
+  }
+
+  /** Undefined: the broker is down, or lacks the caller's listener. One that is cut off can't tell who is down. */
+  nodeOf(nodeId: number, caller: KafkaCaller): KafkaNode | undefined {
+    const mayBeUp = nodeId === this.brokerId || this.leaders?.isUp(nodeId) || this.view.minority?.mayOthersWork
+    return mayBeUp ? this.listedNodeOf(nodeId, caller) : undefined
+  }
+
+  private listedNodeOf(nodeId: number, { listener }: KafkaCaller): KafkaNode | undefined {
     const other = this.view.brokers.find(({ brokerId }) => brokerId === nodeId)
     const address = (nodeId === this.brokerId ? this.own : other?.kafka)?.[listener]
     if (address === undefined) return undefined
@@ -74,6 +87,11 @@ export class ClusterMirror implements TopicAccess {
 
   nodesFor(caller: KafkaCaller): KafkaNode[] {
     return this.current.brokers.flatMap(({ brokerId }) => this.nodeOf(brokerId, caller) ?? [])
+  }
+
+  /** Also those that are briefly away. */
+  listedNodesFor(caller: KafkaCaller): KafkaNode[] {
+    return this.current.brokers.flatMap(({ brokerId }) => this.listedNodeOf(brokerId, caller) ?? [])
   }
 
   newTopicId(): Uuid {

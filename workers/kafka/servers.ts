@@ -33,6 +33,8 @@ const settingNames = { internal: 'kafkaPort', external: 'kafkaExternalPort' }
 const backlog = 4096
 
 export class Servers {
+  /** False: new connections are reset. Only that makes kafkajs try the next address of its list. */
+  isOpen = true
   private readonly options: ServersOptions
   private readonly servers: Readonly<Record<ListenerName, Server>>
   private readonly handshakes = new Newcomers<Socket>()
@@ -76,7 +78,9 @@ export class Servers {
   private create(listener: ListenerName): Server {
     const { tls, accept, refused } = this.options
     if (tls === undefined) {
-      return createServer(socketOptions, (socket) => accept(socket, { listener, remoteAddress: addressOf(socket) }))
+      return createServer(socketOptions, (socket) =>
+        this.isOpen ? accept(socket, { listener, remoteAddress: addressOf(socket) }) : socket.resetAndDestroy(),
+      )
     }
     const rules = { requestCert: tls.ca !== undefined, handshakeTimeout: fixedLimits.helloTimeoutMs }
     const server = new TlsServer({ ...socketOptions, ...contextOf(tls), ...rules }, (socket) => {
@@ -86,7 +90,7 @@ export class Servers {
       socket.disableRenegotiation()
       accept(socket, { listener, remoteAddress: addressOf(socket), certificateName })
     })
-    server.on('connection', (socket: Socket) => this.beginHandshake(socket))
+    server.on('connection', (socket: Socket) => (this.isOpen ? this.beginHandshake(socket) : socket.resetAndDestroy()))
     return server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
       const hint = /UNKNOWN_CA|CERTIFICATE/.test(code ?? '')
         ? "Check the certificates, and that the client trusts the broker's authority"

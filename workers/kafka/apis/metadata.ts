@@ -14,7 +14,7 @@ import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
 import { isReservedTopicName } from '../../../native-free-core/metadata/internal-topics.js'
 import type { TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
 import { isTopicName } from '../../../native-free-core/metadata/topic-name.js'
-import { listenerApi, type ListenerCall } from '../api.js'
+import { type KafkaNode, listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, kafkaOnly, success } from '../kafka-errors.js'
 import { distinct, findTopic, mapInTurns, may, unknownTopic } from './lookup.js'
 import { replicasOf } from './replicas.js'
@@ -42,13 +42,13 @@ export function visibleTopics(call: ListenerCall): TopicImage[] {
 }
 
 /** Any broker takes administrative requests, so each names itself as the controller. Kafka names a random broker. */
-function clusterOf({ broker: { cluster }, caller }: ListenerCall, asked: AskedRights) {
+function clusterOf({ broker: { cluster }, caller }: ListenerCall, asked: AskedRights, nodes: readonly KafkaNode[]) {
   const operations = operationsOf(caller.principal.clusterRights & (create | alter | describe))
   return {
     throttleTimeMs: 0,
     clusterId: uuidToBase64(cluster.image().clusterId),
     controllerId: cluster.brokerId,
-    brokers: cluster.nodesFor(caller).map((node) => ({ ...node, brokerId: node.nodeId, isFenced: false })),
+    brokers: nodes.map((node) => ({ ...node, brokerId: node.nodeId, isFenced: false })),
     clusterAuthorizedOperations: asked.includeClusterAuthorizedOperations ? operations : notAsked,
   }
 }
@@ -66,9 +66,19 @@ export const metadata = listenerApi(kafka.metadataMessage, {
       typeof topic === 'number' ? missing(call, asked[index]!, topic) : describeTopic(topic),
     )
     if (!request.includeTopicAuthorizedOperations) for (const one of topics) one.topicAuthorizedOperations = notAsked
-    return { ...clusterOf(call, request), errorCode: 0, topics }
+    if (topics.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0))) call.caller.lacksLeader()
+    return { ...clusterOf(call, request, nodesFor(request, call)), errorCode: 0, topics }
   },
 })
+
+/**
+ * Java's admin client lists groups and transactions by asking every broker, and waits a minute for one that is away.
+ * It asks for no topic but allows their creation, which librdkafka doesn't when it asks for the brokers.
+ */
+function nodesFor(request: kafka.MetadataRequest, { broker: { cluster }, caller, version }: ListenerCall): KafkaNode[] {
+  const isJavaAdmin = version >= 4 && request.topics?.length === 0 && request.allowAutoTopicCreation
+  return isJavaAdmin ? cluster.nodesFor(caller) : cluster.listedNodesFor(caller)
+}
 
 async function find(
   call: ListenerCall,
@@ -99,6 +109,8 @@ function missing({ version }: ListenerCall, { name, topicId }: kafka.MetadataReq
 function describer({ broker: { cluster }, caller }: ListenerCall) {
   const reachable = new Set(cluster.nodesFor(caller).map(({ nodeId }) => nodeId))
   const none: number[] = []
+  // kafkajs discards a whole answer with LEADER_NOT_AVAILABLE, and so would never learn of the brokers that work.
+  const leaderlessCode = cluster.leaders?.minority?.mayOthersWork === true ? 0 : kafkaOnly.LEADER_NOT_AVAILABLE
   const placement = cluster.image().cluster
   return (topic: TopicImage): kafka.DescribeTopicPartitionsResponseTopic => ({
     errorCode: 0,
@@ -111,7 +123,7 @@ function describer({ broker: { cluster }, caller }: ListenerCall) {
         const isPlaced = placement !== undefined && !isLocalTopic(topic)
         const replicas = isPlaced ? replicasOf(placement, topic.partitions[index]!).replicas : [...present]
         return {
-          errorCode: reachable.has(leader) ? 0 : kafkaOnly.LEADER_NOT_AVAILABLE,
+          errorCode: reachable.has(leader) ? 0 : leaderlessCode,
           partitionIndex: partition,
           leaderId: reachable.has(leader) ? leader : -1,
           leaderEpoch,
@@ -155,7 +167,7 @@ const noControllers = { errorCode: kafkaOnly.MISMATCHED_ENDPOINT_TYPE, errorMess
 
 export const describeCluster = listenerApi(kafka.describeClusterMessage, {
   handle: (request, call) => ({
-    ...clusterOf(call, request),
+    ...clusterOf(call, request, call.broker.cluster.nodesFor(call.caller)),
     ...(request.endpointType === brokerEndpoint ? success : noControllers),
     endpointType: brokerEndpoint,
   }),

@@ -28,8 +28,9 @@ export const findCoordinator: KafkaApi<messages.FindCoordinatorRequest, messages
       const topic = await (stateTopic ??= broker.guard[isGroup ? 'groups' : 'transactions'].stateTopic())
       const partition = topic.partitions[groupPartitionOf(key, topic.partitions.length)]!
       const node = broker.leaderOf({ topic, partition }, caller)
-      if (node === undefined) throw new StreamBusError('COORDINATOR_NOT_AVAILABLE', 'there is no coordinator yet')
-      return { key, ...node, ...success }
+      if (node !== undefined) return { key, ...node, ...success }
+      caller.lacksLeader()
+      throw new StreamBusError('COORDINATOR_NOT_AVAILABLE', 'there is no coordinator yet')
     }
     const keys = version < 4 ? [onlyKey] : coordinatorKeys
     const coordinators = await forEachGroup(call, keys, find, (key, error) => ({
