@@ -30,6 +30,8 @@ export interface DispatcherOptions {
   /** Undefined for this broker, and for one that can't be reached. */
   channelTo(brokerId: number): Channel | undefined
   nowMs(): number
+  /** A request is held from now on. */
+  onHeld?(): void
 }
 
 interface Attempt {
@@ -71,6 +73,10 @@ export class Dispatcher {
     if (need === 'leader' && this.lines.has(partitionId)) return nobody
     const brokerId = this.options.routes.brokerFor(partitionId, need, tried)
     return this.options.channelTo(brokerId)?.hasRoomFor(need) === false ? nobody : brokerId
+  }
+
+  get isHolding(): boolean {
+    return this.held.size > 0
   }
 
   get mayHold(): boolean {
@@ -136,6 +142,7 @@ export class Dispatcher {
     progress.heldSinceMs ??= this.options.nowMs()
     this.held.add(progress)
     this.count(progress.errand, 1)
+    this.options.onHeld?.()
   }
 
   private start(progress: Progress, brokerId: number): void {

@@ -26,9 +26,9 @@ import { RoutedProduce } from './routed-produce.js'
 import { nobody, Routes } from './routes.js'
 
 const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
-const tickMs = 50
+const heldIntervalMs = 50
 /** Thousands of fetches may be waiting, so only changes and timeouts are worth a look at them all. */
-const ticksPerReview = 100
+const reviewIntervalMs = 5000
 /** In election timeouts: an election takes up to two. */
 const holdTimeouts = 3
 
@@ -43,8 +43,7 @@ export class Forwarding implements Forwarder {
   private readonly channels = new Map<number, { readonly channel: Channel; readonly adapter: ChannelAdapter }>()
   /** By broker: the channel that takes its requests. It stays the same while it works, which keeps them in order. */
   private readonly chosen = new Map<number, Channel>()
-  private ticks = 0
-  private standing = ''
+  private stopWatchingHeld: (() => void) | undefined
   private placementVersion: number | undefined
 
   /** From now on the guard's router forwards. */
@@ -64,8 +63,14 @@ export class Forwarding implements Forwarder {
       holdMs: holdTimeouts * config.electionTimeoutMs,
       channelTo: (brokerId) => this.chosen.get(brokerId),
       nowMs: loop.nowMs,
+      onHeld: () => (this.stopWatchingHeld ??= loop.every(heldIntervalMs, () => this.watchHeld())),
     })
-    this.stop = loop.every(tickMs, () => this.tick(leaders))
+    const stopReviews = loop.every(reviewIntervalMs, () => this.review())
+    this.stop = () => {
+      stopReviews()
+      this.stopWatchingHeld?.()
+      this.stopWatchingHeld = () => undefined
+    }
     router.forwarder = this
     router.fetches.detourOf = (fetch) => new RoutedFetch(fetch, this.dispatcher, loop.nowMs)
     leaders.onChange(() => this.review())
@@ -145,13 +150,11 @@ export class Forwarding implements Forwarder {
     })
   }
 
-  private tick(leaders: Leaders): void {
-    const { placementVersion, sets = [] } = this.guard.context.cluster.image().cluster ?? {}
-    const before = this.standing
-    const inSync = sets.map(({ setId }) => leaders.of(setId).inSync.includes(this.routes.self))
-    this.standing = [placementVersion, ...inSync].join()
-    if (++this.ticks % ticksPerReview === 0 || this.standing !== before) this.review()
-    else this.dispatcher.reviewHeld()
+  private watchHeld(): void {
+    this.dispatcher.reviewHeld()
+    if (this.dispatcher.isHolding) return
+    this.stopWatchingHeld?.()
+    this.stopWatchingHeld = undefined
   }
 
   private review(): void {
