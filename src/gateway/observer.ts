@@ -139,7 +139,8 @@ export class Observer implements Figures {
 
   joinCluster(events: ClusterEvents): void {
     this.clusterEvents = events
-    events.onNotable = (event) => this.history.learned({ ...event, topic: '', principal: '' })
+    events.onNotable = (event) =>
+      this.history.learned({ ...event, timeMs: eventLoop.timeMs(), topic: '', principal: '' })
     this.history.share = (event) => {
       const named = naming(this.options.cluster.brokerId, event)
       void this.others.ask(announceEvent, theBroker, named)

@@ -1,5 +1,6 @@
 /**
- * The recent story of a cluster as one broker saw it: brokers that went and came, new leaders, copies that moved.
+ * The recent story of a cluster as one broker saw it: brokers that went and came, broken links, wrong clocks, new
+ * leaders, copies that moved.
  * Runs on: main. Touches: nothing.
  */
 import { fixedLimits } from '../../config/fixed-limits.js'
@@ -8,6 +9,7 @@ import { brokerOfCopy, type SetImage } from '../cluster-image.js'
 import type { ClusterState } from '../cluster-state.js'
 import { isNumber, isText, objectOf } from '../json-shape.js'
 import { brokerStateOf } from './describe-cluster.js'
+import { brokenLinksOf } from './link-faults.js'
 import { listed, spanText } from './shares.js'
 
 interface Entry {
@@ -19,7 +21,6 @@ interface Entry {
 
 /** What the history of the console keeps: not every change of a leader. */
 export interface NotableEvent {
-  readonly timeMs: number
   readonly kind: 'change' | 'good' | 'bad' | 'warn'
   readonly text: string
   /** The event ends this trouble. */
@@ -28,6 +29,8 @@ export interface NotableEvent {
 
 /** The same thing happens to many sets within this time, and makes one line. */
 const mergeWithinMs = 2000
+/** A broker that has just started lacks some links for a moment. */
+const brokenAfterMs = 2000
 const isEvent = objectOf({ timeMs: isNumber, text: isText })
 
 export class ClusterEvents {
@@ -41,6 +44,9 @@ export class ClusterEvents {
   /** The troubles that go on, by their texts, and since when on the clock of the state. */
   private readonly troubles = new Map<string, number>()
   private nowMs = 0
+  /** By the text of their trouble. */
+  private readonly links = new Map<string, { readonly ends: readonly number[]; readonly sinceMs: number }>()
+  private readonly wrongClocks = new Set<number>()
   private readonly log: (line: string) => void
 
   constructor(log: (line: string) => void) {
@@ -51,9 +57,9 @@ export class ClusterEvents {
     return this.entries.map(({ timeMs, text, setIds }) => ({ timeMs, text: lineOf(text, setIds) }))
   }
 
-  /** The troubles that go on. `sinceMs`: by the wall clock. */
-  outages(): { readonly text: string; readonly sinceMs: number }[] {
-    return Array.from(this.troubles, ([text, sinceMs]) => ({ text, sinceMs: this.timeMs - (this.nowMs - sinceMs) }))
+  /** The troubles that go on. `nowMs`: on the clock of the state. */
+  outages(nowMs: number): NonNullable<NotableEvent['outage']>[] {
+    return Array.from(this.troubles, ([text, sinceMs]) => ({ text, lastedMs: nowMs - sinceMs }))
   }
 
   /** Takes over another broker's list if it begins earlier: a broker never sees its own death. */
@@ -75,6 +81,7 @@ export class ClusterEvents {
       this.brokers.delete(brokerId)
       this.note('change', `broker ${brokerId} was removed`, `Broker ${brokerId} down`)
     }
+    this.observeLinks(state)
     for (const set of state.cluster.sets) {
       this.observeMembers(set, this.sets[set.setId] ?? set)
       const { brokerId } = state.leaderOf(set)
@@ -83,6 +90,49 @@ export class ClusterEvents {
       this.leaders[set.setId] = brokerId
     }
     this.sets = state.cluster.sets
+  }
+
+  /** `aheadMs`: of the brokers whose clocks disagree with the majority's. Call it after `observe`. */
+  observeClocks(aheadMs: ReadonlyMap<number, number>): void {
+    for (const [brokerId, byMs] of aheadMs) {
+      if (this.wrongClocks.has(brokerId)) continue
+      this.wrongClocks.add(brokerId)
+      this.troubles.set(`Clock of broker ${brokerId} wrong`, this.nowMs)
+      this.note(
+        'warn',
+        `the clock of broker ${brokerId} is ${spanText(Math.abs(byMs))} ${byMs > 0 ? 'ahead' : 'behind'}`,
+      )
+    }
+    for (const brokerId of this.wrongClocks) {
+      if (aheadMs.has(brokerId)) continue
+      this.wrongClocks.delete(brokerId)
+      const trouble = `Clock of broker ${brokerId} wrong`
+      const lasted = spanText(this.nowMs - this.troubles.get(trouble)!)
+      this.note('good', `the clock of broker ${brokerId} was wrong for ${lasted}`, trouble)
+    }
+  }
+
+  private observeLinks(state: ClusterState): void {
+    const broken = new Set<string>()
+    for (const { from, to, fault, via } of brokenLinksOf(state)) {
+      const ends = [from, to].sort((a, b) => a - b)
+      const trouble = `Link of ${listed('broker', ends)} broken`
+      const { sinceMs = this.nowMs } = this.links.get(trouble) ?? {}
+      broken.add(trouble)
+      this.links.set(trouble, { ends, sinceMs })
+      if (this.troubles.has(trouble) || this.nowMs - sinceMs < brokenAfterMs) continue
+      this.troubles.set(trouble, sinceMs)
+      const detour = via === undefined ? '' : `; traffic goes through broker ${via}`
+      this.note('warn', `the link between ${listed('broker', ends)} broke (${fault})${detour}`)
+    }
+    for (const [trouble, { ends, sinceMs }] of this.links) {
+      if (broken.has(trouble)) continue
+      this.links.delete(trouble)
+      if (!this.troubles.has(trouble)) continue
+      // It also stops counting as broken when one of its brokers goes down.
+      const how = ends.every((brokerId) => state.isUp(brokerId)) ? 'works again after' : 'was broken for'
+      this.note('good', `the link between ${listed('broker', ends)} ${how} ${spanText(this.nowMs - sinceMs)}`, trouble)
+    }
   }
 
   private observeBroker(cluster: ClusterState, brokerId: number, state: BrokerStatus['state']): void {
@@ -100,7 +150,10 @@ export class ClusterEvents {
       this.note('warn', `${name} went down`)
     } else if (before.state === 'down') {
       this.returning.add(brokerId)
-      this.note('good', `${name} is back after ${spanText(cluster.nowMs - before.sinceMs)}`, `Broker ${brokerId} down`)
+      const awayMs = cluster.nowMs - before.sinceMs
+      // This broker may be the one that was cut off.
+      const how = cluster.reportOf(brokerId)!.uptimeMs > awayMs + brokenAfterMs ? '; it ran, but was out of reach' : ''
+      this.note('good', `${name} is back after ${spanText(awayMs)}${how}`, `Broker ${brokerId} down`)
     } else if (state === 'draining' || state === 'drained') this.note('change', `${name} is ${state}`)
   }
 
@@ -110,7 +163,7 @@ export class ClusterEvents {
     const sinceMs = this.troubles.get(ended)
     this.troubles.delete(ended)
     const outage = sinceMs === undefined ? {} : { outage: { text: ended, lastedMs: this.nowMs - sinceMs } }
-    this.onNotable({ timeMs: this.timeMs, kind, text: text[0]!.toUpperCase() + text.slice(1), ...outage })
+    this.onNotable({ kind, text: text[0]!.toUpperCase() + text.slice(1), ...outage })
   }
 
   private observeMembers(set: SetImage, before: SetImage): void {

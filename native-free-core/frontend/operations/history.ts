@@ -4,6 +4,7 @@
  */
 import * as codecs from '../../protocol/codecs.generated.js'
 import { rowOf } from '../authorize.js'
+import type { EventLoop } from '../event-loop.js'
 import type { BrokerEvent } from '../figures/events.js'
 import type { Figures } from '../figures/figures.js'
 import { partOf } from '../figures/history.js'
@@ -92,17 +93,22 @@ export const getBrokerFigures: Operation<codecs.GetBrokerFiguresRequest, codecs.
       brokerId: cluster.brokerId,
       brokers: rows.sort((a, b) => a.brokerId - b.brokerId),
       partialSamplesMs: partial.map(({ timeMs }) => timeMs),
-      outages: isWhole ? outagesOf(figures) : [],
+      outages: isWhole ? outagesOf(figures, guard.context.loop) : [],
     }
   },
 }
 
-function outagesOf({ history, clusterEvents }: Figures): codecs.Outage[] {
+function outagesOf({ history, clusterEvents }: Figures, loop: EventLoop): codecs.Outage[] {
   const ended = history
     .eventsSince(0)
     .flatMap(({ timeMs, outage }) =>
-      outage === undefined ? [] : { fromMs: Math.round(timeMs - outage.lastedMs), toMs: timeMs, text: outage.text },
+      outage === undefined
+        ? []
+        : { fromMs: Math.round(timeMs - outage.lastedMs), toMs: Math.round(timeMs), text: outage.text },
     )
-  const ongoing = clusterEvents?.outages() ?? []
-  return [...ended, ...ongoing.map(({ sinceMs, text }) => ({ fromMs: Math.round(sinceMs), toMs: -1, text }))]
+  const ongoing = clusterEvents?.outages(loop.nowMs()) ?? []
+  return [
+    ...ended,
+    ...ongoing.map(({ lastedMs, text }) => ({ fromMs: Math.round(loop.timeMs() - lastedMs), toMs: -1, text })),
+  ]
 }
