@@ -50,7 +50,7 @@ export interface BrokerView {
 const commitTime = 'streambus_commit_duration_seconds'
 const produceTime = 'streambus_produce_duration_seconds'
 
-class History {
+export class History {
   private readonly values: number[] = []
 
   push(value: number): void {

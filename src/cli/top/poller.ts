@@ -5,10 +5,11 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import type { GroupLagSummary } from '../../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../client/index.js'
+import type { CallOptions, Client } from '../../client/index.js'
 import { worstGroups } from '../groups/group-requests.js'
 import { BrokerModel, type BrokerView } from './broker-model.js'
-import { readStatus, type StatusSample } from './status-sample.js'
+import { ClusterModel, type ClusterView } from './cluster-model.js'
+import { clusterOf, readStatus, type StatusSample } from './status-sample.js'
 import { TopicModel, type TopicView } from './topic-model.js'
 
 /** Topics are asked once a second, and which there are every five. */
@@ -17,9 +18,13 @@ const namesIntervalMs = 5000
 /** More would leave no room for the topics. */
 const mostGroups = 3
 const keepsUpMs = 1000
+/** In a cluster, topics and groups may depend on a broker that is away. The brokers' lines don't wait for them. */
+const clusterPatienceMs = 1000
 
 export interface TopView {
   readonly broker: BrokerView
+  /** Absent: the broker runs on its own. */
+  readonly cluster?: ClusterView | undefined
   readonly topics: readonly TopicView[]
   /** The consumer groups that are furthest behind; without those that keep up. */
   readonly groups: readonly GroupLagSummary[]
@@ -30,6 +35,8 @@ export interface TopView {
 export class Poller {
   private readonly client: Client
   private readonly broker = new BrokerModel()
+  private readonly cluster = new ClusterModel()
+  private isInCluster: boolean | undefined
   private readonly topics = new TopicModel()
   private topicsAskedMs = Number.NEGATIVE_INFINITY
   private namesAskedMs = Number.NEGATIVE_INFINITY
@@ -48,13 +55,16 @@ export class Poller {
 
   /** Asks once. Throws what the client throws, and UNSUPPORTED_VERSION for a broker that is too old. */
   async poll(signal?: AbortSignal): Promise<TopView> {
+    this.isInCluster ??= clusterOf(await this.client.admin().clusterStatus({ signal })) !== undefined
     const startMs = performance.now()
     if (startMs - this.topicsAskedMs >= topicIntervalMs) {
       this.topicsAskedMs = startMs
       await Promise.all([this.pollTopics(signal), this.pollGroups(signal)])
     } else this.broker.add(await this.status(signal))
     const { groups } = this
-    return { broker: this.broker.view()!, topics: this.topics.view(), groups, receivedMs: performance.now() }
+    const broker = this.broker.view()!
+    const cluster = broker.status.cluster && (await this.cluster.poll(this.client, broker.status.cluster, signal))
+    return { broker, cluster, topics: this.topics.view(), groups, receivedMs: performance.now() }
   }
 
   /** Polls until the signal: `onView` hears of each answer, `onTrouble` of what may pass. Throws what will not. */
@@ -86,7 +96,7 @@ export class Poller {
   private async pollGroups(signal: AbortSignal | undefined): Promise<void> {
     if (!this.hasGroups) return
     try {
-      const worst = await worstGroups(this.client, { prefix: '', limit: mostGroups }, { signal })
+      const worst = await worstGroups(this.client, { prefix: '', limit: mostGroups }, this.patience(signal))
       this.groups = worst.filter(({ lagMs }) => lagMs >= keepsUpMs)
     } catch (error) {
       this.hasGroups = StreamBusError.from(error).retriable
@@ -104,7 +114,9 @@ export class Poller {
     const descriptions = await Promise.all(
       this.topics
         .nextNames()
-        .map((name) => admin.describeTopic(name, { signal }).catch((error: unknown) => this.withoutTopic(name, error))),
+        .map((name) =>
+          admin.describeTopic(name, this.patience(signal)).catch((error: unknown) => this.withoutTopic(name, error)),
+        ),
     )
     const nowMs = performance.now()
     const status = await this.status(signal)
@@ -114,10 +126,20 @@ export class Poller {
     }
   }
 
-  /** A topic that is gone, or that we may not see, is left out. */
+  private patience(signal: AbortSignal | undefined): CallOptions {
+    if (this.isInCluster !== true) return { signal }
+    const patience = new AbortController()
+    const giveUp = () => patience.abort(new StreamBusError('REQUEST_TIMED_OUT', 'another broker did not answer'))
+    setTimeout(giveUp, clusterPatienceMs).unref()
+    return { signal: patience.signal }
+  }
+
+  /** A topic that is gone, or that we may not see, is left out. One that lacks a leader has no rate. */
   private withoutTopic(name: string, error: unknown): undefined {
-    const { name: errorName } = StreamBusError.from(error)
-    if (errorName !== 'UNKNOWN_TOPIC_OR_PARTITION' && errorName !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-    this.topics.remove(name)
+    const { name: errorName, retriable } = StreamBusError.from(error)
+    if (errorName === 'UNKNOWN_TOPIC_OR_PARTITION' || errorName === 'TOPIC_AUTHORIZATION_FAILED')
+      this.topics.remove(name)
+    else if (this.isInCluster === true && retriable) this.topics.forgetRate(name)
+    else throw error
   }
 }

@@ -2,9 +2,9 @@
  * The document of ClusterStatus as `top` uses it: what is not there, or of another kind, is NaN or empty.
  * Runs on: main. Touches: nothing.
  */
+import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { type Histogram, noHistogram } from '../../../native-free-core/metrics/histogram.js'
-import { type ClusterSummary, clusterSummaryOf } from '../cluster-summary.js'
 import { printable } from '../terminal/text-width.js'
 
 export interface ShardSample {
@@ -22,7 +22,7 @@ export interface StatusSample {
   readonly node: string
   readonly frontEnd: string
   readonly brokerId: number
-  readonly cluster: ClusterSummary | undefined
+  readonly cluster: ClusterDocument | undefined
   readonly pid: number
   readonly uptimeMs: number
   /** The broker's clock for rates; it starts anew with the broker. */
@@ -59,7 +59,7 @@ export function readStatus(document: Json): StatusSample {
     node: textAt(document, 'node'),
     frontEnd: textAt(document, 'frontEnd'),
     brokerId: numberAt(document, 'brokerId'),
-    cluster: clusterSummaryOf(document),
+    cluster: clusterOf(document),
     pid: numberAt(document, 'pid'),
     uptimeMs: numberAt(document, 'uptimeMs'),
     atMs: numberAt(main, 'atMs'),
@@ -78,6 +78,14 @@ export function readStatus(document: Json): StatusSample {
     counter: (name) => numberAt(counters, name),
     histogram: (name) => readHistogram(objectAt(histograms, name)),
   }
+}
+
+/** Undefined: the broker runs on its own. */
+export function clusterOf(document: Json): ClusterDocument | undefined {
+  const cluster = objectAt(document, 'cluster')
+  const isThere = ['brokers', 'sets', 'problems'].every((key) => Array.isArray(cluster[key]))
+  // Every release with clusters has these lists, with the fields that `top` needs.
+  return isThere ? (cluster as unknown as ClusterDocument) : undefined
 }
 
 function tooOld(version: string): StreamBusError {

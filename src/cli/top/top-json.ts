@@ -3,10 +3,11 @@
  * Runs on: main. Touches: nothing.
  */
 import type { Flow, Latency } from './broker-model.js'
+import { type ClusterView, copiesOf, known } from './cluster-model.js'
 import type { TopView } from './poller.js'
 
 /** NaN, which JSON does not have, becomes null: not known. */
-export function topDocument({ broker, topics, groups }: TopView, server: string, timeMs: number): object {
+export function topDocument({ broker, cluster, topics, groups }: TopView, server: string, timeMs: number): object {
   const { status } = broker
   return {
     time: new Date(timeMs).toISOString(),
@@ -36,6 +37,44 @@ export function topDocument({ broker, topics, groups }: TopView, server: string,
     })),
     topics: topics.map((topic) => ({ ...topic, recordsPerSecond: rounded(topic.recordsPerSecond) })),
     groups: groups.map(({ group, lagRecords, lagMs }) => ({ group, lagRecords, lagMs })),
+    ...(cluster && { cluster: clusterPart(cluster) }),
+  }
+}
+
+function clusterPart({ document, totals }: ClusterView): object {
+  const { inSync, all } = copiesOf(document)
+  return {
+    brokersUp: document.brokers.filter(({ state }) => state !== 'down').length,
+    isCutOff: document.isCutOff === true,
+    copies: all,
+    copiesInSync: inSync,
+    problems: document.problems,
+    totals:
+      totals === undefined
+        ? null
+        : {
+            in: flow(totals.in),
+            out: flow(totals.out),
+            produceLatencyMs: latency(totals.produce),
+            commitLatencyMs: latency(totals.commit),
+            connections: totals.connections,
+            missingBrokers: totals.brokers.filter(({ missing }) => missing !== '').map(({ brokerId }) => brokerId),
+          },
+    brokers: document.brokers.map(({ brokerId, state, leads }) => {
+      const figures = totals?.brokers.find((one) => one.brokerId === brokerId && one.missing === '')
+      const figure = (value = -1): number => rounded(known(value))
+      return {
+        brokerId,
+        state,
+        leads,
+        inPerSecond: figure(figures?.now.writtenPerS),
+        outPerSecond: figure(figures?.now.readPerS),
+        produceP99Ms: figure(figures?.now.produceP99Ms),
+        connections: figure(figures?.now.connections),
+        cpuShare: figure(figures?.now.cpuShare),
+        storedBytes: figure(figures?.storedBytes),
+      }
+    }),
   }
 }
 

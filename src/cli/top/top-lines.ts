@@ -24,23 +24,27 @@ export interface Look {
 export const sorts = ['records/s', 'name', 'records', 'size', 'lag'] as const
 export type Sort = (typeof sorts)[number]
 
-const labelColumns = 9
+export const labelColumns = 9
 const sparkColumn = 42
 const barColumns = 8
 /** From this share on a shard, or a journal, is worth a look; and from this on it is short of room. */
 const highShare = 0.75
 const fullShare = 0.9
 
+/** Of a broker, or of its cluster. */
+export function trafficLines(traffic: Pick<BrokerView, 'in' | 'out' | 'produce' | 'commit'>, look: Look): string[] {
+  return [
+    flowLine('in', traffic.in, look),
+    flowLine('out', traffic.out, look),
+    latencyLine('produce', traffic.produce, look),
+    latencyLine('commit', traffic.commit, look),
+  ]
+}
+
 export function brokerLines(broker: BrokerView, look: Look): string[] {
   const { status } = broker
   const { dim } = look.colours
   return [
-    ...clusterLines(broker, look),
-    flowLine('in', broker.in, look),
-    flowLine('out', broker.out, look),
-    latencyLine('produce', broker.produce, look),
-    latencyLine('commit', broker.commit, look),
-    '',
     levelLine(broker, look),
     new Line(look.columns)
       .add('CPU ', dim)
@@ -55,15 +59,6 @@ export function brokerLines(broker: BrokerView, look: Look): string[] {
       .add(latencyText(status.eventLoopDelayP99Ms))
       .toString(),
   ]
-}
-
-function clusterLines({ status: { cluster } }: BrokerView, { columns, colours }: Look): string[] {
-  if (cluster === undefined) return []
-  const line = new Line(columns)
-    .left('cluster', labelColumns, colours.bold)
-    .add(cluster.text, { ok: undefined, warn: colours.yellow, fail: colours.red }[cluster.status])
-    .add("  in and out are this broker's share", colours.dim)
-  return [line.toString()]
 }
 
 function levelLine({ status, commitsPerSecond, errorsPerSecond, throttledPerSecond }: BrokerView, look: Look): string {
@@ -175,7 +170,12 @@ interface TopicColumn {
 const topicColumns: readonly TopicColumn[] = [
   { head: 'PARTITIONS', columns: 10, text: ({ partitions }) => countOf(partitions) },
   { head: 'RECORDS/S', columns: 9, sort: 'records/s', text: (topic) => countOf(topic.recordsPerSecond) },
-  { head: 'RECORDS', columns: 13, sort: 'records', text: ({ records }) => countText(records) },
+  {
+    head: 'RECORDS',
+    columns: 13,
+    sort: 'records',
+    text: ({ records }) => (Number.isNaN(records) ? '-' : countText(records)),
+  },
   { head: 'SIZE', columns: 8, sort: 'size', text: ({ sizeBytes }) => sizeOf(sizeBytes) },
   { head: 'SUBS', columns: 4, text: ({ subscriptions }) => countOf(subscriptions) },
   { head: 'LAG', columns: 7, sort: 'lag', text: ({ lag }) => countOf(lag) },
@@ -223,11 +223,11 @@ function byName(a: TopicView, b: TopicView): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0
 }
 
-function countOf(count: number): string {
+export function countOf(count: number): string {
   return Number.isFinite(count) ? shortCountText(count) : '-'
 }
 
-function sizeOf(sizeBytes: number): string {
+export function sizeOf(sizeBytes: number): string {
   return Number.isFinite(sizeBytes) ? bytesText(sizeBytes) : '-'
 }
 
@@ -241,6 +241,7 @@ export function helpLines(look: Look): string[] {
     fact('produce', 'time to answer a produce request, over the last 5 s'),
     fact('commit', 'time of one synced write to a journal, over the last 5 s'),
     text('               Curves show one value per second; for latencies, P99.'),
+    text('               In a cluster: totals of all brokers, over the last second.'),
     fact('main thread', 'share of time it was busy, and how late its timers fired'),
     fact('BUSY', 'share of time the shard was working'),
     fact('SETTLE LAG', 'bytes that are safe in the journal, but not in segments yet'),

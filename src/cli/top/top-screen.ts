@@ -9,6 +9,7 @@ import type { LiveView } from '../terminal/live-view.js'
 import { countText, uptimeText } from '../terminal/quantities.js'
 import { fit, printable } from '../terminal/text-width.js'
 import type { TerminalSize } from '../terminal/terminal.js'
+import { clusterLines } from './cluster-lines.js'
 import type { TopView } from './poller.js'
 import {
   brokerLines,
@@ -22,6 +23,7 @@ import {
   sortTopics,
   topicHead,
   topicLine,
+  trafficLines,
 } from './top-lines.js'
 
 export interface ScreenOptions {
@@ -32,6 +34,8 @@ export interface ScreenOptions {
 
 /** Shards may take a share of the screen, and at least two lines. */
 const shardShare = 0.25
+/** In a cluster, this broker's threads and shards are shown only if so many rows stay for groups and topics. */
+const leastRowsBelow = 8
 
 const ageColumns = 20
 
@@ -181,9 +185,16 @@ export class TopScreen implements LiveView {
     return line.toString()
   }
 
-  private addView(lines: string[], { broker, topics, groups }: TopView, bodyRows: number, look: Look): void {
-    lines.push(...brokerLines(broker, look), '')
-    lines.push(...shardLines(broker.shards, Math.max(2, Math.floor(bodyRows * shardShare)), look), '')
+  private addView(lines: string[], view: TopView, bodyRows: number, look: Look): void {
+    const { broker, cluster, topics, groups } = view
+    const share = Math.floor(bodyRows * shardShare)
+    const own = ownLines(view, Math.max(2, share), look)
+    if (cluster === undefined) lines.push(...trafficLines(broker, look), '', ...own)
+    else {
+      const room = { maxProblems: Math.max(2, share - 3), maxBrokers: Math.max(3, share) }
+      lines.push(...clusterLines(cluster, broker, room, look), '')
+      if (bodyRows - lines.length - own.length >= leastRowsBelow) lines.push(...own)
+    }
     lines.push(...groupLines(groups, look))
     lines.push(topicHead(this.sort, look))
     const left = Math.max(0, bodyRows - lines.length)
@@ -206,12 +217,15 @@ export class TopScreen implements LiveView {
   }
 }
 
+/** The threads and shards of the broker that is asked. */
+function ownLines({ broker, cluster }: TopView, maxShards: number, look: Look): string[] {
+  const head = cluster === undefined ? [] : [look.colours.bold(`broker ${broker.status.brokerId}`)]
+  return [...head, ...brokerLines(broker, look), '', ...shardLines(broker.shards, maxShards, look), '']
+}
+
 /** One table with everything, for `--once` and where there is no terminal. */
-export function wholeTable(
-  { broker, topics, groups }: TopView,
-  server: string,
-  given: Omit<Look, 'withCurves'>,
-): string[] {
+export function wholeTable(view: TopView, server: string, given: Omit<Look, 'withCurves'>): string[] {
+  const { broker, cluster, topics, groups } = view
   const look: Look = { ...given, columns: Math.max(given.columns, columnsFor(topics)), withCurves: false }
   const { version, brokerId, frontEnd, node, uptimeMs } = broker.status
   const first = new Line(look.columns)
@@ -219,8 +233,9 @@ export function wholeTable(
     .add(` at ${printable(server)}`)
     .add(`  broker ${brokerId}, ${frontEnd}, Node.js ${node}`, look.colours.dim)
     .end(`up ${uptimeText(uptimeMs)}`)
-  const lines = [first.toString(), '', ...brokerLines(broker, look), '']
-  lines.push(...shardLines(broker.shards, broker.shards.length, look), '')
+  const room = { maxProblems: Number.POSITIVE_INFINITY, maxBrokers: Number.POSITIVE_INFINITY }
+  const totals = cluster === undefined ? trafficLines(broker, look) : clusterLines(cluster, broker, room, look)
+  const lines = [first.toString(), '', ...totals, '', ...ownLines(view, broker.shards.length, look)]
   lines.push(...groupLines(groups, look), topicHead('records/s', look))
   const rows = sortTopics(topics, 'records/s', false).map((topic) => topicLine(topic, look))
   return [...lines, ...(rows.length === 0 ? ['none yet'] : rows)].map((line) => line.trimEnd())

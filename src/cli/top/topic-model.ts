@@ -88,6 +88,15 @@ export class TopicModel {
     }
   }
 
+  /** It could not be described. */
+  forgetRate(name: string): void {
+    const known = this.known.get(name)
+    if (known === undefined) return
+    const [partitions, unknown] = [known.partitionCount, Number.NaN]
+    const before = known.view ?? { name, partitions, records: unknown, sizeBytes: unknown, subscriptions: unknown }
+    known.view = { ...before, recordsPerSecond: unknown, lag: unknown }
+  }
+
   /** It was deleted meanwhile. */
   remove(name: string): void {
     this.known.delete(name)

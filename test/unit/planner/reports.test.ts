@@ -121,7 +121,7 @@ describe('the reports of brokers', () => {
     ).to.deep.equal([
       'broker 1 went down',
       'broker 2 took the lead of sets 1 and 4',
-      'broker 1 is back after 1 s',
+      'broker 1 is back after 1 s; it ran, but was out of reach',
       'broker 1 took the lead of sets 1 and 4',
       'broker 1 has caught up',
     ])

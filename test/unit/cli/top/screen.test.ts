@@ -4,12 +4,15 @@
  */
 import { expect } from 'chai'
 import { StreamBusError } from '../../../../native-free-core/errors/streambus-error.js'
+import { partOf } from '../../../../native-free-core/frontend/figures/history.js'
 import { BrokerModel } from '../../../../src/cli/top/broker-model.js'
 import type { TopView } from '../../../../src/cli/top/poller.js'
 import { TopicModel } from '../../../../src/cli/top/topic-model.js'
+import { topDocument } from '../../../../src/cli/top/top-json.js'
 import { TopScreen, wholeTable } from '../../../../src/cli/top/top-screen.js'
 import { coloursFor } from '../../../../src/cli/terminal/colours.js'
 import { widthOf } from '../../../../src/cli/terminal/text-width.js'
+import { clusterWithout } from '../../../support/cluster-documents.js'
 import { expectSnapshot } from '../../../support/snapshot.js'
 import { sampleAt, topicAt, type SampleOptions } from './samples.js'
 
@@ -129,5 +132,36 @@ describe('the screen of top', () => {
     expect(drawn(screen, 80, 24)).to.contain('lost the connection \ufffd[2J')
     screen.show(viewOf(3))
     expect(drawn(screen, 80, 24)).to.not.contain('lost')
+  })
+})
+
+describe('top in a cluster', () => {
+  const view = viewOf(3)
+  const document = clusterWithout(2)
+  const brokers = document.brokers.map(({ brokerId, host, port, state }) => {
+    const missing = state === 'down' ? 'down' : ''
+    return { brokerId, host, port, missing, storedBytes: 1 << 20, now: partOf(0, 1000, 5000, 15_000) }
+  })
+  const totals = { ...view.broker, connections: 24, brokers }
+
+  it('shows the brokers, the copies, the problems and who is missing from the totals, on 24 rows', () => {
+    const text = drawn(screenOf({ ...view, cluster: { document, totals } }), 80, 24)
+    expect(text).to.contain('2 of 3 brokers up   12 of 18 copies in sync   connections 24')
+    expect(text).to.contain(document.problems[0]!.what).and.contain('totals without broker 2 (down)')
+    expect(text).to.match(/^ +1 {2}up +2 +5,000 +15,000 +- +1 MiB$/m)
+    expect(text).to.match(/^ +2 {2}down 4 s +0 +- +- +- +-$/m)
+    expect(text).to.contain('audit-log').and.not.contain('SHARD')
+    expect(drawn(screenOf({ ...view, cluster: { document, totals } }), 120, 40)).to.contain('SHARD')
+  })
+
+  it('says that an older broker has only its own share', () => {
+    const text = drawn(screenOf({ ...view, cluster: { document, totals: undefined } }), 80, 24)
+    expect(text).to.contain("this broker's share only")
+  })
+
+  it('adds one field to the JSON', () => {
+    const json = topDocument({ ...view, cluster: { document, totals } }, 'here', 0)
+    expect(json).to.deep.include(topDocument(view, 'here', 0))
+    expect(json).to.nested.include({ 'cluster.brokersUp': 2, 'cluster.totals.missingBrokers[0]': 2 })
   })
 })
