@@ -10,6 +10,7 @@ import { LeaderTable } from '../../native-free-core/cluster/leader-table.js'
 import type { ShardReport } from '../../native-free-core/cluster/shard-report.js'
 import { ClusterEvents } from '../../native-free-core/cluster/status/cluster-events.js'
 import { describeCluster } from '../../native-free-core/cluster/status/describe-cluster.js'
+import { eventLoop } from '../gateway/event-loop.js'
 import { ClusterAdmin } from './cluster-admin.js'
 import type { ControlOptions } from './control-options.js'
 import { PlannerLoop } from './planner-loop.js'
@@ -151,7 +152,7 @@ export class ClusterControl {
     if (this.isStopped) return
     const state = this.state()
     this.leaders.update(state)
-    this.events.observe(state, Date.now())
+    this.events.observe(state, eventLoop.timeMs())
     this.planner.step(state)
     for (const listener of this.listeners) listener()
   }

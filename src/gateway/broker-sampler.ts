@@ -10,6 +10,7 @@ import { type MetricName, requestKinds } from '../../native-free-core/metrics/me
 import type { ThreadMetrics } from '../../native-free-core/metrics/prometheus.js'
 import { metricIndex } from '../../native-free-core/metrics/shared-metrics.js'
 import type { ShardSample } from '../../native-free-core/protocol/codecs.generated.js'
+import { eventLoop } from './event-loop.js'
 import { delayMs, delayResolutionMs, type MainGauges } from './main-gauges.js'
 import { diskLevelsOf, histogram, type ThreadValues, total, valuesOf } from './status-document.js'
 
@@ -119,7 +120,7 @@ export class BrokerSampler {
     const commit = countsBetween(before.commit, after.commit)
     const rings = this.sources.proxies.map(({ usedBytes, capacityBytes }) => usedBytes / capacityBytes)
     return {
-      timeMs: Date.now(),
+      timeMs: Math.round(eventLoop.timeMs()),
       spanMs,
       writtenPerS: perS(before.written, after.written),
       writtenBytesPerS: perS(before.writtenBytes, after.writtenBytes),
