@@ -166,6 +166,14 @@ groups:
           summary: The cluster has {{ $value }} critical problems, such as partitions whose only copy is down.
           action: streambus cluster status lists them, each with what to do.
 
+      - alert: StreamBusBrokerCutOff
+        expr: streambus_cluster_cut_off == 1
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reaches no majority of its cluster, and sends its clients away."
+          action: Check the network between its peerPort and the other brokers, and start those that are down.
+
       - alert: StreamBusBrokerUnreachable
         expr: count by (job, broker) (streambus_cluster_broker_up == 0)
         for: 2m
