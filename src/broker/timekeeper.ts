@@ -48,7 +48,10 @@ export class Timekeeper {
     })
     this.exchange = exchange
     this.releaseEventLoop = goByClock(this.clock)
-    control.onReport(() => exchange.step())
+    control.onReport(() => {
+      exchange.step()
+      control.events.observeClocks(disagreeing(this.aheadMs()))
+    })
     exchange.step()
   }
 
