@@ -23,7 +23,8 @@ export async function loopbackWarningOf(
   if (remote === undefined && (isMeantToBeLocal || names.length > 0)) return undefined
   const what = isMeantToBeLocal ? `host is ${host}` : `host is ${host}, which is ${address} on this machine`
   const advertised = isMeantToBeLocal ? "to this machine's name" : `to ${host}`
-  return `${what}, so ${remote ?? 'other machines'} can't connect; set host to 0.0.0.0, and advertisedHost ${advertised}`
+  const remedy = `set host to 0.0.0.0, and advertisedHost ${advertised}`
+  return `${what}, so ${remote ?? 'other machines'} can't connect; ${remedy}`
 }
 
 async function addressOf(name: string): Promise<string | undefined> {

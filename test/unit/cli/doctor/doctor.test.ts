@@ -201,11 +201,13 @@ describe('doctor', function () {
   it('examines this machine and the broker on it, and leaves nothing behind', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'streambus-doctor-'))
     const broker = await startBroker({ dataFolder: folder, port: 0, shards: 1 })
-    const before = readdirSync(folder)
+    // The broker writes that file whenever it likes.
+    const names = () => readdirSync(folder).filter((name) => !name.startsWith('broker.clock'))
+    const before = names()
     const env = { STREAMBUS_DATA_FOLDER: folder, STREAMBUS_PORT: String(broker.port), NO_COLOR: '' }
     const text = await runCli(['doctor'], { env: { ...env, STREAMBUS_SERVER: '' } })
     const json = await runCli(['doctor', '--json', '--server', `127.0.0.1:${broker.port}`], { env })
-    expect(readdirSync(folder)).to.deep.equal(before)
+    expect(names()).to.deep.equal(before)
     await broker.close()
     rmSync(folder, { recursive: true, force: true })
     expect(text.stdout).to.include(`taken by the broker that runs (version ${releaseVersion}, pid ${process.pid})`)
