@@ -99,6 +99,47 @@ function attachShard({ peers }: Node) {
   }
 }
 
+const linkOf = ({ peers }: Node, { brokerId }: Node) => peers.links().find((one) => one.brokerId === brokerId)
+
+/** Sends numbered packets on the oldest open channel to `other`, as forwarding does, and keeps those that arrive. */
+function attachChannels({ peers }: Node, other: Node) {
+  const open = new Set<number>()
+  const used = new Set<number>()
+  const received: number[] = []
+  let sentCount = 0
+  peers.onChannels({
+    opened: (channel, brokerId) => brokerId === other.brokerId && open.add(channel),
+    received: (_channel, packet) => received.push(new Uint32Array(packet.buffer)[0]!),
+    closed: (channel) => open.delete(channel),
+  })
+  function send(): void {
+    const channel = Math.min(...open)
+    used.add(channel)
+    peers.sendPacket(channel, new Uint8Array(Uint32Array.of(sentCount++).buffer))
+  }
+  return { open, used, received, send, sentCount: () => sentCount }
+}
+
+/** A way to `node`. While it is narrow, a connection stalls for good at its first large piece, as with a wrong MTU. */
+async function narrowPathTo({ peers }: Node) {
+  const path = { address: '', isNarrow: false, stalls: 0 }
+  function pass(from: net.Socket, to: net.Socket): void {
+    let isStalled = false
+    from.on('error', () => undefined).on('close', () => to.destroy())
+    from.on('data', (chunk) => {
+      if (!isStalled && path.isNarrow && chunk.length > 4000) isStalled = ++path.stalls > 0
+      if (!isStalled) to.write(chunk)
+    })
+  }
+  const server = net.createServer((near) => {
+    const far = net.connect(peers.port, host)
+    pass(near, far)
+    pass(far, near)
+  })
+  path.address = await addressOf(server)
+  return path
+}
+
 describe('links between brokers', () => {
   const folder = mkdtempSync(`${tmpdir()}/streambus-peers-`)
   const secure = { tlsCertificateFile: `${folder}/cert.pem`, tlsKeyFile: `${folder}/key.pem` }
@@ -236,6 +277,64 @@ describe('links between brokers', () => {
     await link(one, two)
     expect(one.peers.links()[0]!.roundTripMs).to.be.at.least(80)
     expect(notes).to.deep.equal(['passed'])
+  })
+
+  it('go through a third broker while one way is cut, and come back without losing a packet', async () => {
+    const all = await Promise.all([start(1, secure), start(2, secure), start(3, secure)])
+    const [one, two] = all
+    const [first, second] = [attachShard(one), attachShard(two)]
+    const ends = [attachChannels(one, two), attachChannels(two, one)]
+    const goVia = (via?: number) => [linkOf(one, two), linkOf(two, one)].every((it) => it?.isUp && it.via === via)
+    for (const { peers } of all) peers.dial(all.map(({ address }) => address))
+    await until('the direct link', () => goVia(undefined))
+    one.peers.disturb([{ brokers: [2], direction: 'out', untilMs: Date.now() + 60_000 }])
+    await until('the tunnel', () => goVia(3))
+    expect(linkOf(one, two)!.fault).to.equal('unreachable')
+    const payload = noise(3_000_001)
+    first.send(PeerFrameType.raft, 2, payload)
+    second.send(PeerFrameType.bulk, 1, payload)
+    await second.receives(PeerFrameType.raft, 1, payload)
+    await first.receives(PeerFrameType.bulk, 2, payload)
+    // The delay keeps packets in the tunnel while newer ones could take the direct way.
+    one.peers.disturb([{ brokers: [3], direction: 'both', delayMs: 30, untilMs: Date.now() + 60_000 }])
+    const sender = setInterval(() => ends.forEach(({ send }) => send()), 1)
+    cleanUps.push(() => clearInterval(sender))
+    await until('the tunnels are closed', () => goVia(undefined) && ends.every(({ open }) => open.size <= 2))
+    clearInterval(sender)
+    for (const [index, { used, sentCount }] of ends.entries()) {
+      const { received } = ends[1 - index]!
+      await until('all packets', () => received.length >= sentCount())
+      expect(received).to.deep.equal(Array.from({ length: sentCount() }, (_, number) => number))
+      expect(used.size).to.equal(1)
+    }
+    expect(linkOf(one, two)!.fault).to.equal(undefined)
+  })
+
+  it('go through a third broker from the start, and learn from it that the other has ended', async () => {
+    const [one, two, three] = await Promise.all([start(1), start(2), start(3)])
+    const shard = attachShard(one)
+    await link(one, three)
+    await link(three, two)
+    await until('the tunnel', () => linkOf(one, two)?.via === 3 && linkOf(two, one)?.via === 3)
+    two.peers.handle('echo', (message) => message)
+    expect(await one.peers.ask(2, 'echo', 'through', 30_000)).to.equal('through')
+    await two.peers.stop()
+    await shard.receives(PeerFrameType.brokerDown, 2, Buffer.alloc(0))
+  })
+
+  it('stay down while large packets are lost, although the control lane answers', async () => {
+    const [one, two] = await Promise.all([start(1), start(2)])
+    const path = await narrowPathTo(two)
+    const shard = attachShard(one)
+    await link(one, two, path.address)
+    const changes: boolean[] = []
+    one.peers.onLink(({ isUp }) => changes.push(isUp))
+    path.isNarrow = true
+    shard.send(PeerFrameType.raft, 2, noise(20_000))
+    await until('new connections stall too', () => path.stalls > 8 && !two.sees(1))
+    expect(changes).to.deep.equal([false])
+    path.isNarrow = false
+    await link(one, two, path.address)
   })
 
   it('need a long secret, TLS beyond loopback, and a free port', async () => {

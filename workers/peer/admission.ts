@@ -27,7 +27,8 @@ export class Admission implements HandshakeHost {
   constructor(settings: PeerSettings, peers: ReadonlyMap<number, Peer>, say: (message: FromPeerWorker) => void) {
     const log = (message: string): void => say({ kind: 'warning', message })
     this.secret = settings.secret
-    this.self = { brokerId: settings.brokerId, identity: settings.identity, processId: randomUUID(), revision: 0 }
+    const { brokerId, identity } = settings
+    this.self = { brokerId, identity, processId: randomUUID(), revision: 0, canRelay: true }
     this.peers = peers
     this.say = say
     this.warnings = new Warnings(log)
@@ -85,6 +86,7 @@ function closeCodeOf(reason: string): string {
   return reason.startsWith(wrongSecret) ? 'SECRET' : 'REFUSAL'
 }
 
-function nameOf({ address }: Connection, other: Introduction | undefined): string {
-  return `${other === undefined ? 'the peer' : `broker ${other.brokerId}`} at ${address}`
+function nameOf({ address, via }: Connection, other: Introduction | undefined): string {
+  const where = via === undefined ? `at ${address}` : `behind broker ${via}`
+  return `${other === undefined ? 'the peer' : `broker ${other.brokerId}`} ${where}`
 }

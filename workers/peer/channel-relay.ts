@@ -1,6 +1,12 @@
 /**
  * Moves packets of forwarded requests between main and the sockets. Each connection of that lane is one channel.
  * Runs on: peer worker. Touches: main's port, connections.
+ *
+ * A tunnel's channel can take over a direct connection without main noticing. Each side holds its packets until the
+ * other has read all that went through the tunnel. The direct connection's own channel, which is unused, ends.
+ *
+ *   through the tunnel:  the dialler sends `move`, and the other side answers `move`
+ *   directly:            the dialler sends `resume`, and the other side answers `resume`
  */
 import { peerLimits } from '../../native-free-core/config/peer-limits.js'
 import type { FromPeerWorker } from '../../native-free-core/mailbox/peer-messages.js'
@@ -8,15 +14,28 @@ import { visibleInLine } from '../../native-free-core/text/safe-text.js'
 import type { Connection } from './connection.js'
 import type { Peer } from './peer.js'
 import type { Warnings } from './warnings.js'
-import { Kind } from './wire.js'
+import { jsonBytes, Kind, noBytes, objectIn } from './wire.js'
 
 export type Say = (message: FromPeerWorker, transfer?: ArrayBuffer[]) => void
+
+interface Channel {
+  readonly number: number
+  readonly peer: Peer
+  connection: Connection
+  /** Packets that wait for a move. The channel's own flow control bounds them. */
+  held?: Uint8Array[] | undefined
+  /** On the side that began the move, until the other side has resumed. */
+  move?: { readonly target: Connection; readonly onDone: () => void } | undefined
+}
+
+/** A move that takes longer ends its channel. */
+const moveMs = 2000
 
 export class ChannelRelay {
   private readonly say: Say
   private readonly warnings: Warnings
-  private readonly channels = new Map<number, { readonly peer: Peer; readonly connection: Connection }>()
-  private readonly numbers = new WeakMap<Connection, number>()
+  private readonly channels = new Map<number, Channel>()
+  private readonly byConnection = new WeakMap<Connection, Channel>()
   private nextNumber = 0
 
   constructor(say: Say, warnings: Warnings) {
@@ -25,33 +44,95 @@ export class ChannelRelay {
   }
 
   open(peer: Peer, connection: Connection): void {
-    const channel = this.nextNumber++
+    const channel = { number: this.nextNumber++, peer, connection }
     connection.queueBytes = peerLimits.forwardQueueBytes
-    this.channels.set(channel, { peer, connection })
-    this.numbers.set(connection, channel)
-    this.say({ kind: 'channelOpened', channel, brokerId: peer.brokerId })
-    connection.onClose(() => {
-      this.channels.delete(channel)
-      this.say({ kind: 'channelClosed', channel })
-    })
+    this.channels.set(channel.number, channel)
+    this.byConnection.set(connection, channel)
+    this.say({ kind: 'channelOpened', channel: channel.number, brokerId: peer.brokerId })
+    connection.onClose(() => this.endOn(connection))
   }
 
-  send(channel: number, packet: Uint8Array): void {
-    const found = this.channels.get(channel)
-    found?.peer.sendOn(found.connection, Kind.packet, packet)
+  send(number: number, packet: Uint8Array): void {
+    const channel = this.channels.get(number)
+    if (channel?.held !== undefined) channel.held.push(packet)
+    else channel?.peer.sendOn(channel.connection, Kind.packet, packet)
   }
 
-  received(connection: Connection, body: Buffer): void {
-    const channel = this.numbers.get(connection)
+  /** Takes a frame of the kinds packet, move and resume. */
+  received(connection: Connection, kind: number, body: Buffer): void {
+    const channel = this.byConnection.get(connection)
     if (channel === undefined) return connection.close('MALFORMED')
+    if (kind === Kind.move) return this.takeMove(channel)
+    if (kind === Kind.resume) return this.takeResume(channel, objectIn(body).id)
+    // Until the other side resumes, its packets here belong to the channel that has ended.
+    if (channel.move?.target === connection) return
     const packet = new Uint8Array(body)
-    this.say({ kind: 'packet', channel, packet }, [packet.buffer])
+    this.say({ kind: 'packet', channel: channel.number, packet }, [packet.buffer])
   }
 
-  close(channel: number, reason: string): void {
-    const found = this.channels.get(channel)
-    if (found === undefined) return
-    this.warnings.warn(`closed a connection to broker ${found.peer.brokerId}: ${visibleInLine(reason)}`)
-    found.connection.close('MALFORMED')
+  close(number: number, reason: string): void {
+    const channel = this.channels.get(number)
+    if (channel === undefined) return
+    this.warnings.warn(`closed a connection to broker ${channel.peer.brokerId}: ${visibleInLine(reason)}`)
+    channel.connection.close('MALFORMED')
+  }
+
+  /**
+   * Moves a tunnel's channel to one of `candidates`, unless that has an older channel: main uses the oldest. `onDone` is
+   * called once or more when the tunnel can be closed.
+   */
+  move(tunnel: Connection, candidates: readonly Connection[], onDone: () => void): void {
+    const channel = this.byConnection.get(tunnel)
+    // Each side takes the connection that it has dialled, so that two moves don't meet.
+    const target = candidates.find(({ isDialled }) => isDialled) ?? candidates[0]
+    const replaced = target && this.byConnection.get(target)
+    if (channel === undefined || replaced === undefined || replaced.number < channel.number) return onDone()
+    channel.move = { target: replaced.connection, onDone }
+    channel.held = []
+    channel.peer.sendOn(tunnel, Kind.move, noBytes)
+    setTimeout(() => {
+      if (channel.move !== undefined) channel.connection.close('STUCK')
+      onDone()
+    }, moveMs).unref()
+  }
+
+  private takeMove(channel: Channel): void {
+    const { move, connection } = channel
+    if (move === undefined) {
+      channel.held ??= []
+      channel.peer.sendOn(connection, Kind.move, noBytes)
+    } else if (move.target.isClosed) connection.close('STUCK')
+    else this.resume(channel, move.target)
+  }
+
+  private takeResume(channel: Channel, id: unknown): void {
+    const { move, connection, peer } = channel
+    if (move !== undefined && id === connection.id) {
+      channel.move = undefined
+      return move.onDone()
+    }
+    const moving = [...this.channels.values()].find((one) => one.peer === peer && one.connection.id === id)
+    if (moving?.held === undefined || move !== undefined) connection.close('STUCK')
+    else this.resume(moving, connection, connection.id)
+  }
+
+  /** `id` names the tunnel in the request, and the direct connection in the answer. */
+  private resume(channel: Channel, target: Connection, id = channel.connection.id): void {
+    const { peer, held = [] } = channel
+    this.byConnection.delete(channel.connection)
+    this.endOn(target)
+    this.byConnection.set(target, channel)
+    channel.connection = target
+    channel.held = undefined
+    peer.sendOn(target, Kind.resume, jsonBytes({ id }))
+    for (const packet of held) peer.sendOn(target, Kind.packet, packet)
+  }
+
+  private endOn(connection: Connection): void {
+    const channel = this.byConnection.get(connection)
+    if (channel === undefined) return
+    this.byConnection.delete(connection)
+    this.channels.delete(channel.number)
+    this.say({ kind: 'channelClosed', channel: channel.number })
   }
 }

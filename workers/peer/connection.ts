@@ -9,6 +9,10 @@ import { noBytes, wireBytesOf, wireHeadBytes } from './wire.js'
 
 /** How long last words may take to leave. */
 const lingerMs = 500
+/** TCP probes a connection that has been idle for this long, so that firewalls don't forget it. */
+const idleMs = 30_000
+/** Spliced connections read into this. Their bytes are copied at once. */
+const spliceBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 export class Connection {
   readonly socket: Socket
@@ -17,11 +21,23 @@ export class Connection {
   readonly isDialled: boolean
   /** The body is valid during the call. */
   onFrame: (kind: number, body: Buffer) => void = () => undefined
+  /** Set on the third broker of a tunnel, which reads no frames. The bytes are valid during the call. */
+  onBytes: ((bytes: Uint8Array) => void) | undefined
+  /** The queue has become empty. */
+  onRoom: (() => void) | undefined
+  /** The third broker, if this is an end of a tunnel. */
+  via: number | undefined
+  /** Both ends have the same id, and count frames from the end of the handshake. */
+  id = 0
+  sentFrames = 0
+  receivedFrames = 0
+  reads = 0
   isClosed = false
   queueBytes: number = peerLimits.queueBytes
   private silentTicks = 0
   private readonly closeListeners: ((code: string) => void)[] = []
   private readonly reader = new FrameReader((kind, body) => {
+    this.receivedFrames++
     if (!this.isClosed) this.onFrame(kind, body)
   })
   private filling: Buffer = noBytes
@@ -37,8 +53,16 @@ export class Connection {
     this.isDialled = typeof socket === 'function'
     this.socket =
       typeof socket === 'function'
-        ? socket({ buffer: () => reader.space(), callback: (count) => this.afterRead(reader.filled(count)) })
-        : socket.on('data', (chunk: Buffer) => this.afterRead(reader.push(chunk)))
+        ? socket({
+            buffer: () => (this.onBytes === undefined ? reader.space() : spliceBuffer),
+            callback: (count, buffer) =>
+              this.onBytes === undefined
+                ? this.afterRead(reader.filled(count))
+                : this.passOn(buffer.subarray(0, count)),
+          })
+        : socket.on('data', (chunk: Buffer) =>
+            this.onBytes === undefined ? this.afterRead(reader.push(chunk)) : this.passOn(chunk),
+          )
     this.socket.setNoDelay(true)
     this.socket.on('error', (error: NodeJS.ErrnoException) => this.close(error.code ?? 'ERROR'))
     this.socket.on('end', () => this.close('ENDED'))
@@ -51,7 +75,11 @@ export class Connection {
   }
 
   /** The other side is admitted. */
-  allowLargeFrames(): void {
+  admit(id: number): void {
+    this.id = id
+    this.sentFrames = 0
+    this.receivedFrames = 0
+    this.socket.setKeepAlive(true, idleMs)
     this.reader.mostBodyBytes = peerLimits.frameBytes
   }
 
@@ -72,10 +100,19 @@ export class Connection {
     filling.writeUInt32LE(body.length, at)
     filling.writeUInt32LE(kind, at + 4)
     filling.set(body, at + wireHeadBytes)
-    this.filledBytes = end
-    if (!this.isBusy) process.nextTick(this.write)
-    this.isBusy = true
+    this.sentFrames++
+    this.queued(end)
     return true
+  }
+
+  /** Copies bytes that another connection has read. Returns how many wait. */
+  sendBytes(bytes: Uint8Array): number {
+    if (this.isClosed) return 0
+    const end = this.filledBytes + bytes.length
+    if (end > this.filling.length) this.grow(end)
+    this.filling.set(bytes, this.filledBytes)
+    this.queued(end)
+    return end
   }
 
   close(code: string): void {
@@ -97,7 +134,19 @@ export class Connection {
     for (const listener of this.closeListeners) listener(code)
   }
 
+  private queued(end: number): void {
+    this.filledBytes = end
+    if (!this.isBusy) process.nextTick(this.write)
+    this.isBusy = true
+  }
+
+  private passOn(bytes: Uint8Array): boolean {
+    if (!this.isClosed) this.onBytes!(bytes)
+    return true
+  }
+
   private afterRead(isWellFormed: boolean): boolean {
+    this.reads++
     this.silentTicks = 0
     if (!isWellFormed) this.close('MALFORMED')
     return true
@@ -120,5 +169,6 @@ export class Connection {
     this.writing = filling
     this.filledBytes = 0
     this.socket.write(filling.subarray(0, filledBytes), this.write)
+    this.onRoom?.()
   }
 }

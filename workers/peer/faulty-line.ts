@@ -1,5 +1,5 @@
 /**
- * One direction between two brokers while a fault is injected: frames are dropped, or delayed in their order.
+ * Injected faults between two brokers: in each direction, frames are dropped, or delayed in their order.
  * Runs on: peer worker. Touches: a timer.
  */
 import { peerLimits } from '../../native-free-core/config/peer-limits.js'
@@ -56,6 +56,33 @@ export class FaultyLine {
     for (const { body, deliver } of due) {
       this.delayedBytes -= body.length + overheadBytes
       deliver(body)
+    }
+  }
+}
+
+/** Both directions between this broker and one other. */
+export class FaultyLink {
+  readonly inbound = new FaultyLine()
+  readonly outbound = new FaultyLine()
+
+  get isCut(): boolean {
+    return this.inbound.isCut || this.outbound.isCut
+  }
+}
+
+export class FaultyLinks {
+  private readonly links = new Map<number, FaultyLink>()
+
+  of(brokerId: number): FaultyLink {
+    if (!this.links.has(brokerId)) this.links.set(brokerId, new FaultyLink())
+    return this.links.get(brokerId)!
+  }
+
+  replace(all: readonly Disturbance[]): void {
+    for (const brokerId of new Set([...this.links.keys(), ...all.flatMap(({ brokers }) => brokers)])) {
+      const own = all.filter(({ brokers }) => brokers.includes(brokerId))
+      this.of(brokerId).inbound.replace(own.filter(({ direction }) => direction !== 'out'))
+      this.of(brokerId).outbound.replace(own.filter(({ direction }) => direction !== 'in'))
     }
   }
 }

@@ -6,20 +6,23 @@
  *   listener:            greeting          proof   welcome or refusal
  *
  * A proof is an HMAC over its sender's role, the TLS channel, and everything that both have said. The listener proves
- * second, so a stranger who connects gets nothing to guess the secret with.
+ * second, so a stranger who connects gets nothing to guess the secret with. The ends of a tunnel share no TLS
+ * channel. Each has authenticated the third broker, so their proofs cover its id instead.
  */
-import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
+import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { peerLimits } from '../../native-free-core/config/peer-limits.js'
 import type { PeerIdentity } from '../../native-free-core/mailbox/peer-messages.js'
 import type { Connection } from './connection.js'
-import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol } from './wire.js'
+import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, tunnelLane } from './wire.js'
 
 export interface Introduction extends PeerIdentity {
   /** Random, for each start of a broker. */
   readonly processId: string
   /** Rises with each change of the identity. */
   readonly revision: number
+  /** It knows heartbeats and tunnels, as releases do from 0.11 on. */
+  readonly canRelay: boolean
 }
 
 export interface HandshakeHost {
@@ -39,9 +42,9 @@ const macBytes = 32
 export const wrongSecret = 'clusterSecret differs'
 
 export function introductionIn(body: Buffer): Introduction | undefined {
-  const { brokerId, processId, revision, identity } = objectIn(body)
+  const { brokerId, processId, revision, identity, canRelay } = objectIn(body)
   if (!isCount(brokerId) || !isCount(revision) || typeof processId !== 'string') return undefined
-  return { brokerId, processId, revision, identity }
+  return { brokerId, processId, revision, identity, canRelay: canRelay === true }
 }
 
 function isCount(value: unknown): value is number {
@@ -96,7 +99,8 @@ export class Handshake {
           `protocol between brokers, the other one ${oldest} to ${newest}. Upgrade one release at a time`,
       )
     }
-    if (!lanes.includes(lane as number)) return this.connection.close('MALFORMED')
+    const isTunnel = lane === tunnelLane && this.connection.via === undefined
+    if (!lanes.includes(lane as number) && !isTunnel) return this.connection.close('MALFORMED')
     this.note(body)
     this.expected = Kind.proof
     if (this.connection.isDialled) this.prove('dialler')
@@ -129,7 +133,7 @@ export class Handshake {
   private countWelcome(): void {
     if (--this.missingWelcomes > 0) return
     clearTimeout(this.timer)
-    this.connection.allowLargeFrames()
+    this.connection.admit(createHash('sha256').update(this.transcript[0]!).digest().readUIntLE(0, 6))
     this.onAdmitted(this.other!, this.lane)
   }
 
@@ -142,9 +146,14 @@ export class Handshake {
   }
 
   private macOf(role: string): Buffer {
-    const socket = this.connection.socket as Partial<TLSSocket>
-    const channel = socket.exportKeyingMaterial?.(32, 'EXPORTER-Channel-Binding', noBytes).toString('base64') ?? ''
-    const text = ['streambus peers', role, channel, ...this.transcript].join('\n')
+    const text = ['streambus peers', role, channelOf(this.connection), ...this.transcript].join('\n')
     return createHmac('sha256', this.host.secret).update(text).digest()
   }
+}
+
+function channelOf({ socket, via }: Connection): string {
+  if (via !== undefined) return `through ${via}`
+  // Only a TLS socket has the method.
+  const secured = socket as Partial<TLSSocket>
+  return secured.exportKeyingMaterial?.(32, 'EXPORTER-Channel-Binding', noBytes).toString('base64') ?? ''
 }

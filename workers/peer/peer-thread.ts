@@ -7,7 +7,6 @@ import type { LinkFault, PeerLink } from '../../native-free-core/cluster/peers.j
 import { ReplyPump, type ReplySource } from '../../native-free-core/frontend/reply-pump.js'
 import { PeerFrame, PeerFrameType, type PeerRings } from '../../native-free-core/mailbox/peer-frames.js'
 import type {
-  Disturbance,
   MetadataPacket,
   PeerSettings,
   RegisteredBroker,
@@ -18,17 +17,24 @@ import { Admission } from './admission.js'
 import { ChannelRelay, type Say } from './channel-relay.js'
 import type { Connection } from './connection.js'
 import { Dialler, type DiallerHost } from './dialler.js'
+import { FaultyLinks } from './faulty-line.js'
 import { Handshake, type Introduction, introductionIn } from './handshake.js'
-import { Peer, type PeerHost, tickMs } from './peer.js'
+import { Peer, type PeerHost } from './peer.js'
+import { tickMs } from './route.js'
 import { ShardRelay } from './shard-relay.js'
 import { type Endpoint, Sockets } from './sockets.js'
-import { jsonBytes, Kind, Lane } from './wire.js'
+import { Tunnels } from './tunnels.js'
+import { jsonBytes, Kind, Lane, objectIn, tunnelLane } from './wire.js'
 
 /** Larger messages of the metadata are snapshots, which heartbeats must not queue behind. */
 const bulkyBytes = 256 * 1024
 const leastSilenceMs = 3000
 
 export class PeerThread implements DiallerHost, PeerHost {
+  readonly faults = new FaultyLinks()
+  readonly silenceMs: number
+  /** Counted in ticks, so that a broker that was frozen itself doesn't blame the others. */
+  nowMs = 0
   private readonly say: Say
   private readonly metadataPort: MessagePort
   private readonly peers = new Map<number, Peer>()
@@ -36,31 +42,39 @@ export class PeerThread implements DiallerHost, PeerHost {
   private readonly sockets: Sockets
   private readonly admission: Admission
   private readonly channels: ChannelRelay
+  private readonly tunnels: Tunnels
   private readonly sources: ReplySource[] = []
   private readonly pump: ReplyPump
   private readonly ticker: NodeJS.Timeout
   private relays: readonly ShardRelay[] = []
-  private disturbances: readonly Disturbance[] = []
   private isStopped = false
 
   constructor(settings: PeerSettings, metadataPort: MessagePort, say: Say) {
-    const silenceMs = Math.max(leastSilenceMs, 4 * settings.electionTimeoutMs)
+    this.silenceMs = Math.max(leastSilenceMs, 4 * settings.electionTimeoutMs)
     this.say = say
     this.metadataPort = metadataPort
     this.sockets = new Sockets(settings)
     this.admission = new Admission(settings, this.peers, say)
     this.channels = new ChannelRelay(say, this.admission.warnings)
+    const { peers, sockets, admission, channels, faults } = this
+    this.tunnels = new Tunnels({ peers, sockets, admission, channels, faults, open: this.open.bind(this) })
     this.pump = new ReplyPump(eventLoop, settings.doorbell, this.sources, {
       onTurn: () => undefined,
       afterDrain: () => undefined,
       fanOut: () => false,
     })
     this.ticker = setInterval(() => {
-      for (const peer of this.peers.values()) peer.tick(silenceMs)
+      this.nowMs += tickMs
+      for (const peer of peers.values()) peer.tick()
+      this.tunnels.tick(this.nowMs)
     }, tickMs)
     metadataPort.on('message', ({ brokerId, bytes }: Required<MetadataPacket>) => {
       this.peers.get(brokerId)?.send(bytes.length > bulkyBytes ? Lane.bulk : Lane.control, Kind.metadata, bytes)
     })
+  }
+
+  get reaches(): readonly number[] {
+    return this.tunnels.reaches
   }
 
   async start(): Promise<void> {
@@ -87,7 +101,7 @@ export class PeerThread implements DiallerHost, PeerHost {
         return this.dial(message.addresses, message.registered)
       case 'identity':
         this.admission.setIdentity(message.identity)
-        return this.peers.forEach((peer) => this.introduceOn(peer.connectionOf(Lane.control)))
+        return this.peers.forEach((peer) => this.introduceTo(peer))
       case 'verdict':
         return this.admission.takeVerdict(message.id, message.refusal)
       case 'readmit':
@@ -97,8 +111,7 @@ export class PeerThread implements DiallerHost, PeerHost {
       case 'shards':
         return this.attachShards(message.rings)
       case 'disturb':
-        this.disturbances = message.disturbances
-        return this.peers.forEach((peer) => peer.disturb(message.disturbances))
+        return this.faults.replace(message.disturbances)
       case 'stop':
         return this.stop()
     }
@@ -110,16 +123,19 @@ export class PeerThread implements DiallerHost, PeerHost {
     const handshake: Handshake = new Handshake(connection, this.admission, (other) => {
       if (lane === Lane.control) this.say({ kind: 'found', address, brokerId: other.brokerId })
       this.open(connection, other, lane)
+      if (!connection.isClosed) this.peers.get(other.brokerId)!.endpoint = endpoint
       if (!connection.isClosed || other.processId === this.admission.self.processId) onFound(other)
     })
     return connection
   }
 
   ended({ brokerId, processId }: Introduction): void {
-    if (this.peers.get(brokerId)?.introduction.processId !== processId) return
-    const frame = new Uint8Array(PeerFrame.payloadAt)
-    for (const relay of this.relays) relay.deliver(PeerFrameType.brokerDown, brokerId, frame)
-    this.metadataPort.postMessage({ brokerId } satisfies MetadataPacket)
+    const peer = this.peers.get(brokerId)
+    // While a tunnel works, the refusal may be a firewall's. The third broker reports a real end.
+    if (peer?.introduction.processId !== processId || peer.via !== undefined) return
+    this.reportEnd(brokerId)
+    const body = jsonBytes({ processId })
+    for (const other of this.peers.values()) if (other.canRelay) other.send(Lane.control, Kind.ended, body)
   }
 
   faultChanged(address: string, fault: LinkFault | undefined): void {
@@ -141,8 +157,8 @@ export class PeerThread implements DiallerHost, PeerHost {
       if (body.length < PeerFrame.payloadAt) return connection.close('MALFORMED')
       const relay = this.relays[body.readUInt32LE(PeerFrame.slotAt) % this.relays.length]
       relay?.deliver(lane === Lane.bulk ? PeerFrameType.bulk : PeerFrameType.raft, brokerId, body)
-    } else if (kind === Kind.packet) {
-      this.channels.received(connection, body)
+    } else if (kind === Kind.packet || kind === Kind.move || kind === Kind.resume) {
+      this.channels.received(connection, kind, body)
     } else if (kind === Kind.text) {
       this.say({ kind: 'text', brokerId, text: body.toString() })
     } else if (kind === Kind.metadata) {
@@ -154,7 +170,17 @@ export class PeerThread implements DiallerHost, PeerHost {
     } else if (kind === Kind.refusal) {
       this.admission.wasRefused(connection, peer.introduction, body)
       peer.close('REFUSAL')
+    } else if (kind === Kind.ended) {
+      const { processId } = objectIn(body)
+      const far = [...this.peers.values()].find(({ introduction }) => introduction.processId === processId)
+      if (far?.lastVia === brokerId) this.reportEnd(far.brokerId)
     }
+  }
+
+  private reportEnd(brokerId: number): void {
+    const frame = new Uint8Array(PeerFrame.payloadAt)
+    for (const relay of this.relays) relay.deliver(PeerFrameType.brokerDown, brokerId, frame)
+    this.metadataPort.postMessage({ brokerId } satisfies MetadataPacket)
   }
 
   private dial(addresses: readonly string[], registered: readonly RegisteredBroker[]): void {
@@ -178,6 +204,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     if (other.processId === admission.self.processId) return connection.finish('SELF')
     const conflict = admission.conflictOf(other)
     if (conflict !== undefined) return admission.refuse(connection, other, conflict)
+    if (lane === tunnelLane) return this.tunnels.accept(connection, other)
     this.sockets.admit(connection)
     const peer = this.peerFor(other)
     this.noteAdmitted(peer, other)
@@ -192,13 +219,16 @@ export class PeerThread implements DiallerHost, PeerHost {
     if (known?.introduction.processId === other.processId) return known
     known?.close('REPLACED')
     const peer = new Peer(other, this)
-    peer.disturb(this.disturbances)
     this.peers.set(other.brokerId, peer)
     return peer
   }
 
-  private introduceOn(connection: Connection | undefined): void {
-    connection?.send(Kind.identity, jsonBytes(this.admission.self))
+  private introduceTo({ routes }: Peer): void {
+    for (const connection of routes.flatMap((route) => route.connectionsOf(Lane.control))) this.introduceOn(connection)
+  }
+
+  private introduceOn(connection: Connection): void {
+    connection.send(Kind.identity, jsonBytes(this.admission.self))
   }
 
   private async readmit(peer: Peer, other: Introduction): Promise<void> {
@@ -227,6 +257,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     this.sockets.close()
     for (const source of this.sources) source.drain(Number.POSITIVE_INFINITY)
     for (const peer of this.peers.values()) for (const connection of peer.connections) connection.finish('STOPPED')
+    this.tunnels.close()
     clearInterval(this.ticker)
     this.pump.stop()
     this.metadataPort.close()

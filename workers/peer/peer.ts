@@ -1,150 +1,137 @@
 /**
- * One process of another broker: its admitted connections, and whether it answers.
- * Runs on: peer worker. Touches: its connections.
- *
- * Both brokers may dial, so a lane can have two connections. Both stay open, and frames are accepted from either.
+ * One process of another broker: the routes to it, and which of them carries the traffic.
+ * Runs on: peer worker. Touches: its routes. Frames are accepted from all of them.
  */
 import type { PeerLink } from '../../native-free-core/cluster/peers.js'
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
-import type { Disturbance } from '../../native-free-core/mailbox/peer-messages.js'
+import { RouteChoice } from '../../native-free-core/links/route-choice.js'
+import type { Health } from '../../native-free-core/links/route-health.js'
 import type { Connection } from './connection.js'
-import { FaultyLine } from './faulty-line.js'
+import type { FaultyLinks } from './faulty-line.js'
 import type { Introduction } from './handshake.js'
-import { Kind, Lane, lanes, noBytes } from './wire.js'
+import { Route, type RouteHost, type RouteOwner } from './route.js'
+import type { Endpoint } from './sockets.js'
 
-export interface PeerHost {
+export interface PeerHost extends RouteHost {
+  readonly faults: FaultyLinks
   /** The body is valid during the call. */
   received(peer: Peer, connection: Connection, lane: number, kind: number, body: Buffer): void
   linkChanged(link: PeerLink): void
 }
 
-/** Silence is counted in ticks, so that a broker that was frozen itself doesn't blame the others. */
-export const tickMs = 200
-const ticksPerSecond = 1000 / tickMs
+/** Main gets a new round trip at most this often. */
+const reportMs = 2000
 
-export class Peer {
+export class Peer implements RouteOwner {
   readonly brokerId: number
+  readonly canRelay: boolean
+  readonly direct: Route
   introduction: Introduction
+  /** Where this broker last dialled it with success. */
+  endpoint: Endpoint | undefined
   isUp = false
+  /** The third broker that was in use last, unless the direct route has worked since. */
+  lastVia: number | undefined
   private readonly host: PeerHost
-  /** The oldest first. */
-  private readonly byLane: Connection[][] = lanes.map(() => [])
-  private readonly inbound = new FaultyLine()
-  private readonly outbound = new FaultyLine()
-  /** Connections for forwarding that lost a frame to an injected fault. As with TCP, nothing may follow the gap. */
-  private readonly broken = new Set<Connection>()
-  private ticks = 0
-  private unansweredTicks = Number.POSITIVE_INFINITY
-  private roundTripMs = Number.NaN
+  /** By third broker. */
+  private readonly tunnels = new Map<number, Route>()
+  private readonly choice = new RouteChoice()
+  private inUse: Route
+  private measuredMs = Number.NEGATIVE_INFINITY
 
   constructor(introduction: Introduction, host: PeerHost) {
     this.brokerId = introduction.brokerId
+    this.canRelay = introduction.canRelay
     this.introduction = introduction
     this.host = host
+    this.direct = new Route(undefined, this, host, host.faults.of(this.brokerId))
+    this.inUse = this.direct
+  }
+
+  get via(): number | undefined {
+    return this.inUse.via
+  }
+
+  /** Since the last frame on the route in use, in whole ticks. */
+  get silentMs(): number {
+    return this.inUse.silentMs
+  }
+
+  get routes(): Route[] {
+    return [this.direct, ...this.tunnels.values()]
   }
 
   get connections(): Connection[] {
-    return this.byLane.flat()
+    return this.routes.flatMap((route) => route.connections)
+  }
+
+  healthVia(via: number | undefined): Health {
+    return (via === undefined ? undefined : this.tunnels.get(via)?.health) ?? 'failed'
   }
 
   add(connection: Connection, lane: number): void {
-    const ofLane = this.byLane[lane]!
-    if (ofLane.push(connection) > peerLimits.connectionsPerBroker / lanes.length) ofLane[0]!.close('CROWDED')
-    const receive = (kind: number, body: Buffer): void => this.receive(connection, lane, kind, body)
-    connection.onFrame = (kind, body) => {
-      if (kind === Kind.keepAlive || this.broken.has(connection)) return
-      if (!this.inbound.isActive || kind === Kind.identity) receive(kind, body)
-      else if (!this.inbound.pass(body, (copy) => receive(kind, copy))) this.lost(connection)
+    const { via } = connection
+    if (via !== undefined && !this.tunnels.has(via)) {
+      // An injected fault hits a tunnel where it hits the link to the third broker.
+      this.tunnels.set(via, new Route(via, this, this.host, this.host.faults.of(via)))
     }
-    connection.onClose(() => {
-      ofLane.splice(ofLane.indexOf(connection), 1)
-      this.broken.delete(connection)
-      this.update()
-    })
-    if (lane === Lane.control) this.ping()
-    this.update()
-  }
-
-  /**
-   * The oldest connection, which keeps frames in order. Records prefer one that the other broker has dialled, because
-   * only a dialler reads without allocating.
-   */
-  connectionOf(lane: number): Connection | undefined {
-    const ofLane = this.byLane[lane]!
-    const carriesRecords = lane === Lane.raft || lane === Lane.bulk
-    return carriesRecords && ofLane[0]?.isDialled && ofLane[1]?.isDialled === false ? ofLane[1] : ofLane[0]
+    this.routeOf(connection)!.add(connection, lane)
   }
 
   /** The frame may be dropped. */
   send(lane: number, kind: number, body: Uint8Array): void {
-    const connection = this.connectionOf(lane)
-    if (connection !== undefined) this.sendOn(connection, kind, body)
+    this.inUse.send(lane, kind, body)
   }
 
   sendOn(connection: Connection, kind: number, body: Uint8Array): void {
-    if (!this.outbound.isActive) this.write(connection, kind, body)
-    else if (!this.outbound.pass(body, (copy) => this.write(connection, kind, copy))) this.lost(connection)
+    this.routeOf(connection)?.sendOn(connection, kind, body)
   }
 
-  disturb(all: readonly Disturbance[]): void {
-    const own = all.filter(({ brokers }) => brokers.includes(this.brokerId))
-    this.inbound.replace(own.filter(({ direction }) => direction !== 'out'))
-    this.outbound.replace(own.filter(({ direction }) => direction !== 'in'))
-  }
-
-  /** Closes connections that have been silent for `silenceMs`. */
-  tick(silenceMs: number): void {
-    const isFullSecond = ++this.ticks % ticksPerSecond === 0
-    for (const connection of this.connections) {
-      if (connection.tick() * tickMs > silenceMs) connection.close('SILENT')
-      else if (isFullSecond) connection.send(Kind.keepAlive, noBytes)
-    }
-    if (!this.inbound.isCut && !this.outbound.isCut) for (const connection of this.broken) connection.close('RENEWED')
-    this.unansweredTicks++
-    this.ping()
-    this.update()
-    if (isFullSecond && this.isUp) this.report()
+  tick(): void {
+    for (const route of this.routes) route.tick()
+    if (this.tunnels.size === 0) return
+    this.choose()
+    for (const [via, route] of this.tunnels) if (route.connections.length === 0) this.tunnels.delete(via)
   }
 
   close(code: string): void {
-    for (const connection of this.connections) connection.close(code)
+    for (const route of this.routes) route.close(code)
   }
 
-  private write(connection: Connection, kind: number, body: Uint8Array): void {
-    if (!this.broken.has(connection) && !connection.send(kind, body)) this.lost(connection)
+  received(connection: Connection, lane: number, kind: number, body: Buffer): void {
+    this.host.received(this, connection, lane, kind, body)
   }
 
-  private lost(connection: Connection): void {
-    if (this.byLane[Lane.forward]!.includes(connection)) this.broken.add(connection)
+  healthChanged(route: Route): void {
+    this.choose()
+    // Forwarded requests must not wait on it. A tunnel that is still needed is dialled again.
+    if (route !== this.direct && route.health === 'failed') route.close('STUCK')
   }
 
-  private receive(connection: Connection, lane: number, kind: number, body: Buffer): void {
-    if (connection.isClosed) return
-    if (kind === Kind.ping) return this.sendOn(connection, Kind.pong, body)
-    if (kind !== Kind.pong) return this.host.received(this, connection, lane, kind, body)
-    if (body.length !== 8) return connection.close('MALFORMED')
-    this.roundTripMs = performance.now() - body.readDoubleLE(0)
-    this.unansweredTicks = 0
-    this.update()
-  }
-
-  private ping(): void {
-    const body = Buffer.allocUnsafe(8)
-    body.writeDoubleLE(performance.now())
-    this.send(Lane.control, Kind.ping, body)
-  }
-
-  /** It comes up with all lanes, and stays up while the control lane answers. */
-  private update(): void {
-    const needed = this.isUp ? [Lane.control] : lanes
-    const isUp = this.unansweredTicks <= ticksPerSecond && needed.every((lane) => this.byLane[lane]!.length > 0)
-    if (isUp === this.isUp) return
-    this.isUp = isUp
+  measured(route: Route): void {
+    if (route !== this.inUse || !this.isUp || this.host.nowMs - this.measuredMs < reportMs) return
+    this.measuredMs = this.host.nowMs
     this.report()
   }
 
+  private routeOf({ via }: Connection): Route | undefined {
+    return via === undefined ? this.direct : this.tunnels.get(via)
+  }
+
+  private choose(): void {
+    const { choice, direct, tunnels, inUse: before, isUp: wasUp } = this
+    choice.step(direct.health, new Map([...tunnels].map(([via, { health }]) => [via, health])), this.host.nowMs)
+    this.inUse = choice.via === undefined ? direct : tunnels.get(choice.via)!
+    this.isUp = this.inUse.health !== 'failed'
+    if (this.isUp) this.lastVia = choice.via
+    if (this.inUse === before && this.isUp === wasUp) return
+    this.measuredMs = Number.NEGATIVE_INFINITY
+    this.report()
+    // Main stays on a channel for as long as it is open.
+    if (this.inUse !== before && before.health !== 'good') before.close('STUCK')
+  }
+
   private report(): void {
-    const { brokerId, isUp, roundTripMs } = this
-    this.host.linkChanged({ brokerId, isUp, roundTripMs })
+    const { brokerId, isUp, via } = this
+    this.host.linkChanged({ brokerId, isUp, roundTripMs: this.inUse.roundTripMs, ...(via !== undefined && { via }) })
   }
 }

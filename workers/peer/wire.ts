@@ -34,11 +34,25 @@ export const Kind = {
   shard: 11,
   /** Forwarded requests and their answers. */
   packet: 12,
+  /** Only brokers that state `canRelay` get the kinds from here on. See heartbeat.ts. */
+  heartbeat: 13,
+  /** They set a tunnel up. See tunnels.ts. */
+  relay: 14,
+  spliced: 15,
+  /** From the third broker of a tunnel: the process at the far end has ended. */
+  ended: 16,
+  /** They move a channel out of a tunnel. See channel-relay.ts. */
+  move: 17,
+  resume: 18,
+  /** An empty sign of life between two heartbeats. Unlike `keepAlive`, it is subject to injected faults. */
+  alive: 19,
 } as const
 
 /** Each lane is a connection of its own, so that no kind of traffic queues behind another. */
 export const Lane = { control: 0, raft: 1, bulk: 2, forward: 3 } as const
 export const lanes: readonly number[] = Object.values(Lane)
+/** In a greeting: the connection is one half of a tunnel. */
+export const tunnelLane = 4
 
 export const noBytes = Buffer.alloc(0)
 

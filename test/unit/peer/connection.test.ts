@@ -8,16 +8,30 @@ import type { Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { peerLimits } from '../../../native-free-core/config/peer-limits.js'
 import { Connection } from '../../../workers/peer/connection.js'
+import { FaultyLinks } from '../../../workers/peer/faulty-line.js'
 import type { Introduction } from '../../../workers/peer/handshake.js'
 import { Peer } from '../../../workers/peer/peer.js'
+import { Splices } from '../../../workers/peer/splices.js'
 import { lanes } from '../../../workers/peer/wire.js'
 
-/** Its writes never complete. */
+/** Its writes complete only when the test says so. */
 function stuckConnection() {
   const writes: Buffer[] = []
-  const methods = { setNoDelay() {}, destroy() {}, write: (bytes: Buffer) => writes.push(bytes) }
+  const state = { isPaused: false, complete: (): void => undefined }
+  const methods = {
+    setNoDelay() {},
+    setKeepAlive() {},
+    destroy() {},
+    write: (bytes: Buffer, onDone: () => void) => {
+      writes.push(bytes)
+      state.complete = onDone
+    },
+    pause: () => (state.isPaused = true),
+    resume: () => (state.isPaused = false),
+    isPaused: () => state.isPaused,
+  }
   const socket = Object.assign(new EventEmitter(), methods)
-  return { writes, socket, connection: new Connection('', socket as unknown as Socket) }
+  return { writes, state, socket, connection: new Connection('', socket as unknown as Socket) }
 }
 
 describe('a connection between brokers', () => {
@@ -39,14 +53,15 @@ describe('a connection between brokers', () => {
   it('refuses a frame that is too long, by its head alone', () => {
     for (const limit of [peerLimits.handshakeFrameBytes, peerLimits.frameBytes]) {
       const { connection, socket } = stuckConnection()
-      if (limit === peerLimits.frameBytes) connection.allowLargeFrames()
+      if (limit === peerLimits.frameBytes) connection.admit(1)
       socket.emit('data', Buffer.from(Uint32Array.of(limit + 1, 1).buffer))
       expect(connection.isClosed).to.equal(true)
     }
   })
 
   it('gives way to newer ones when its broker has too many', async () => {
-    const peer = new Peer({ brokerId: 1 } as Introduction, { received() {}, linkChanged() {} })
+    const host = { nowMs: 0, silenceMs: 3000, reaches: [], faults: new FaultyLinks(), received() {}, linkChanged() {} }
+    const peer = new Peer({ brokerId: 1 } as Introduction, host)
     const all = Array.from({ length: peerLimits.connectionsPerBroker + 9 }, () => stuckConnection().connection)
     for (const [index, connection] of all.entries()) peer.add(connection, lanes[index % lanes.length]!)
     await nextTurn()
@@ -58,5 +73,48 @@ describe('a connection between brokers', () => {
     const { connection } = stuckConnection()
     const body = Buffer.alloc(peerLimits.queueBytes / 2)
     expect([1, 2, 3].map((kind) => connection.send(kind, body))).to.deep.equal([true, true, false])
+  })
+})
+
+describe('the third broker of a tunnel', () => {
+  function thirdBroker() {
+    const dialled: (ReturnType<typeof stuckConnection> & { admit(): void })[] = []
+    const warnings: string[] = []
+    const splices = new Splices({
+      faults: new FaultyLinks(),
+      warn: (message) => warnings.push(message),
+      dialTunnel: (_peer, admit) => dialled[dialled.push({ ...stuckConnection(), admit }) - 1]!.connection,
+    })
+    // Splices reads no other field of a peer.
+    const peer = (brokerId: number) => ({ brokerId, canRelay: true, endpoint: {}, direct: { health: 'good' } }) as Peer
+    function open() {
+      const near = stuckConnection()
+      splices.open(peer(1), near.connection, peer(2))
+      return near
+    }
+    return { dialled, warnings, open }
+  }
+
+  it('stops reading while the other end takes nothing', async () => {
+    const { dialled, open } = thirdBroker()
+    const near = open()
+    const far = dialled[0]!
+    far.admit()
+    await nextTurn()
+    const half = Buffer.alloc(peerLimits.relayQueueBytes / 2, 'bytes')
+    near.socket.emit('data', half)
+    expect(near.state.isPaused).to.equal(false)
+    near.socket.emit('data', half)
+    expect(near.state.isPaused).to.equal(true)
+    far.state.complete()
+    expect(near.state.isPaused).to.equal(false)
+    expect(far.writes[1]!.equals(Buffer.concat([half, half]))).to.equal(true)
+  })
+
+  it('passes only so many connections on', () => {
+    const { open, warnings } = thirdBroker()
+    const all = Array.from({ length: peerLimits.relayedConnections + 1 }, open)
+    expect(all.findIndex(({ connection }) => connection.isClosed)).to.equal(peerLimits.relayedConnections)
+    expect(warnings).to.have.length(1)
   })
 })

@@ -1,0 +1,160 @@
+/**
+ * Tunnels: connections to a broker that pass through a third one while the direct link fails.
+ * Runs on: peer worker. Touches: connections until both ends have admitted each other.
+ *
+ *   this broker              the third broker              the far end
+ *        |------ handshake ------>|                             |
+ *        |------ relay(to) ------>|--------- handshake -------->|
+ *        |<------ spliced --------|---------- spliced --------->|
+ *        |-------------- handshake, then one lane ------------->|
+ */
+import { RelaySearch } from '../../native-free-core/links/relay-search.js'
+import type { Admission } from './admission.js'
+import type { ChannelRelay } from './channel-relay.js'
+import type { Connection } from './connection.js'
+import type { FaultyLinks } from './faulty-line.js'
+import { Handshake, type Introduction } from './handshake.js'
+import type { Peer } from './peer.js'
+import type { Sockets } from './sockets.js'
+import { canTunnelTo, type SpliceHost, Splices } from './splices.js'
+import { jsonBytes, Kind, Lane, lanes, objectIn, tunnelLane } from './wire.js'
+
+export interface TunnelParts {
+  readonly peers: ReadonlyMap<number, Peer>
+  readonly sockets: Sockets
+  readonly admission: Admission
+  readonly channels: ChannelRelay
+  readonly faults: FaultyLinks
+  /** Both ends have admitted each other. */
+  open(connection: Connection, other: Introduction, lane: number): void
+}
+
+/** What this broker dials to one other. */
+interface Tunnel {
+  readonly search: RelaySearch
+  /** By lane. */
+  readonly connections: Map<number, Connection>
+  dialledMs: number
+}
+
+const redialMs = 600
+
+export class Tunnels implements SpliceHost {
+  readonly faults: FaultyLinks
+  /** The brokers to which this one can pass traffic on, in ascending order. A new array for each change. */
+  reaches: readonly number[] = []
+  private readonly parts: TunnelParts
+  private readonly splices = new Splices(this)
+  private readonly tunnels = new Map<number, Tunnel>()
+
+  constructor(parts: TunnelParts) {
+    this.parts = parts
+    this.faults = parts.faults
+  }
+
+  /** `other` has dialled this broker for a tunnel, as its near end or as the third broker. */
+  accept(connection: Connection, other: Introduction): void {
+    const { peers, sockets, admission, open } = this.parts
+    connection.onFrame = (kind, body) => {
+      connection.onFrame = () => connection.close('MALFORMED')
+      if (kind === Kind.spliced) {
+        connection.via = other.brokerId
+        new Handshake(connection, admission, (far, lane) => open(connection, far, lane))
+      } else if (kind === Kind.relay) {
+        sockets.admit(connection)
+        const { to } = objectIn(body)
+        this.splices.open(peers.get(other.brokerId), connection, typeof to === 'number' ? peers.get(to) : undefined)
+      } else connection.close('MALFORMED')
+    }
+  }
+
+  dialTunnel(peer: Peer, onAdmitted: () => void): Connection {
+    const connection = this.parts.sockets.connect(peer.endpoint!, () => handshake.greet(tunnelLane))
+    const handshake: Handshake = new Handshake(connection, this.parts.admission, ({ processId }) => {
+      if (processId === peer.introduction.processId) onAdmitted()
+      else connection.close('REPLACED')
+    })
+    return connection
+  }
+
+  warn(message: string): void {
+    this.parts.admission.warnings.warn(message)
+  }
+
+  tick(nowMs: number): void {
+    const { peers, admission } = this.parts
+    const self = admission.self.brokerId
+    const relays = [...peers.values()].filter(canTunnelTo).sort((one, other) => one.brokerId - other.brokerId)
+    const reaches = relays.map(({ brokerId }) => brokerId)
+    if (reaches.join() !== this.reaches.join()) this.reaches = reaches
+    this.splices.tick()
+    // The others' lists also name brokers that this one has never reached.
+    for (const { direct } of relays) {
+      for (const brokerId of direct.reaches) {
+        if (brokerId === self || this.tunnels.has(brokerId) || peers.get(brokerId)?.direct.health === 'good') continue
+        const search = new RelaySearch(self + brokerId)
+        this.tunnels.set(brokerId, { search, connections: new Map(), dialledMs: Number.NEGATIVE_INFINITY })
+      }
+    }
+    for (const [brokerId, tunnel] of this.tunnels) this.step(brokerId, tunnel, relays, nowMs)
+  }
+
+  close(): void {
+    this.splices.close()
+    for (const { connections } of this.tunnels.values()) for (const one of connections.values()) one.finish('STOPPED')
+  }
+
+  private step(brokerId: number, tunnel: Tunnel, neighbours: readonly Peer[], nowMs: number): void {
+    const { search, connections } = tunnel
+    const peer = this.parts.peers.get(brokerId)
+    const before = search.via
+    const relays = neighbours.filter(({ direct }) => direct.reaches.includes(brokerId))
+    const facts = {
+      direct: peer?.direct.health ?? 'failed',
+      isRelayed: peer?.via !== undefined,
+      tunnel: peer?.healthVia(before) ?? 'failed',
+      relays: relays.map((one) => one.brokerId),
+    }
+    search.step(facts, nowMs)
+    if (search.via !== before) {
+      this.retire(connections, facts.direct === 'good' && facts.tunnel === 'good' ? peer : undefined)
+      tunnel.dialledMs = Number.NEGATIVE_INFINITY
+    }
+    if (search.via === undefined && (facts.direct === 'good' || relays.length === 0)) this.tunnels.delete(brokerId)
+    const relay = relays.find((one) => one.brokerId === search.via)
+    if (relay === undefined || connections.size === lanes.length || nowMs - tunnel.dialledMs < redialMs) return
+    tunnel.dialledMs = nowMs
+    for (const lane of lanes.filter((one) => !connections.has(one))) {
+      const connection = this.dial(relay, brokerId, lane)
+      connections.set(lane, connection)
+      connection.onClose(() => {
+        if (connections.get(lane) === connection) connections.delete(lane)
+      })
+    }
+  }
+
+  private dial(relay: Peer, to: number, lane: number): Connection {
+    const { admission, open } = this.parts
+    const connection = this.dialTunnel(relay, () => {
+      connection.send(Kind.relay, jsonBytes({ to }))
+      connection.onFrame = (kind) => {
+        if (kind !== Kind.spliced) return connection.close('MALFORMED')
+        connection.via = relay.brokerId
+        new Handshake(connection, admission, (far) => open(connection, far, lane)).greet(lane)
+      }
+    })
+    return connection
+  }
+
+  /** `peer`: the broker whose direct route takes the forwarded requests over. Undefined: they are lost. */
+  private retire(connections: Map<number, Connection>, peer: Peer | undefined): void {
+    const all = [...connections.values()]
+    const forward = connections.get(Lane.forward)
+    const finish = (): void => {
+      for (const connection of all) connection.finish('RETIRED')
+    }
+    connections.clear()
+    if (peer === undefined || forward === undefined) finish()
+    else this.parts.channels.move(forward, peer.direct.connectionsOf(Lane.forward), finish)
+  }
+}
