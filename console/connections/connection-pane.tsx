@@ -5,17 +5,20 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
-import type { DescribeConnectionResponse, SeenFrame } from '../../native-free-core/protocol/codecs.generated.js'
+import { connectionName } from '../../native-free-core/frontend/figures/connection-name.js'
+import type { DescribeConnectionResponse, FoundConnection, SeenFrame } from '../../native-free-core/protocol/codecs.generated.js'
+import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import type { Client } from '../../src/client/exports.js'
 import { hrefOf } from '../frame/address.js'
 import { isStill, nowMs } from '../frame/clock.js'
-import { client, me } from '../frame/session.js'
+import { client, isInCluster, me } from '../frame/session.js'
 import { Button } from '../parts/button.js'
 import { Blank, ErrorNotice, Problem } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
 import { closeConnection, describeConnection, watchFrames } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
-import { countOf, sizeText, spanText, timeText } from '../words.js'
-import { connectionName, whoIs } from './who-is.js'
+import { countOf, rateText, sizeText, spanText, timeText } from '../words.js'
+import { findConnections, nameOf, whoIs } from './found.js'
 
 const refreshMs = 2000
 const mostTopics = 5
@@ -115,69 +118,94 @@ function Frames({ connectionId }: { connectionId: number }) {
   )
 }
 
-function Details({ answer, children }: { answer: DescribeConnectionResponse; children: ComponentChildren }) {
-  const { connection, subscriptions } = answer
-  const topics = [...new Set(subscriptions.map(({ topic }) => topic))]
+interface Looked {
+  readonly found: FoundConnection
+  /** Only this broker's WebSocket connections have it, and only they can be watched and closed. */
+  readonly details: DescribeConnectionResponse | undefined
+}
+
+/** Null: it has ended. */
+async function lookAt(current: Client, name: string, signal: AbortSignal): Promise<Looked | null> {
+  const query = name.includes('@') ? name : `${name}@`
+  const { items } = await findConnections(current, { query, onlySlow: false, skip: 0, limit: 100 }, signal)
+  // A name without a broker means this one.
+  const found = items.find((one) => nameOf(one) === name) ?? items.find((one) => isHere(one) && isNamed(one, name))
+  if (found === undefined) return null
+  const isOwn = found.protocol === 'WebSocket' && isHere(found)
+  return { found, details: isOwn ? await describeConnection(current, found.connection.connectionId, signal) : undefined }
+}
+
+const isHere = ({ brokerId }: FoundConnection) => brokerId === client.peek()?.connection.hello?.brokerId
+const isNamed = ({ protocol, connection }: FoundConnection, name: string) =>
+  connectionName(protocol, connection.connectionId) === name
+
+function Facts({ found: { connection, protocol, brokerId, request }, details }: Looked) {
+  const flow = (perS: number, bytesPerS: number) =>
+    `${perS > 0 ? `${rateText(perS)}, ` : ''}${sizeText(Math.round(bytesPerS))}/s`
+  const topics = [...new Set(details?.subscriptions.map(({ topic }) => topic))]
   const facts: [string, ComponentChildren][] = [
-    ['Client', connection.clientName],
+    ['Protocol', protocol],
+    ['Broker', isInCluster.value && String(brokerId)],
+    ['Principal', connection.principal],
+    ['Client', visibleInLine(connection.clientName)],
     ['From', connection.address],
     ['Open for', spanText(nowMs.value - timeHere(connection.openedMs))],
-    ['May', rightsText(answer)],
-    ['Follows', <Follows key="" topics={topics} />],
+    [protocol === 'Kafka' ? 'Last request' : 'Request', visibleInLine(request)],
+    ['Sent to it', flow(connection.sentPerS, connection.sentBytesPerS)],
+    ['From it', flow(connection.writtenPerS, connection.writtenBytesPerS)],
+    ['May', details && rightsText(details)],
+    ['Follows', details && <Follows key="" topics={topics} />],
   ]
   return (
     <>
       {connection.why !== '' && <p class="why">{connection.why}.</p>}
       <dl class="pairs">
-        {facts.map(([name, value]) => [<dt key={name}>{name}</dt>, <dd key={`${name} value`}>{value}</dd>])}
+        {facts
+          .filter(([, value]) => value)
+          .map(([name, value]) => [<dt key={name}>{name}</dt>, <dd key={`${name} value`}>{value}</dd>])}
       </dl>
-      {children}
     </>
   )
 }
 
-export function ConnectionPane({ connectionId, close }: { connectionId: number; close: () => void }) {
-  const asked = useAnswer(
-    (current, signal) => describeConnection(current, connectionId, signal),
-    String(connectionId),
-    refreshMs,
+function Tools({ found: { connection, protocol, brokerId }, details }: Looked) {
+  if (protocol !== 'WebSocket') return null
+  if (details === undefined) return <p class="faint">To watch or close it, open the console of broker {brokerId}.</p>
+  const close = async () => {
+    await closeConnection(client.value!, connection.connectionId)
+    return 'Closed; it can come again'
+  }
+  return (
+    <>
+      <Frames connectionId={connection.connectionId} />
+      <div class="actions">
+        <Button look="small bad" onClick={close}>
+          Close the connection
+        </Button>
+      </div>
+    </>
   )
-  const { value, error } = asked.answer.value
+}
+
+export function ConnectionPane({ name, close }: { name: string; close: () => void }) {
+  const { value, error } = useAnswer((current, signal) => lookAt(current, name, signal), name, refreshMs).answer.value
+  // What was known stays when the connection ends.
+  const known = useRef<Looked>(undefined)
+  known.current = value ?? known.current
+  const looked = known.current
   return (
     <aside class="pane" aria-label="Connection">
       <header>
-        <h2>{value === undefined ? '' : whoIs(value.connection)}</h2>
-        <span class="faint">{connectionName(connectionId)}</span>
+        {looked !== undefined && <h2>{whoIs(looked.found.connection)}</h2>}
+        <span class="faint">{name}</span>
         <button type="button" class="button small" aria-keyshortcuts="Escape" onClick={close}>
           Close
         </button>
       </header>
-      {value === undefined ? (
-        error === undefined ? (
-          <Blank rows={6} />
-        ) : (
-          <ErrorNotice what="The connection" error={error} />
-        )
-      ) : (
-        <Details answer={value}>
-          {me.value?.isAdmin && (
-            <>
-              <Frames connectionId={connectionId} />
-              <div class="actions">
-                <Button
-                  look="small bad"
-                  onClick={async () => {
-                    await closeConnection(client.value!, connectionId)
-                    return 'Closed; it can come again'
-                  }}
-                >
-                  Close the connection
-                </Button>
-              </div>
-            </>
-          )}
-        </Details>
-      )}
+      {value === null && <p class="warn">This connection has ended, or its broker does not answer.</p>}
+      {value === undefined && (error === undefined ? <Blank rows={6} /> : <ErrorNotice what="The connection" error={error} />)}
+      {looked !== undefined && <Facts {...looked} />}
+      {looked !== undefined && me.value?.isAdmin && <Tools {...looked} />}
     </aside>
   )
 }

@@ -1,58 +1,75 @@
 /**
- * Who is connected, how it goes, and why some are slow.
+ * Who is connected, with any protocol and to any broker, how it goes, and why some are slow.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentChildren } from 'preact'
-import type { ConnectionSummary, ListConnectionsResponse } from '../../native-free-core/protocol/codecs.generated.js'
+import { connectionName } from '../../native-free-core/frontend/figures/connection-name.js'
+import type { FindConnectionsResponse, FoundConnection } from '../../native-free-core/protocol/codecs.generated.js'
+import { visibleInLine } from '../../native-free-core/text/safe-text.js'
 import { address, hrefOf, keep, replace } from '../frame/address.js'
+import { isInCluster } from '../frame/session.js'
 import { Button } from '../parts/button.js'
 import { Fact, Notice, Title } from '../parts/notice.js'
 import { ServerTable } from '../parts/server-table.js'
 import { Meter } from '../parts/table.js'
-import { listConnections } from '../store/broker.js'
 import { useServerList } from '../store/server-list.js'
-import { exactText, none, rateText, spanText } from '../words.js'
+import { exactText, none, rateText, sizeText, spanText } from '../words.js'
 import { ConnectionPane } from './connection-pane.js'
-import { anonymous, connectionName, whoIs } from './who-is.js'
+import { anonymous, findConnections, nameOf, whoIs } from './found.js'
+import { ConnectionTabs, showsTransactions } from './tabs.js'
+import { Transactions } from './transactions.js'
 
+/** `extra` columns leave when there is little room. */
 const columns: readonly (readonly [head: string, look?: string])[] = [
   ['Who'],
-  ['Connection', 'low'],
+  ['Protocol', 'low'],
+  ['Broker', 'num low broker'],
+  ['From', 'low extra'],
   ['Sent to it', 'num'],
   ['Written by it', 'num low'],
-  ['Credit', 'low'],
-  ['Behind', 'num low'],
+  ['Traffic', 'num low extra'],
+  ['Credit', 'low extra'],
+  ['Behind', 'num low extra'],
   ['How it goes', 'words'],
 ]
 
 /** Less is the time that records need anyway. */
 const leastBehindMs = 1000
 
-/** In place of the one that is open; 0: none. */
-function choose(connectionId: number): void {
-  const { query } = address.peek()
-  const path = connectionId === 0 ? ['connections'] : ['connections', connectionName(connectionId)]
-  replace(hrefOf(path, Object.fromEntries(query)))
+/** In place of the one that is open; empty: none. */
+function choose(name: string): void {
+  replace(hrefOf(name === '' ? ['connections'] : ['connections', name], Object.fromEntries(address.peek().query)))
 }
 
-function cellsOf(one: ConnectionSummary, isChosen: boolean): ComponentChildren[] {
+function cellsOf(found: FoundConnection, isChosen: boolean): ComponentChildren[] {
+  const { connection: one, protocol, brokerId, request } = found
+  const bytesPerS = Math.round(one.sentBytesPerS + one.writtenBytesPerS)
   return [
     <>
       <button type="button" class="plain name" aria-expanded={isChosen}>
         {whoIs(one)}
       </button>{' '}
-      <span class="faint">{connectionName(one.connectionId)}</span>
+      <span class="faint low">{connectionName(protocol, one.connectionId)}</span>
+      <small>
+        {protocol}
+        {isInCluster.value && `, broker ${brokerId}`}
+      </small>
     </>,
+    protocol,
+    brokerId,
     <>
-      {one.principal === anonymous ? '' : `${one.clientName} `}
+      {one.principal === anonymous ? '' : `${visibleInLine(one.clientName)} `}
       <span class="faint">{one.address}</span>
     </>,
-    rateText(one.sentPerS),
+    // Streams are sent as bytes, and their records aren't counted.
+    protocol === 'HTTP' && one.subscriptions === 0 ? none : rateText(one.sentPerS),
     one.writtenPerS > 0 ? rateText(one.writtenPerS) : none,
+    `${sizeText(bytesPerS)}/s`,
     one.creditShare < 0 ? none : <Meter share={one.creditShare} />,
     one.behindMs >= leastBehindMs ? spanText(one.behindMs) : none,
     one.why === '' ? (
-      <span class="faint">{one.state}</span>
+      // Whether a Kafka client keeps up is known only for its group.
+      <span class="faint">{protocol === 'WebSocket' ? one.state : visibleInLine(request)}</span>
     ) : (
       <>
         <b class="warn">{one.state}</b> {one.why}
@@ -61,14 +78,28 @@ function cellsOf(one: ConnectionSummary, isChosen: boolean): ComponentChildren[]
   ]
 }
 
-export function Connections() {
+function Caveats({ found: { missingBrokers, found, total } }: { found: FindConnectionsResponse }) {
+  const brokers = `${missingBrokers.length === 1 ? 'broker' : 'brokers'} ${missingBrokers.join(', ')}`
+  return (
+    <>
+      {missingBrokers.length > 0 && <p class="caveat">Connections are missing: {brokers} did not answer.</p>}
+      {total < found && (
+        <p class="note">
+          The first {exactText(total)} of {exactText(found)} are listed. The search finds the others.
+        </p>
+      )}
+    </>
+  )
+}
+
+function ConnectionList() {
   const { path, query } = address.value
   const text = query.get('q') ?? ''
   const onlySlow = query.get('slow') === 'yes'
-  const chosenId = Number(/^k(\d+)$/.exec(path[1] ?? '')?.[1] ?? 0)
+  const chosen = path[1] ?? ''
   const listKey = `${onlySlow} ${text}`
-  const list = useServerList<ConnectionSummary, ListConnectionsResponse>(
-    (client, skip, limit, signal) => listConnections(client, { query: text.trim(), onlySlow, skip, limit }, signal),
+  const list = useServerList<FoundConnection, FindConnectionsResponse>(
+    (client, skip, limit, signal) => findConnections(client, { query: text.trim(), onlySlow, skip, limit }, signal),
     listKey,
   )
   const found = list.newest.value
@@ -84,12 +115,12 @@ export function Connections() {
   }
   return (
     <>
-      <Title text="Connections" facts={facts} scope="on this broker">
+      <Title text="Connections" facts={facts}>
         <input
           type="search"
           id="filter"
           class="search"
-          placeholder="Name, address or client  /"
+          placeholder="Name, address, client or protocol  /"
           aria-label="Find connections"
           autocomplete="off"
           spellcheck={false}
@@ -105,22 +136,24 @@ export function Connections() {
           Only slow ones
         </label>
       </Title>
-      <div class={`split ${chosenId > 0 ? 'open' : ''}`}>
+      <ConnectionTabs />
+      {found !== undefined && <Caveats found={found} />}
+      <div class={`split ${chosen === '' ? '' : 'open'}`}>
         <ServerTable
           list={list}
           label="Connections"
-          look="connections"
+          look={`connections ${isInCluster.value ? '' : 'alone'}`}
           head={columns.map(([head, look]) => (
             <span key={head} role="columnheader" class={look}>
               {head}
             </span>
           ))}
           looks={columns.map(([, look]) => look)}
-          cells={(one) => cellsOf(one, one.connectionId === chosenId)}
-          keyOf={({ connectionId }) => connectionId}
-          rowProps={({ connectionId }) => ({
-            class: connectionId === chosenId ? 'chosen' : '',
-            onClick: () => choose(connectionId === chosenId ? 0 : connectionId),
+          cells={(one) => cellsOf(one, nameOf(one) === chosen)}
+          keyOf={nameOf}
+          rowProps={(one) => ({
+            class: nameOf(one) === chosen ? 'chosen' : '',
+            onClick: () => choose(nameOf(one) === chosen ? '' : nameOf(one)),
           })}
           listKey={listKey}
           empty={
@@ -129,14 +162,18 @@ export function Connections() {
                 <Button onClick={showAll}>Show all</Button>
               </Notice>
             ) : (
-              <Notice title={`No connection fits “${text}”`} text="Names, addresses and clients are searched.">
+              <Notice title={`No connection fits “${text}”`} text="Names, addresses, clients and protocols are searched.">
                 <Button onClick={showAll}>Show all</Button>
               </Notice>
             )
           }
         />
-        {chosenId > 0 && <ConnectionPane key={chosenId} connectionId={chosenId} close={() => choose(0)} />}
+        {chosen !== '' && <ConnectionPane key={chosen} name={chosen} close={() => choose('')} />}
       </div>
     </>
   )
+}
+
+export function Connections() {
+  return showsTransactions() ? <Transactions /> : <ConnectionList />
 }

@@ -2,18 +2,15 @@
  * One consumer group: how far behind, why, who reads what, and how to move it.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ComponentChildren } from 'preact'
 import { memberTag } from '../../native-free-core/client/member-tag.js'
 import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
 import { aliasOf } from '../../native-free-core/text/name-alias.js'
 import { letterTopicsOf } from '../../src/client/processing/letters.js'
 import { hrefOf } from '../frame/address.js'
-import { nowMs } from '../frame/clock.js'
 import { me } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
 import { showDialog } from '../parts/dialog.js'
 import { Answered, Fact, Notice, Title } from '../parts/notice.js'
-import { Canvas } from '../parts/plot.js'
 import { quoted } from '../parts/quoted.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
@@ -24,22 +21,21 @@ import {
   type StoppedPartition,
   stoppedPartitions,
 } from '../store/broker.js'
-import { extentOf, linePath } from '../store/charts.js'
 import { timeHere } from '../store/live.js'
-import { countOf, spanText, timeText } from '../words.js'
+import { countOf, exactText, none, spanText, timeText } from '../words.js'
 import { DeleteGroup } from './delete-group.js'
-import type { LagTrack } from './lag.js'
+import { LagCharts } from './lag-charts.js'
 import { Lag } from './lag-text.js'
 import { Letters, mostTopics } from './letters.js'
+import { Offsets } from './offsets.js'
 import { ResetGroup } from './reset-group.js'
 import { Stopped } from './stopped.js'
-import { lookAt, trackOf } from './watch.js'
+import { lookAt, trackOf, unreachableIn } from './watch.js'
 
 const refreshMs = 2000
-const minuteMs = 60_000
-/** What the chart shows of the past, as far as the page has seen it; a fifth of that is added for what comes. */
-const pastsMs = [25_000, 100_000, 5 * minuteMs, 15 * minuteMs] as const
-const partCount = 5
+/** Of one member. */
+const mostCells = 24
+const mostLinks = 5
 /** A partition that is further behind has a mark; far behind, a colour. */
 const someMs = 5000
 const farMs = 60_000
@@ -59,72 +55,25 @@ function progressText({ protocol = 'streambus', idleMs }: GroupMember) {
   return idleMs === 0 ? 'waits' : spanText(idleMs)
 }
 
-/** Up to 15 minutes, as far as the page was open, and how it goes on if nothing changes. */
-function LagChart({ track }: { track: LagTrack }) {
-  const toMs = nowMs.value
-  const seenMs = toMs - (track.firstMs ?? toMs)
-  const pastMs = pastsMs.find((ms) => ms >= seenMs) ?? pastsMs.at(-1)!
-  const aheadMs = pastMs / partCount
-  const stepMs = Math.min(refreshMs, pastMs / 50)
-  const range = { fromMs: toMs - pastMs, toMs: toMs + aheadMs }
-  const { last, trend } = track
-  const past = (timeMs: number) => {
-    if (timeMs > toMs) return Number.NaN
-    // The newest reading is a second or two old.
-    return last !== undefined && timeMs > last.timeMs ? last.behindMs : track.series(timeMs)
-  }
-  const high = Math.max(2000, (extentOf(past, range, stepMs)?.high ?? 0) * 1.15)
-  const coming = (timeMs: number) => {
-    if (last === undefined || trend === undefined || last.behindMs === 0 || timeMs < toMs) return Number.NaN
-    const behindMs = last.behindMs + trend.slope * (timeMs - last.timeMs)
-    return behindMs < 0 || behindMs > high ? Number.NaN : behindMs
-  }
-  const scale = { low: 0, high }
-  const now = `${((pastMs / (pastMs + aheadMs)) * 100).toFixed(2)}%`
-  return (
-    <div class="figure">
-      <div class="scale" aria-hidden="true">
-        {[high, high / 2].map((ms) => (
-          <span key={ms}>{spanText(ms)}</span>
-        ))}
-        <span>0</span>
-      </div>
-      <div class="plot mid" role="img" aria-label={`Time behind, in the last ${spanText(pastMs)}`}>
-        <div class="rules">
-          <i />
-          <i />
-        </div>
-        <Canvas>
-          <path class="area" d={linePath(past, range, stepMs, scale, true)} />
-          <path class="line strong" d={linePath(past, range, stepMs, scale)} />
-          <path class="line coming" d={linePath(coming, range, stepMs, scale)} />
-        </Canvas>
-        <i class="nowline" style={{ left: now }} />
-      </div>
-      <div class="times" aria-hidden="true">
-        {[5, 4, 3, 2, 1].map((parts) => (
-          <span key={parts}>{spanText(parts * aheadMs)} ago</span>
-        ))}
-        <span>now</span>
-        <span>in {spanText(aheadMs)}</span>
-      </div>
-    </div>
-  )
-}
-
+/** Of very many, those that are furthest behind. */
 function Cells({ partitions }: { partitions: readonly PartitionLag[] }) {
+  const worst = new Set([...partitions].sort((one, other) => other.lagMs - one.lagMs).slice(0, mostCells))
+  const shown = partitions.filter((one) => worst.has(one))
+  const howOf = ({ endOffset, lagMs }: PartitionLag) =>
+    endOffset < 0 ? 'no answer' : lagMs > 0 ? `${spanText(lagMs)} behind` : 'keeps up'
   return (
     <span class="cells">
-      {partitions.map(({ topic, partition, lagMs }, index) => [
-        topic !== partitions[index - 1]?.topic && <span class="faint">{topic}</span>,
+      {shown.map((one, index) => [
+        one.topic !== shown[index - 1]?.topic && <span class="faint">{one.topic}</span>,
         <i
-          key={`${topic} ${partition}`}
-          class={lagMs > farMs ? 'warn' : lagMs > someMs ? 'some' : ''}
-          title={`${topic} ${partition}: ${lagMs > 0 ? `${spanText(lagMs)} behind` : 'keeps up'}`}
+          key={`${one.topic} ${one.partition}`}
+          class={one.endOffset < 0 ? 'bad' : one.lagMs > farMs ? 'warn' : one.lagMs > someMs ? 'some' : ''}
+          title={`${one.topic} ${one.partition}: ${howOf(one)}`}
         >
-          {partition}
+          {one.partition}
         </i>,
       ])}
+      {shown.length < partitions.length && <span class="faint">and {exactText(partitions.length - shown.length)} more</span>}
     </span>
   )
 }
@@ -144,12 +93,13 @@ function whyOf({ description, partitions }: GroupState): string {
 }
 
 function Members({ state: { description, partitions } }: { state: GroupState }) {
+  const byMember = new Map(description.members.map(({ memberId }): [string, PartitionLag[]] => [memberId, []]))
+  for (const one of partitions) byMember.get(one.memberId)?.push(one)
   return (
     <section>
       <h2>Who reads what</h2>
       <Table
         label="Members"
-        look="bars"
         columns={[
           ['Member'],
           ['Partitions, by time behind', 'grow'],
@@ -159,14 +109,14 @@ function Members({ state: { description, partitions } }: { state: GroupState }) 
           ['Last heard', 'num low'],
         ]}
         rows={description.members.map((member) => {
-          const own = partitions.filter(({ memberId }) => memberId === member.memberId)
-          const behindMs = Math.max(0, ...own.map(({ lagMs }) => lagMs))
+          const own = byMember.get(member.memberId)!
+          const behindMs = own.reduce((most, { lagMs }) => Math.max(most, lagMs), 0)
           return [
             <span key="" class="name">
               {memberName(member)}
             </span>,
             <Cells key="" partitions={own} />,
-            behindMs === 0 ? '0' : spanText(behindMs),
+            unreachableIn(own) > 0 ? none : behindMs === 0 ? '0' : spanText(behindMs),
             member.address,
             progressText(member),
             `${spanText(member.heartbeatAgoMs)} ago`,
@@ -205,13 +155,18 @@ function Nobody({ name, state: { description, partitions } }: { name: string; st
   )
 }
 
-function topicLinks(partitions: readonly PartitionLag[]): ComponentChildren {
-  return [...new Set(partitions.map(({ topic }) => topic))].map((topic, index) => [
-    index > 0 && ', ',
-    <a key={topic} href={hrefOf(['topics', topic])}>
-      {topic}
-    </a>,
-  ])
+export function TopicLinks({ topics }: { topics: readonly string[] }) {
+  return (
+    <>
+      {topics.slice(0, mostLinks).map((topic, index) => [
+        index > 0 && ', ',
+        <a key={topic} href={hrefOf(['topics', topic])}>
+          {topic}
+        </a>,
+      ])}
+      {topics.length > mostLinks && ` and ${countOf(topics.length - mostLinks, 'other')}`}
+    </>
+  )
 }
 
 export function Group({ name }: { name: string }) {
@@ -242,12 +197,14 @@ export function Group({ name }: { name: string }) {
   }
   const memberCount = value?.description.members.length ?? 0
   const track = trackOf(name)
+  const unreachable = unreachableIn(value?.partitions ?? [])
+  const memberNames = new Map(value?.description.members.map((member) => [member.memberId, memberName(member)]))
   const topics = [...new Set(value?.partitions.map(({ topic }) => topic))]
   const facts = value !== undefined && (
     <>
-      {value.partitions.length > 0 && <span>reads {topicLinks(value.partitions)}</span>}
+      {value.partitions.length > 0 && <span>reads <TopicLinks topics={topics} /></span>}
       <Fact value={memberCount}>{memberCount === 1 ? 'member' : 'members'}</Fact>
-      <Fact value={value.partitions.length}>{value.partitions.length === 1 ? 'partition' : 'partitions'}</Fact>
+      <Fact value={exactText(value.partitions.length)}>{value.partitions.length === 1 ? 'partition' : 'partitions'}</Fact>
     </>
   )
   const mayMove = me.value!.isAdmin || me.value!.roles.includes('consume')
@@ -269,13 +226,14 @@ export function Group({ name }: { name: string }) {
         {(state) => (
           <>
             <p class="sentence">
-              <Lag track={track} memberCount={memberCount} />
+              <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
             </p>
             <p class="why">{whyOf(state)}</p>
             <Stopped group={name} stopped={state.stopped} partitions={state.partitions} />
-            <LagChart track={track} />
+            <LagCharts group={name} track={track} isKnown={unreachable === 0 && error === undefined} />
             <Letters group={name} topics={topics} />
             {memberCount > 0 ? <Members state={state} /> : <Nobody name={name} state={state} />}
+            <Offsets partitions={state.partitions} memberNames={memberNames} />
           </>
         )}
       </Answered>

@@ -10,30 +10,27 @@ import { Answered, Notice, Title } from '../parts/notice.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
 import { groupNames } from '../store/broker.js'
-import { countOf, exactText } from '../words.js'
-import { Group } from './group.js'
+import { countOf, exactText, none } from '../words.js'
+import { Group, TopicLinks } from './group.js'
 import { Lag } from './lag-text.js'
 import { type GroupRow, lookAtAll } from './watch.js'
 
 const refreshMs = 2000
 
-function rowOf({ group, memberCount, track, stopped, topics = [] }: GroupRow) {
+function rowOf({ group, memberCount, track, stopped, unreachable, topics = [] }: GroupRow) {
+  const records = unreachable > 0 ? undefined : track.last?.behindRecords
   return [
     <a key="" class="name" href={hrefOf(['groups', aliasOf(group)])}>
       {aliasOf(group)}
     </a>,
     <span key="">
       {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
-      <Lag track={track} memberCount={memberCount} />
+      <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
+      {records !== undefined && records > 0 && <small>{countOf(records, 'record')}</small>}
     </span>,
-    exactText(track.last?.behindRecords ?? 0),
+    records === undefined ? none : exactText(records),
     memberCount === 0 ? 'none' : exactText(memberCount),
-    topics.map((topic, index) => [
-      index > 0 && ', ',
-      <a key={topic} href={hrefOf(['topics', topic])}>
-        {topic}
-      </a>,
-    ]),
+    <TopicLinks key="" topics={topics} />,
   ]
 }
 
@@ -65,7 +62,6 @@ function AllGroups() {
           rows.length > 0 ? (
             <Table
               label="Groups"
-              look="bars"
               columns={[
                 ['Group'],
                 ['How far behind', 'grow'],

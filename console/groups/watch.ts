@@ -2,9 +2,10 @@
  * How far groups are behind, seen again and again while a page shows them. What was seen stays until the tab is closed.
  * Runs on: browsers. Touches: the broker.
  */
-import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
+import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import { Api, type PartitionLag, readPartialGroupLagResponse, writePartialGroupLagRequest } from '../../native-free-core/protocol/codecs.generated.js'
 import { type Client, StreamBusError } from '../../src/client/browser.js'
-import { groupLag, groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
+import { ask, groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
 import { LagTrack, readingOf } from './lag.js'
 
@@ -15,6 +16,8 @@ export interface GroupRow {
   /** Undefined: nobody has looked. */
   readonly topics: readonly string[] | undefined
   readonly stopped: readonly StoppedPartition[]
+  /** Partitions whose lag is not known. While there are any, the track stands still. */
+  readonly unreachable: number
 }
 
 const mostGroups = 200
@@ -39,6 +42,15 @@ export function trackOf(group: string): LagTrack {
   return track
 }
 
+export async function partialGroupLag(client: Client, group: string, signal: AbortSignal) {
+  const write = (writer: ByteWriter) => writePartialGroupLagRequest(writer, { group })
+  return (await ask(client, Api.PartialGroupLag, write, readPartialGroupLagResponse, signal)).partitions
+}
+
+export function unreachableIn(partitions: readonly PartitionLag[]): number {
+  return partitions.filter(({ endOffset }) => endOffset < 0).length
+}
+
 /** Undefined: it was deleted meanwhile. */
 export async function lookAt(
   client: Client,
@@ -46,8 +58,8 @@ export async function lookAt(
   signal: AbortSignal,
 ): Promise<readonly PartitionLag[] | undefined> {
   try {
-    const { partitions } = await groupLag(client, group, signal)
-    trackOf(group).add(readingOf(partitions, Date.now()))
+    const partitions = await partialGroupLag(client, group, signal)
+    if (unreachableIn(partitions) === 0) trackOf(group).add(readingOf(partitions, Date.now()))
     return partitions
   } catch (error) {
     if (StreamBusError.from(error).name === 'GROUP_ID_NOT_FOUND') return undefined
@@ -87,7 +99,7 @@ export async function lookAtAll(client: Client, prefix: string, signal: AbortSig
 }
 
 function rowOf(group: string, memberCount: number): GroupRow {
-  return { group, memberCount, track: trackOf(group), topics: undefined, stopped: [] }
+  return { group, memberCount, track: trackOf(group), topics: undefined, stopped: [], unreachable: 0 }
 }
 
 /** Adds what only the group's partitions show. Undefined: it was deleted meanwhile. */
@@ -97,7 +109,8 @@ async function withPartitions(client: Client, row: GroupRow, signal: AbortSignal
   const behind = new Set(partitions.filter(({ lagRecords }) => lagRecords > 0).map(({ topicId }) => topicId))
   const stopped = behind.size === 0 ? [] : await stoppedPartitions(client, row.group, signal)
   const topics = [...new Set(partitions.map(({ topic }) => topic))]
-  return { ...row, topics, stopped: stopped.filter(({ topicId }) => behind.has(topicId)) }
+  const unreachable = unreachableIn(partitions)
+  return { ...row, topics, unreachable, stopped: stopped.filter(({ topicId }) => behind.has(topicId)) }
 }
 
 function inOrder(a: GroupRow, b: GroupRow): number {

@@ -39,7 +39,7 @@ export function Configuration({ label, settings, changes, change }: Configuratio
   return (
     <Table
       label={label}
-      look="bars settings"
+      look="settings"
       columns={[['Setting'], ['Value'], ['Accepts', 'low'], ['What it does', 'words grow']]}
       rows={settings.map(({ name, row, value, isOwn, source }) => {
         const shown = settingText(value, row)

@@ -59,11 +59,6 @@ export function Fact({ value, children }: { value: ComponentChildren; children?:
 const quietMs = 300
 const blankRows = 24
 
-/** Three rows tinted, three plain. */
-export function greenbar(index: number): string {
-  return Math.floor(index / 3) % 2 === 0 ? 'tinted' : ''
-}
-
 /** Blank paper of the size of what comes; nothing at all when it comes soon. */
 export function Blank({ rows = blankRows }: { rows?: number }) {
   const isLate = useSignal(false)
@@ -77,7 +72,7 @@ export function Blank({ rows = blankRows }: { rows?: number }) {
   return (
     <div class="blank" role="status" aria-label="Loading">
       {Array.from({ length: rows }, (_, index) => (
-        <i key={index} class={greenbar(index)} />
+        <i key={index} />
       ))}
     </div>
   )
@@ -152,6 +147,16 @@ export function ErrorNotice({ what, error, retryAtMs = 0, again }: ErrorNoticePr
   )
 }
 
+/** Above figures that could not be refreshed. */
+export function Stale({ error }: { error: StreamBusError | undefined }) {
+  if (error === undefined) return null
+  return (
+    <p class="caveat" role="status">
+      What follows is out of date. {errorTexts(error).message}
+    </p>
+  )
+}
+
 interface AnsweredProps<Value> {
   readonly of: Asked<Value>
   readonly what: string
@@ -164,7 +169,14 @@ export function Answered<Value>({ of: { answer, again }, what, rows, children }:
   const { value, error, retryAtMs } = (answer as ReadonlySignal<Answer<Value>>).value
   // What was answered before is still worth more than a notice, unless the right to see it is gone.
   const isDenied = error?.name.endsWith('_AUTHORIZATION_FAILED') ?? false
-  if (value !== undefined && !isDenied) return <>{children(value)}</>
+  if (value !== undefined && !isDenied) {
+    return (
+      <>
+        <Stale error={error} />
+        {children(value)}
+      </>
+    )
+  }
   if (error !== undefined) return <ErrorNotice what={what} error={error} retryAtMs={retryAtMs} again={again} />
   return <Blank {...(rows === undefined ? {} : { rows })} />
 }

@@ -5,7 +5,7 @@
 import type { ComponentChildren } from 'preact'
 import type { ListPart, ServerList } from '../store/server-list.js'
 import { exactText } from '../words.js'
-import { Blank, ErrorNotice } from './notice.js'
+import { Blank, ErrorNotice, Stale } from './notice.js'
 import { List, type RowProps } from './table.js'
 
 interface ServerTableProps<Item> {
@@ -41,6 +41,7 @@ export function ServerTable<Item>(props: ServerTableProps<Item>) {
       look={look}
       listKey={listKey}
       head={head}
+      above={<Stale error={error} />}
       count={total}
       onSight={(first, end) => list.look(first, end)}
       keyOf={(index) => {

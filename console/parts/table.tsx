@@ -7,7 +7,6 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { preferences } from '../preferences.js'
 import { percentText } from '../words.js'
-import { greenbar } from './notice.js'
 
 /**
  * Its head, and how it is set: `num` right, under its head; `grow` takes the spare width; `low` leaves on phones;
@@ -106,6 +105,8 @@ interface ListProps {
   readonly look: string
   /** Cells with `role="columnheader"`. */
   readonly head: ComponentChildren
+  /** A remark on the whole list. */
+  readonly above?: ComponentChildren
   readonly count: number
   /** Stays with the row when others come before it, so that the focus does. */
   keyOf(index: number): string | number
@@ -118,8 +119,8 @@ interface ListProps {
   onSight?(first: number, end: number): void
 }
 
-/** A list of any length. The bars belong to its rows, and scroll with them. */
-export function List({ label, look, head, count, keyOf, row, rowProps, listKey, onSight }: ListProps) {
+/** A list of any length. */
+export function List({ label, look, head, above, count, keyOf, row, rowProps, listKey, onSight }: ListProps) {
   const body = useRef<HTMLDivElement>(null)
   const height = rowHeight()
   const sight = useSignal({ first: 0, end: 40 })
@@ -154,7 +155,7 @@ export function List({ label, look, head, count, keyOf, row, rowProps, listKey, 
         key={key}
         role="row"
         aria-rowindex={index + 2}
-        class={`row ${greenbar(index)} ${more}`}
+        class={`row ${more}`}
         style={{ transform: `translateY(${index * height}px)` }}
         {...props}
       >
@@ -163,6 +164,8 @@ export function List({ label, look, head, count, keyOf, row, rowProps, listKey, 
     )
   }
   return (
+    <div class="listed">
+    {above}
     <div class={`list ${look}`} role="table" aria-label={label} aria-rowcount={count + 1}>
       <div role="rowgroup">
         <div role="row" class="row head">
@@ -174,6 +177,7 @@ export function List({ label, look, head, count, keyOf, row, rowProps, listKey, 
           {rows}
         </div>
       </div>
+    </div>
     </div>
   )
 }

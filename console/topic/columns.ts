@@ -4,7 +4,7 @@
  */
 import { visibleInLine } from '../../native-free-core/text/safe-text.js'
 import { lineOf, textOf } from './field-text.js'
-import { type JsonField, jsonFields, type Part, partsOf } from './json-text.js'
+import { type JsonField, jsonFields, maxFieldCharacters, type Part, partsOf } from './json-text.js'
 import type { Line, ShownRecord } from './records.js'
 
 export interface Column {
@@ -12,6 +12,8 @@ export interface Column {
   readonly isNumber: boolean
   /** In characters. */
   readonly width: number
+  /** Of its longest value, which it gets if there is room to spare. */
+  readonly fullWidth: number
   /** Numbers get as many digits behind the point, so that they stand below each other. */
   readonly places: number
 }
@@ -19,6 +21,8 @@ export interface Column {
 /** More of a value is not looked at for a row. */
 const rowBytes = 4096
 const mostCharacters = 28
+/** A list or an object needs this much, and takes more only where it displaces no column. */
+const nestedCharacters = 12
 const mostColumns = 12
 /** After so many records, the columns are known. */
 const enoughRecords = 60
@@ -44,7 +48,7 @@ function readFields({ value }: ShownRecord): ReadonlyMap<string, JsonField> | un
   if (parts === undefined || parts[0]?.text !== '{') return undefined
   const fields = jsonFields(parts).map((field): [string, JsonField] => {
     const name = visibleInLine(field.name)
-    return [name, { ...field, name, text: visibleInLine(field.text.slice(0, 200)) }]
+    return [name, { ...field, name, text: visibleInLine(field.text.slice(0, maxFieldCharacters)) }]
   })
   return new Map(fields)
 }
@@ -74,6 +78,7 @@ interface Seen {
   numberCount: number
   width: number
   places: number
+  isNested: boolean
 }
 
 export class Columns {
@@ -107,7 +112,7 @@ export class Columns {
       let seen = this.fields.get(name)
       if (isSettled && seen === undefined) continue
       if (seen === undefined) {
-        seen = { name, count: 0, numberCount: 0, width: name.length, places: 0 }
+        seen = { name, count: 0, numberCount: 0, width: name.length, places: 0, isNested: kind === 'mark' }
         this.fields.set(name, seen)
       }
       if (!isSettled) {
@@ -123,23 +128,34 @@ export class Columns {
 
   private choose(): void {
     const shared = Array.from(this.fields.values()).filter(({ count }) => 2 * count >= this.seenCount)
-    this.list = shared.slice(0, mostColumns).map(({ name, count, numberCount, width, places }) => ({
+    this.list = shared.slice(0, mostColumns).map(({ name, count, numberCount, width, places, isNested }) => ({
       name,
       isNumber: 2 * numberCount > count,
-      width: Math.min(mostCharacters, width),
+      width: Math.min(isNested ? Math.max(nestedCharacters, name.length) : mostCharacters, mostCharacters, width),
+      fullWidth: width,
       places,
     }))
   }
 }
 
-/** As many columns as there is room for, in characters; one in any case. */
+/** As many columns as there is room for, in characters; one in any case. Those that are cut off share what is left. */
 export function columnsWithin(columns: readonly Column[], characters: number): readonly Column[] {
   // Behind each column but the last.
   const gap = 3.25
   let left = characters + gap
-  const fitting = columns.filter(({ width }) => {
-    left -= width + gap
-    return left >= 0
-  })
-  return fitting.length > 0 ? fitting : columns.slice(0, 1)
+  const fitting: Column[] = []
+  for (const column of columns) {
+    if (left < column.width + gap) break
+    left -= column.width + gap
+    fitting.push(column)
+  }
+  if (fitting.length === 0) return columns.slice(0, 1)
+  const lackOf = ({ fullWidth, width }: Column) => fullWidth - width
+  const cut = fitting.filter((column) => lackOf(column) > 0).sort((one, other) => lackOf(one) - lackOf(other))
+  for (const [index, column] of cut.entries()) {
+    const more = Math.min(lackOf(column), Math.floor(left / (cut.length - index)))
+    left -= more
+    fitting[fitting.indexOf(column)] = { ...column, width: column.width + more }
+  }
+  return fitting
 }

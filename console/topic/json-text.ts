@@ -94,11 +94,12 @@ export function summarized(parts: readonly Part[], maxCharacters: number): Part[
 export interface JsonField {
   readonly name: string
   readonly kind: 'string' | 'number' | 'word' | 'mark'
-  /** As it was written; a text without its quotes, a list as the number of its entries. */
+  /** As it was written; a text without its quotes, a list or a deeper object in one line. */
   readonly text: string
 }
 
 const mostFields = 100
+export const maxFieldCharacters = 200
 
 /** The fields of an object, whose parts these are, and of the objects in it. */
 export function jsonFields(parts: readonly Part[]): JsonField[] {
@@ -106,19 +107,21 @@ export function jsonFields(parts: readonly Part[]): JsonField[] {
   let outer = ''
   let name = ''
   let depth = 0
+  const addWhole = (start: number): number => {
+    const end = endOf(parts, start)
+    fields.push({ name: outer + name, kind: 'mark', text: joined(parts.slice(start, end + 1), maxFieldCharacters) })
+    return end
+  }
   for (let index = 0; index < parts.length && fields.length < mostFields; index++) {
     const { text, kind } = parts[index]!
     if (kind === 'name') name = withoutQuotes(text)
     else if (text === '[') {
-      const { end, count } = endOfList(parts, index)
-      fields.push({ name: outer + name, kind: 'mark', text: `${count}×` })
-      index = end
+      index = addWhole(index)
     } else if (text === '{') {
       depth++
       if (depth === 2) outer = `${name}.`
       else if (depth > 2) {
-        fields.push({ name: outer + name, kind: 'mark', text: '{…}' })
-        index = endOf(parts, index)
+        index = addWhole(index)
         depth--
       }
     } else if (text === '}') {
@@ -141,11 +144,6 @@ export function endOf(parts: readonly Part[], start: number): number {
     else if ((text === '}' || text === ']') && --depth === 0) return index
   }
   return parts.length - 1
-}
-
-function endOfList(parts: readonly Part[], start: number): { readonly end: number; readonly count: number } {
-  const end = endOf(parts, start)
-  return { end, count: entriesOf(parts, start, end).length }
 }
 
 /** The first part of each entry of the list or object from `start` to `end`; of an object, its name. */

@@ -10,6 +10,7 @@ import { client, offlineSinceMs } from '../frame/session.js'
 import { Button, Command, commandLine, copyText } from '../parts/button.js'
 import { showDialog } from '../parts/dialog.js'
 import { Blank, errorTexts, Notice } from '../parts/notice.js'
+import { isPhone } from '../parts/table.js'
 import { quoted } from '../parts/quoted.js'
 import { countOf, countText, exactText, rateText, roughSpanText, timeText, utc } from '../words.js'
 import { withCondition } from './condition.js'
@@ -54,7 +55,7 @@ function FilterField({ topic, text, error }: { topic: string; text: string; erro
       class="wide code"
       aria-label="Filter"
       aria-invalid={error}
-      placeholder={'Filter: words, or value.country == "DE" && value.total > 100'}
+      placeholder={isPhone() ? 'Filter' : 'Filter: words, or value.country == "DE" && value.total > 100'}
       autocomplete="off"
       spellcheck={false}
       maxLength={2000}
@@ -236,7 +237,7 @@ export function Messages({ topics }: { topics: readonly string[] }) {
           class="code from"
           aria-label="Jump to a time or an offset"
           aria-invalid={reader.misplaced.value !== undefined}
-          placeholder="Jump to -15m, 09:30, 3:81204"
+          placeholder={isPhone() ? 'Jump to' : 'Jump to -15m, 09:30, 3:81204'}
           autocomplete="off"
           spellcheck={false}
           defaultValue={wanted.from}

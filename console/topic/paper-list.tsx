@@ -8,7 +8,7 @@ import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { offlineSinceMs } from '../frame/session.js'
 import { isStill } from '../frame/clock.js'
 import { Button } from '../parts/button.js'
-import { errorTexts, greenbar } from '../parts/notice.js'
+import { errorTexts } from '../parts/notice.js'
 import { isPhone, rowHeight } from '../parts/table.js'
 import { countOf, dayText, exactText, isSameDay, timeText } from '../words.js'
 import { cellText, type Column, columnsWithin, fieldsOf, valueLine } from './columns.js'
@@ -71,7 +71,7 @@ function Cells({ record, columns, hasTopics, isChosen }: RowProps) {
       <span role="cell" class="num low">
         {exactText(offset)}
       </span>
-      <span role="cell" class="low">
+      <span role="cell" class="key">
         {key !== null && <PartText parts={lineOf(key)} />}
       </span>
       {hasTopics && (
@@ -216,7 +216,7 @@ export function PaperList({ reader, hasTopics, chosen, isAway, toEnd }: PaperLis
           <span role="columnheader" class="num low">
             Offset
           </span>
-          <span role="columnheader" class="low">
+          <span role="columnheader">
             Key
           </span>
           {hasTopics && (
@@ -258,7 +258,7 @@ export function PaperList({ reader, hasTopics, chosen, isAway, toEnd }: PaperLis
               <div
                 key={keyOf(line)}
                 role="row"
-                class={`row ${greenbar(reader.firstNumber + first + index)} ${isChosen ? 'chosen' : ''}`}
+                class={`row ${isChosen ? 'chosen' : ''}`}
                 style={place}
                 onClick={() => {
                   chosen.value = isChosen ? undefined : line

@@ -1,62 +1,75 @@
 /**
- * The partitions of a topic: what each holds, and how much is written to it.
+ * The partitions of a topic: their copies, what each holds, and how much is written to it. The broker sends only the
+ * part of the list that is in sight.
  * Runs on: browsers. Touches: the broker.
  */
+import type { ComponentChildren } from 'preact'
 import { useRef } from 'preact/hooks'
-import type { PartitionDetail } from '../../native-free-core/protocol/codecs.generated.js'
+import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import {
+  Api,
+  type PartitionCopy,
+  type PartitionSummary,
+  readListPartitionsResponse,
+  writeListPartitionsRequest,
+} from '../../native-free-core/protocol/codecs.generated.js'
 import { nowMs } from '../frame/clock.js'
-import { Answered } from '../parts/notice.js'
+import { isInCluster } from '../frame/session.js'
 import { Spark } from '../parts/plot.js'
-import { isPhone, List, Meter } from '../parts/table.js'
+import { ServerTable } from '../parts/server-table.js'
+import { isPhone, Meter } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
+import { ask } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
+import { type ListPart, useServerList } from '../store/server-list.js'
 import { exactText, none, percentText, rateText, sizeText } from '../words.js'
 import { PartitionHour } from './partition-hour.js'
 import { TopicError } from './topic-error.js'
 
-const refreshMs = 1000
 const hourRefreshMs = 10_000
 /** Rates are of this time. */
 const rateMs = 10_000
 
 const columns: readonly (readonly [head: string, look?: string])[] = [
   ['Partition'],
-  ['Leader', 'low'],
-  ['First offset', 'num low'],
+  ['Leader', 'low copies'],
+  ['Copies, by broker', 'copies holders'],
+  ['First offset', 'num low extra'],
   ['Next offset', 'num'],
-  ['Size', 'num'],
-  ['Written', 'num'],
+  ['Size', 'num size'],
+  ['Written', 'num written-to'],
   ['Last hour, by timestamp', 'chart low'],
-  ['Share of the size', 'low'],
-  ['Segments', 'num low'],
+  ['Share of the size', 'low extra'],
+  ['Segments', 'num low extra'],
 ]
 
-interface Sample {
-  readonly timeMs: number
-  readonly ends: readonly number[]
+interface PartitionRow extends PartitionSummary {
+  /** -1: not known yet. */
+  readonly writtenPerS: number
+  /** Of the partitions that came with it. */
+  readonly largestBytes: number
+  /** Of the whole topic. -1: not all partitions came with it. */
+  readonly topicBytes: number
 }
 
 /** How much was written to each partition a second, from what was seen since the page was opened. */
 class Rates {
-  private samples: Sample[] = []
+  private readonly samples = new Map<number, { readonly timeMs: number; readonly end: number }[]>()
 
-  add(partitions: readonly PartitionDetail[]): void {
+  /** Returns the rate; -1: not known yet. */
+  add({ partitionId, highWatermark: end }: PartitionSummary): number {
+    if (end < 0) return -1
     const timeMs = performance.now()
-    this.samples.push({ timeMs, ends: partitions.map(({ highWatermark }) => highWatermark) })
-    while (this.samples.length > 2 && this.samples[1]!.timeMs < timeMs - rateMs) this.samples.shift()
-  }
-
-  /** -1: not known yet. */
-  of(index: number): number {
-    const [first] = this.samples
-    const last = this.samples.at(-1)
-    if (first === undefined || last === undefined || first === last) return -1
-    return ((last.ends[index]! - (first.ends[index] ?? 0)) * 1000) / (last.timeMs - first.timeMs)
+    const samples = [...(this.samples.get(partitionId) ?? []), { timeMs, end }]
+    while (samples.length > 2 && samples[1]!.timeMs < timeMs - rateMs) samples.shift()
+    this.samples.set(partitionId, samples)
+    const first = samples[0]!
+    return samples.length < 2 ? -1 : ((end - first.end) * 1000) / (timeMs - first.timeMs)
   }
 }
 
 /** Each row asks for itself, so only the rows in sight cost the broker anything. */
-function LastHour({ topic, detail }: { topic: string; detail: PartitionDetail }) {
+function LastHour({ topic, detail }: { topic: string; detail: PartitionSummary }) {
   const hour = useRef(new PartitionHour())
   const newest = useRef(detail)
   newest.current = detail
@@ -78,65 +91,79 @@ function LastHour({ topic, detail }: { topic: string; detail: PartitionDetail })
   return rates.every((rate) => rate === 0) ? <span class="faint">quiet</span> : <Spark points={rates} />
 }
 
+function Copy({ copy: { brokerId, state }, leader }: { copy: PartitionCopy; leader: number }) {
+  if (state === 'in sync') {
+    return (
+      <span class={`copy ${brokerId === leader ? 'leads' : ''}`} title={brokerId === leader ? 'leads' : state}>
+        {brokerId}
+      </span>
+    )
+  }
+  // Without a leader there is nobody to be behind.
+  const text = leader < 0 && state === 'behind' ? 'waits' : state
+  return (
+    <span class={`copy ${state === 'down' || state === 'lost' ? 'bad' : 'warn'}`}>
+      {brokerId} {text}
+    </span>
+  )
+}
+
+function cellsOf(topic: string, one: PartitionRow): ComponentChildren[] {
+  const { partition, leader, copies, sizeBytes, largestBytes, topicBytes } = one
+  const isKnown = one.highWatermark >= 0
+  const leaderText = leader < 0 ? <b class="bad">no leader</b> : `broker ${leader}`
+  return [
+    <>
+      {exactText(partition)}
+      {isInCluster.value && <small>{leaderText}</small>}
+    </>,
+    leaderText,
+    copies.map((copy, index) => <Copy key={index} copy={copy} leader={leader} />),
+    isKnown ? exactText(one.logStartOffset) : none,
+    isKnown ? exactText(one.highWatermark) : none,
+    isKnown ? sizeText(sizeBytes) : none,
+    rateText(one.writtenPerS),
+    isKnown ? !isPhone() && <LastHour key={one.partitionId} topic={topic} detail={one} /> : none,
+    !isKnown || largestBytes === 0 ? (
+      none
+    ) : (
+      <span class="gauge">
+        {/* Compares them with the largest, as few differ otherwise. */}
+        <Meter share={sizeBytes / largestBytes} /> {topicBytes > 0 && <span>{percentText(sizeBytes / topicBytes)}</span>}
+      </span>
+    ),
+    isKnown ? exactText(one.segmentCount) : none,
+  ]
+}
+
 export function Partitions({ topic }: { topic: string }) {
   const rates = useRef(new Rates())
-  const asked = useAnswer(
-    async (client, signal) => {
-      const { partitions } = await client.admin().describeTopic(topic, { signal })
-      rates.current.add(partitions)
-      return partitions
-    },
-    topic,
-    refreshMs,
-  )
-  const { error } = asked.answer.value
+  const list = useServerList<PartitionRow, ListPart<PartitionRow>>(async (client, skip, limit, signal) => {
+    const write = (writer: ByteWriter) => writeListPartitionsRequest(writer, { name: topic, skip, limit })
+    const { total, items } = await ask(client, Api.ListPartitions, write, readListPartitionsResponse, signal)
+    const sizes = items.map(({ sizeBytes }) => sizeBytes).filter((sizeBytes) => sizeBytes >= 0)
+    const largestBytes = Math.max(0, ...sizes)
+    const topicBytes = sizes.length < total ? -1 : sizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0)
+    const rows = items.map((one) => ({ ...one, writtenPerS: rates.current.add(one), largestBytes, topicBytes }))
+    return { total, items: rows }
+  }, topic)
+  const error = list.error.value
   if (error?.name === 'UNKNOWN_TOPIC_OR_PARTITION') return <TopicError topics={[topic]} error={error} />
   return (
-    <Answered of={asked} what="The partitions">
-      {(partitions) => {
-        const sizeBytes = partitions.reduce((sum, one) => sum + one.sizeBytes, 0)
-        const largestBytes = partitions.reduce((most, one) => Math.max(most, one.sizeBytes), 0)
-        return (
-          <List
-            label="Partitions"
-            look="partitions"
-            listKey={topic}
-            count={partitions.length}
-            keyOf={(index) => index}
-            head={columns.map(([head, look]) => (
-              <span key={head} role="columnheader" class={look}>
-                {head}
-              </span>
-            ))}
-            row={(index) => {
-              const one = partitions[index]!
-              const cells = [
-                exactText(one.partition),
-                one.leader < 0 ? <span class="bad">no leader</span> : `broker ${one.leader}`,
-                exactText(one.logStartOffset),
-                exactText(one.highWatermark),
-                sizeText(one.sizeBytes),
-                rateText(rates.current.of(index)),
-                !isPhone() && <LastHour key={one.partitionId} topic={topic} detail={one} />,
-                sizeBytes === 0 ? (
-                  none
-                ) : (
-                  <span class="gauge">
-                    {/* Compares them with the largest, as few differ otherwise. */}
-                    <Meter share={one.sizeBytes / largestBytes} /> <span>{percentText(one.sizeBytes / sizeBytes)}</span>
-                  </span>
-                ),
-                exactText(one.segmentCount),
-              ]
-              return cells.map((cell, column) => (
-                <span key={column} role="cell" class={columns[column]![1]}>
-                  {cell}
-                </span>
-              ))
-            }}
-          />
-        )
-      }}
-    </Answered>
+    <ServerTable
+      list={list}
+      label="Partitions"
+      look={`partitions ${isInCluster.value ? 'copied' : ''}`}
+      head={columns.map(([head, look]) => (
+        <span key={head} role="columnheader" class={look}>
+          {head}
+        </span>
+      ))}
+      looks={columns.map(([, look]) => look)}
+      cells={(one) => cellsOf(topic, one)}
+      keyOf={({ partitionId }) => `partition ${partitionId}`}
+      listKey={topic}
+      empty={null}
+    />
   )
 }

@@ -3,11 +3,12 @@
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentType } from 'preact'
-import type { TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
+import type { TopicCopies, TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
 import { address, hrefOf } from '../frame/address.js'
 import { me } from '../frame/session.js'
 import { Fact, Notice, Title } from '../parts/notice.js'
 import { useAnswer } from '../store/answer.js'
+import { Copies, copiesOf, worstOf } from '../topics/copies.js'
 import { writtenShown } from '../topics/rates.js'
 import { countText, rateText, sizeText, spanText } from '../words.js'
 import { Chart } from './chart.js'
@@ -42,8 +43,14 @@ const tabs: readonly Tab[] = [
   { path: 'produce', name: 'Produce', show: Produce, isOpen: mayProduce },
 ]
 
-function Facts({ summaries }: { summaries: readonly TopicSummary[] }) {
+function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copies: readonly TopicCopies[] }) {
   if (summaries.length === 0) return null
+  const worst = worstOf(copies)
+  // Nobody knows the figures of partitions without a leader.
+  const isUnknown = summaries.every(({ name, partitions }) =>
+    copies.some((one) => one.name === name && one.leaderless === partitions),
+  )
+  if (isUnknown) return <Copies of={worst!} />
   const sum = (of: (summary: TopicSummary) => number) =>
     summaries.reduce((total, one) => total + Math.max(0, of(one)), 0)
   const recordCount = sum((one) => one.records)
@@ -54,12 +61,13 @@ function Facts({ summaries }: { summaries: readonly TopicSummary[] }) {
       <span>
         <b class="written">{rateText(sum(writtenShown))}</b> written
       </span>
-      <span>
+      <span class="low">
         <b class="read">{rateText(sum((one) => one.readPerS))}</b> read
       </span>
       <Fact value={countText(recordCount)}>{recordCount === 1 ? 'record' : 'records'}</Fact>
-      <Fact value={sizeText(sum((one) => one.sizeBytes))} />
-      {isSameTime && <Fact value={retentionMs < 0 ? 'kept until deleted' : `kept ${spanText(retentionMs)}`} />}
+      <b class="low">{sizeText(sum((one) => one.sizeBytes))}</b>
+      {isSameTime && <b class="low">{retentionMs < 0 ? 'kept until deleted' : `kept ${spanText(retentionMs)}`}</b>}
+      {worst !== undefined && <Copies of={worst} />}
     </>
   )
 }
@@ -67,7 +75,8 @@ function Facts({ summaries }: { summaries: readonly TopicSummary[] }) {
 export function Topic() {
   const [, names = '', path = 'messages'] = address.value.path
   const topics = [...new Set(names.split('+'))].filter((name) => name !== '')
-  const asked = useAnswer((client, signal) => summariesOf(client, topics, signal), names, refreshMs)
+  const asked = useAnswer((client, signal) => Promise.all([summariesOf(client, topics, signal), copiesOf(client, topics, signal)]), names, refreshMs)
+  const [summaries = [], copies = []] = asked.answer.value.value ?? []
   const isSeveral = topics.length > 1
   const open = tabs.filter(({ show, isOpen }) => (show === undefined || !isSeveral) && (isOpen?.() ?? true))
   const tab = open.find((one) => one.path === path)
@@ -77,8 +86,7 @@ export function Topic() {
     <>
       <Title
         text={topics.join(' + ')}
-        facts={<Facts summaries={asked.answer.value.value ?? []} />}
-        scope="figures of the copies on this broker"
+        facts={<Facts summaries={summaries} copies={copies} />}
       />
       <nav class="tabs" aria-label="Parts of the topic">
         {open.map((one) => (

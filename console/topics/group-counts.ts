@@ -5,7 +5,8 @@
  */
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { Client } from '../../src/client/exports.js'
-import { groupLag, listGroups } from '../store/broker.js'
+import { partialGroupLag } from '../groups/watch.js'
+import { listGroups } from '../store/broker.js'
 import { exactText, none } from '../words.js'
 
 export interface GroupCounts {
@@ -36,7 +37,7 @@ export async function countGroups(client: Client, signal: AbortSignal): Promise<
 
 async function partitionsOf(client: Client, group: string, signal: AbortSignal) {
   try {
-    return (await groupLag(client, group, signal)).partitions
+    return await partialGroupLag(client, group, signal)
   } catch (error) {
     // It was deleted after it was listed.
     if (StreamBusError.from(error).name === 'GROUP_ID_NOT_FOUND') return []

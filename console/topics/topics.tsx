@@ -3,20 +3,22 @@
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentChildren } from 'preact'
-import type { ListTopicsResponse, TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
+import type { ListTopicsResponse, TopicCopies, TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
+import type { Client } from '../../src/client/exports.js'
 import { type Answer, useAnswer } from '../store/answer.js'
-import { listTopics, type TopicSort, topicSorts } from '../store/broker.js'
+import { listTopics, type TopicQuery, type TopicSort, topicSorts } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
 import { useServerList } from '../store/server-list.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { nowMs } from '../frame/clock.js'
-import { me } from '../frame/session.js'
+import { isInCluster, me } from '../frame/session.js'
 import { Button } from '../parts/button.js'
 import { showDialog } from '../parts/dialog.js'
 import { Notice, Title } from '../parts/notice.js'
 import { Spark } from '../parts/plot.js'
 import { ServerTable } from '../parts/server-table.js'
 import { countOf, countText, exactText, none, rateText, sizeText, spanText } from '../words.js'
+import { Copies, copiesOf } from './copies.js'
 import { countGroups, type GroupCounts, groupCountText } from './group-counts.js'
 import { NewTopic } from './new-topic.js'
 import { NoTopics } from './no-topics.js'
@@ -33,9 +35,26 @@ const columns: readonly (readonly [sort: TopicSort | undefined, head: string, lo
   ['partitions', 'Partitions', 'num low'],
   ['expires', 'Oldest goes in', 'num low'],
   [undefined, 'Groups', 'num low'],
+  [undefined, 'Copies in sync', 'low copies'],
 ]
 const ascending: readonly (TopicSort | undefined)[] = ['name', 'expires']
 const groupsRefreshMs = 30_000
+
+interface TopicRow extends TopicSummary {
+  /** Undefined on a broker on its own. */
+  readonly copies: TopicCopies | undefined
+}
+
+interface TopicRows extends ListTopicsResponse {
+  readonly items: readonly TopicRow[]
+}
+
+async function rowsOf(client: Client, query: TopicQuery, signal: AbortSignal): Promise<TopicRows> {
+  const page = await listTopics(client, query, signal)
+  const names = page.items.map(({ name }) => name)
+  const copies = new Map((await copiesOf(client, names, signal)).map((one) => [one.name, one]))
+  return { ...page, items: page.items.map((topic) => ({ ...topic, copies: copies.get(topic.name) })) }
+}
 
 function keptText(retentionMs: number): string {
   return retentionMs < 0 ? 'kept until deleted' : `kept ${spanText(retentionMs)}`
@@ -48,8 +67,12 @@ function groupsCell({ value, error }: Answer<GroupCounts>, topic: string): Compo
   return value.isWhole ? text : <span title="There are too many groups to count them all">{text}</span>
 }
 
-function cellsOf(topic: TopicSummary, groups: Answer<GroupCounts>): ComponentChildren[] {
+function cellsOf(topic: TopicRow, groups: Answer<GroupCounts>): ComponentChildren[] {
   const { name, writtenPoints, readPerS, sizeBytes, records, partitions, retentionMs, expiresMs } = topic
+  const copies = topic.copies && <Copies of={topic.copies} />
+  // The figures of partitions without a leader are missing from the sums.
+  const isUnknown = topic.copies?.leaderless === partitions
+  const known = (text: string) => (isUnknown ? none : text)
   const isQuiet = writtenPoints.every((point) => point <= 0)
   return [
     <>
@@ -57,17 +80,19 @@ function cellsOf(topic: TopicSummary, groups: Answer<GroupCounts>): ComponentChi
         {name}
       </a>
       <small>
-        {sizeText(sizeBytes)}, {keptText(retentionMs)}
+        {!isUnknown && `${sizeText(sizeBytes)}, `}
+        {copies ?? keptText(retentionMs)}
       </small>
     </>,
     rateText(writtenShown(topic)),
-    isQuiet ? <span class="faint">quiet</span> : <Spark points={writtenPoints} />,
+    isQuiet ? <span class="faint">{known('quiet')}</span> : <Spark points={writtenPoints} />,
     rateText(readPerS),
-    sizeText(sizeBytes),
-    countText(records),
+    known(sizeText(sizeBytes)),
+    known(countText(records)),
     exactText(partitions),
     retentionMs < 0 ? 'never' : expiresMs < 0 ? none : spanText(Math.max(0, timeHere(expiresMs) - nowMs.value)),
     groupsCell(groups, name),
+    copies,
   ]
 }
 
@@ -99,8 +124,8 @@ export function Topics() {
   const text = query.get('q') ?? ''
   const sort = topicSorts.find((one) => one === query.get('sort')) ?? 'written'
   const listKey = `${sort} ${text}`
-  const list = useServerList<TopicSummary, ListTopicsResponse>(
-    (client, skip, limit, signal) => listTopics(client, { query: text.trim(), sort, skip, limit }, signal),
+  const list = useServerList<TopicRow, TopicRows>(
+    (client, skip, limit, signal) => rowsOf(client, { query: text.trim(), sort, skip, limit }, signal),
     listKey,
   )
   const groups = useAnswer(countGroups, '', groupsRefreshMs).answer.value
@@ -109,7 +134,7 @@ export function Topics() {
   const count = isPart ? `${exactText(found.total)} of ${exactText(found.all)}` : countOf(found?.all ?? 0, 'topic')
   return (
     <>
-      <Title text="Topics" facts={found === undefined ? '' : count} scope="with figures of the copies on this broker">
+      <Title text="Topics" facts={found === undefined ? '' : count}>
         <input
           type="search"
           id="filter"
@@ -130,7 +155,7 @@ export function Topics() {
       <ServerTable
         list={list}
         label="Topics"
-        look="topics"
+        look={`topics ${isInCluster.value ? 'copied' : ''}`}
         head={<Head sort={sort} />}
         looks={columns.map(([, , look]) => look)}
         cells={(topic) => cellsOf(topic, groups)}

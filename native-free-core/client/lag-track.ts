@@ -83,9 +83,9 @@ export class LagTrack {
     this.readings = [...kept.map(slim), reading]
   }
 
-  /** When it was seen for the first time; undefined: never. */
-  get firstMs(): number | undefined {
-    return this.readings[0]?.timeMs
+  /** Of the last 15 minutes, the oldest first. */
+  get all(): readonly LagReading[] {
+    return this.readings
   }
 
   get last(): LagReading | undefined {
@@ -129,16 +129,6 @@ export class LagTrack {
   /** The newest reading that is at least so much older. */
   private before(timeMs: number, ms: number): LagReading | undefined {
     return this.readings.filter((reading) => timeMs - reading.timeMs >= ms).at(-1)
-  }
-
-  /** Milliseconds behind over time; NaN: before the first reading, and after the last. */
-  readonly series = (timeMs: number): number => {
-    const after = this.readings.findIndex((reading) => reading.timeMs >= timeMs)
-    const [next, before] = [this.readings[after], this.readings[after - 1]]
-    if (next === undefined || (before === undefined && next.timeMs !== timeMs)) return Number.NaN
-    if (before === undefined) return next.behindMs
-    const share = (timeMs - before.timeMs) / (next.timeMs - before.timeMs)
-    return before.behindMs + (next.behindMs - before.behindMs) * share
   }
 }
 

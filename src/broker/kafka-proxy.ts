@@ -9,6 +9,7 @@ import type { BrokerConfig } from '../../native-free-core/config/broker-config.j
 import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { ClusterAccess } from '../../native-free-core/frontend/cluster-access.js'
+import type { ConnectionSearch, ConnectionsFound } from '../../native-free-core/frontend/figures/connection-list.js'
 import { addressText } from '../../native-free-core/kafka/advertised.js'
 import type {
   FromKafka,
@@ -42,6 +43,8 @@ export interface KafkaProxyOptions {
 }
 
 const stopTimeoutMs = 5000
+/** Another broker that asks for the connections waits for a second. */
+const searchTimeoutMs = 700
 
 export class KafkaProxy {
   /** Where clients are sent, as HOST:PORT. The external address comes second. */
@@ -56,6 +59,8 @@ export class KafkaProxy {
   private silentChecks = 0
   private view: KafkaView | undefined
   private sentView = ''
+  private readonly searches = new Map<number, (found: ConnectionsFound | undefined) => void>()
+  private lastSearchId = 0
 
   constructor(options: KafkaProxyOptions) {
     const { kafkaPort, kafkaExternalPort } = options.broker.config
@@ -73,6 +78,7 @@ export class KafkaProxy {
       control.leaders.onChange(() => this.sendView())
     }
     await this.spawn()
+    this.options.gateway.connectionFinder.askKafka = (search) => this.findConnections(search)
     this.stopChecks = every(1000, () => this.check())
   }
 
@@ -96,6 +102,21 @@ export class KafkaProxy {
   /** The thread is not replaced any more. */
   abandon(): void {
     this.stopChecks?.()
+  }
+
+  /** Undefined: the thread did not answer in time. */
+  private findConnections(search: ConnectionSearch): Promise<ConnectionsFound | undefined> {
+    const id = ++this.lastSearchId
+    return new Promise((resolve) => {
+      const finish = (found?: ConnectionsFound): void => {
+        clearTimeout(timer)
+        this.searches.delete(id)
+        resolve(found)
+      }
+      const timer = setTimeout(finish, searchTimeoutMs).unref()
+      this.searches.set(id, finish)
+      this.post({ kind: 'connections', id, search })
+    })
   }
 
   private spawn(): Promise<void> {
@@ -163,6 +184,8 @@ export class KafkaProxy {
         return log[message.level](message.message)
       case 'audit':
         return gateway.audited(message.entry)
+      case 'connections':
+        return this.searches.get(message.id)?.(message.found)
       case 'stopped':
         return this.onStopped?.()
       case 'alive':

@@ -1,0 +1,40 @@
+/**
+ * The connections that the brokers find, and what they are called.
+ * Runs on: browsers. Touches: the broker.
+ */
+import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import { connectionName } from '../../native-free-core/frontend/figures/connection-name.js'
+import {
+  Api,
+  type ConnectionSummary,
+  type FindConnectionsRequest,
+  type FindConnectionsResponse,
+  type FoundConnection,
+  readFindConnectionsResponse,
+  writeFindConnectionsRequest,
+} from '../../native-free-core/protocol/codecs.generated.js'
+import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import type { Client } from '../../src/client/exports.js'
+import { isInCluster } from '../frame/session.js'
+import { ask } from '../store/broker.js'
+
+/** Everybody, where the broker asks for no token. */
+export const anonymous = 'anonymous'
+
+export function findConnections(
+  client: Client,
+  request: FindConnectionsRequest,
+  signal: AbortSignal,
+): Promise<FindConnectionsResponse> {
+  const write = (writer: ByteWriter) => writeFindConnectionsRequest(writer, request)
+  return ask(client, Api.FindConnections, write, readFindConnectionsResponse, signal)
+}
+
+export function whoIs({ principal, clientName }: ConnectionSummary): string {
+  return principal === anonymous && clientName !== '' ? visibleInLine(clientName) : principal
+}
+
+/** As it appears in addresses. */
+export function nameOf({ protocol, brokerId, connection }: FoundConnection): string {
+  return connectionName(protocol, connection.connectionId, isInCluster.value ? brokerId : undefined)
+}
