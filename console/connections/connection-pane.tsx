@@ -6,7 +6,11 @@ import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import { connectionName } from '../../native-free-core/frontend/figures/connection-name.js'
-import type { DescribeConnectionResponse, FoundConnection, SeenFrame } from '../../native-free-core/protocol/codecs.generated.js'
+import type {
+  DescribeConnectionResponse,
+  FoundConnection,
+  SeenFrame,
+} from '../../native-free-core/protocol/codecs.generated.js'
 import { visibleInLine } from '../../native-free-core/text/safe-text.js'
 import type { Client } from '../../src/client/exports.js'
 import { hrefOf } from '../frame/address.js'
@@ -132,7 +136,10 @@ async function lookAt(current: Client, name: string, signal: AbortSignal): Promi
   const found = items.find((one) => nameOf(one) === name) ?? items.find((one) => isHere(one) && isNamed(one, name))
   if (found === undefined) return null
   const isOwn = found.protocol === 'WebSocket' && isHere(found)
-  return { found, details: isOwn ? await describeConnection(current, found.connection.connectionId, signal) : undefined }
+  return {
+    found,
+    details: isOwn ? await describeConnection(current, found.connection.connectionId, signal) : undefined,
+  }
 }
 
 const isHere = ({ brokerId }: FoundConnection) => brokerId === client.peek()?.connection.hello?.brokerId
@@ -203,7 +210,8 @@ export function ConnectionPane({ name, close }: { name: string; close: () => voi
         </button>
       </header>
       {value === null && <p class="warn">This connection has ended, or its broker does not answer.</p>}
-      {value === undefined && (error === undefined ? <Blank rows={6} /> : <ErrorNotice what="The connection" error={error} />)}
+      {value === undefined &&
+        (error === undefined ? <Blank rows={6} /> : <ErrorNotice what="The connection" error={error} />)}
       {looked !== undefined && <Facts {...looked} />}
       {looked !== undefined && me.value?.isAdmin && <Tools {...looked} />}
     </aside>

@@ -162,7 +162,10 @@ function ConnectionList() {
                 <Button onClick={showAll}>Show all</Button>
               </Notice>
             ) : (
-              <Notice title={`No connection fits “${text}”`} text="Names, addresses, clients and protocols are searched.">
+              <Notice
+                title={`No connection fits “${text}”`}
+                text="Names, addresses, clients and protocols are searched."
+              >
                 <Button onClick={showAll}>Show all</Button>
               </Notice>
             )

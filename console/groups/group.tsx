@@ -73,7 +73,9 @@ function Cells({ partitions }: { partitions: readonly PartitionLag[] }) {
           {one.partition}
         </i>,
       ])}
-      {shown.length < partitions.length && <span class="faint">and {exactText(partitions.length - shown.length)} more</span>}
+      {shown.length < partitions.length && (
+        <span class="faint">and {exactText(partitions.length - shown.length)} more</span>
+      )}
     </span>
   )
 }
@@ -202,9 +204,15 @@ export function Group({ name }: { name: string }) {
   const topics = [...new Set(value?.partitions.map(({ topic }) => topic))]
   const facts = value !== undefined && (
     <>
-      {value.partitions.length > 0 && <span>reads <TopicLinks topics={topics} /></span>}
+      {value.partitions.length > 0 && (
+        <span>
+          reads <TopicLinks topics={topics} />
+        </span>
+      )}
       <Fact value={memberCount}>{memberCount === 1 ? 'member' : 'members'}</Fact>
-      <Fact value={exactText(value.partitions.length)}>{value.partitions.length === 1 ? 'partition' : 'partitions'}</Fact>
+      <Fact value={exactText(value.partitions.length)}>
+        {value.partitions.length === 1 ? 'partition' : 'partitions'}
+      </Fact>
     </>
   )
   const mayMove = me.value!.isAdmin || me.value!.roles.includes('consume')

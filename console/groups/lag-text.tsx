@@ -13,7 +13,8 @@ interface LagProps {
 }
 
 export function Lag({ track, memberCount, unreachable = 0 }: LagProps) {
-  if (unreachable > 0) return <span class="lag bad">lag not known: {countOf(unreachable, 'partition')} can’t be reached</span>
+  if (unreachable > 0)
+    return <span class="lag bad">lag not known: {countOf(unreachable, 'partition')} can’t be reached</span>
   const { tone, text } = lagSentence(track, memberCount)
   return <span class={`lag ${tone}`}>{text}</span>
 }

@@ -3,7 +3,12 @@
  * Runs on: browsers. Touches: the broker.
  */
 import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { Api, type PartitionLag, readPartialGroupLagResponse, writePartialGroupLagRequest } from '../../native-free-core/protocol/codecs.generated.js'
+import {
+  Api,
+  type PartitionLag,
+  readPartialGroupLagResponse,
+  writePartialGroupLagRequest,
+} from '../../native-free-core/protocol/codecs.generated.js'
 import { type Client, StreamBusError } from '../../src/client/browser.js'
 import { ask, groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
 import { timeHere } from '../store/live.js'

@@ -165,19 +165,19 @@ export function List({ label, look, head, above, count, keyOf, row, rowProps, li
   }
   return (
     <div class="listed">
-    {above}
-    <div class={`list ${look}`} role="table" aria-label={label} aria-rowcount={count + 1}>
-      <div role="rowgroup">
-        <div role="row" class="row head">
-          {head}
+      {above}
+      <div class={`list ${look}`} role="table" aria-label={label} aria-rowcount={count + 1}>
+        <div role="rowgroup">
+          <div role="row" class="row head">
+            {head}
+          </div>
+        </div>
+        <div role="rowgroup" class="body" ref={body} onScroll={measure}>
+          <div class="space" role="presentation" style={{ height: `${count * height}px` }}>
+            {rows}
+          </div>
         </div>
       </div>
-      <div role="rowgroup" class="body" ref={body} onScroll={measure}>
-        <div class="space" role="presentation" style={{ height: `${count * height}px` }}>
-          {rows}
-        </div>
-      </div>
-    </div>
     </div>
   )
 }

@@ -216,9 +216,7 @@ export function PaperList({ reader, hasTopics, chosen, isAway, toEnd }: PaperLis
           <span role="columnheader" class="num low">
             Offset
           </span>
-          <span role="columnheader">
-            Key
-          </span>
+          <span role="columnheader">Key</span>
           {hasTopics && (
             <span role="columnheader" class="low">
               Topic

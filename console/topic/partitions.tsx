@@ -129,7 +129,8 @@ function cellsOf(topic: string, one: PartitionRow): ComponentChildren[] {
     ) : (
       <span class="gauge">
         {/* Compares them with the largest, as few differ otherwise. */}
-        <Meter share={sizeBytes / largestBytes} /> {topicBytes > 0 && <span>{percentText(sizeBytes / topicBytes)}</span>}
+        <Meter share={sizeBytes / largestBytes} />{' '}
+        {topicBytes > 0 && <span>{percentText(sizeBytes / topicBytes)}</span>}
       </span>
     ),
     isKnown ? exactText(one.segmentCount) : none,

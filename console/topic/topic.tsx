@@ -75,7 +75,11 @@ function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copi
 export function Topic() {
   const [, names = '', path = 'messages'] = address.value.path
   const topics = [...new Set(names.split('+'))].filter((name) => name !== '')
-  const asked = useAnswer((client, signal) => Promise.all([summariesOf(client, topics, signal), copiesOf(client, topics, signal)]), names, refreshMs)
+  const asked = useAnswer(
+    (client, signal) => Promise.all([summariesOf(client, topics, signal), copiesOf(client, topics, signal)]),
+    names,
+    refreshMs,
+  )
   const [summaries = [], copies = []] = asked.answer.value.value ?? []
   const isSeveral = topics.length > 1
   const open = tabs.filter(({ show, isOpen }) => (show === undefined || !isSeveral) && (isOpen?.() ?? true))
@@ -84,10 +88,7 @@ export function Topic() {
   const kept = Object.fromEntries(query)
   return (
     <>
-      <Title
-        text={topics.join(' + ')}
-        facts={<Facts summaries={summaries} copies={copies} />}
-      />
+      <Title text={topics.join(' + ')} facts={<Facts summaries={summaries} copies={copies} />} />
       <nav class="tabs" aria-label="Parts of the topic">
         {open.map((one) => (
           <a

@@ -67,11 +67,20 @@ describe('columns of records', () => {
     ])
     const cells = orders.map((one) => columns.list.map((column) => cellText(fieldsOf(one)!.get(column.name)!, column)))
     expect(cells).to.deep.equal([
-      ['12345678901234567890', '14.00', 'Lyon', '2×'],
-      ['2', '9.54', 'Rome', '0×'],
-      ['3', '1.50', 'Oslo', '1×'],
+      ['12345678901234567890', '14.00', 'Lyon', '[{"a":1}, 2]'],
+      ['2', '9.54', 'Rome', '[]'],
+      ['3', '1.50', 'Oslo', '["\\"]"]'],
     ])
     expect(columnsWithin(columns.list, 35).map(({ name }) => name)).to.deep.equal(['order', 'total'])
+  })
+
+  it('give spare room to lists, which displace no other column', () => {
+    const columns = new Columns()
+    columns.see([record(0, { items: ['x'.repeat(60)], note: 'y'.repeat(30), id: 1 })])
+    const widthsWithin = (characters: number) => columnsWithin(columns.list, characters).map(({ width }) => width)
+    expect(widthsWithin(49)).to.deep.equal([12, 28, 2])
+    expect(widthsWithin(80)).to.deep.equal([41, 30, 2])
+    expect(widthsWithin(200)).to.deep.equal([64, 30, 2])
   })
 
   it('change with the topic, and are none for what is not JSON', () => {
@@ -87,7 +96,7 @@ describe('columns of records', () => {
     const text = '{"a":{"b":[1,{"c":2}],"d":"x"},"e":-1.5e3,"f":{"g":{"h":1}}}'
     for (let end = 1; end <= text.length; end++) jsonFields(partsOf(text.slice(0, end), true)!)
     const names = jsonFields(partsOf(text)!).map(({ name, text: value }) => `${name}=${value}`)
-    expect(names).to.deep.equal(['a.b=2×', 'a.d=x', 'e=-1.5e3', 'f.g={…}'])
+    expect(names).to.deep.equal(['a.b=[1, {"c":2}]', 'a.d=x', 'e=-1.5e3', 'f.g={"h":1}'])
   })
 })
 
