@@ -120,7 +120,7 @@ function ConnectionList() {
           type="search"
           id="filter"
           class="search"
-          placeholder="Name, address, client or protocol  /"
+          placeholder="Name, address, protocol  /"
           aria-label="Find connections"
           autocomplete="off"
           spellcheck={false}

@@ -3,6 +3,8 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useRef } from 'preact/hooks'
+import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import { Api, readListTransactionsResponse, writeListTransactionsRequest } from '../../native-free-core/protocol/codecs.generated.js'
 import { aliasOf } from '../../native-free-core/text/name-alias.js'
 import { visibleInLine } from '../../native-free-core/text/safe-text.js'
 import {
@@ -11,6 +13,7 @@ import {
   type TransactionPartition,
   type UnfinishedTransaction,
 } from '../../native-free-core/transaction/transaction-list.js'
+import type { Client } from '../../src/client/exports.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { me } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
@@ -18,6 +21,7 @@ import { Answered, Notice, Title } from '../parts/notice.js'
 import { quoted } from '../parts/quoted.js'
 import { List } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
+import { ask } from '../store/broker.js'
 import { countOf, exactText, spanText } from '../words.js'
 import { ConnectionTabs } from './tabs.js'
 
@@ -35,6 +39,14 @@ const columns: readonly (readonly [head: string, look?: string])[] = [
   ['Partitions', 'num low'],
   ['Holds up readers of', 'low'],
 ]
+
+/** The client's own method is in a part that the console's bundle leaves out. */
+async function listTransactions(client: Client, signal: AbortSignal): Promise<TransactionList> {
+  const write = (writer: ByteWriter) => writeListTransactionsRequest(writer, { transactionalId: '' })
+  const { json } = await ask(client, Api.ListTransactions, write, readListTransactionsResponse, signal)
+  // The broker that serves this page wrote it from the same type.
+  return JSON.parse(new TextDecoder().decode(json)) as TransactionList
+}
 
 const nameOf = ({ transactionalId: id, producerId }: UnfinishedTransaction) =>
   id === null ? `producer ${producerId}` : visibleInLine(aliasOf(id))
@@ -177,7 +189,7 @@ export function Transactions() {
     async (client, signal) => {
       const startedMs = performance.now()
       if (kept.current?.by === client && startedMs < kept.current.untilMs) return kept.current.list
-      const list = await client.admin().listTransactions({ signal })
+      const list = await listTransactions(client, signal)
       const keptMs = Math.min(30_000, keptForCosts * (performance.now() - startedMs))
       kept.current = { list, by: client, untilMs: startedMs + keptMs }
       return list

@@ -28,9 +28,10 @@ import { LagCharts } from './lag-charts.js'
 import { Lag } from './lag-text.js'
 import { Letters, mostTopics } from './letters.js'
 import { Offsets } from './offsets.js'
+import { unreachableIn } from './partial-lag.js'
 import { ResetGroup } from './reset-group.js'
 import { Stopped } from './stopped.js'
-import { lookAt, trackOf, unreachableIn } from './watch.js'
+import { lookAt, trackOf } from './watch.js'
 
 const refreshMs = 2000
 /** Of one member. */

@@ -2,17 +2,12 @@
  * How far groups are behind, seen again and again while a page shows them. What was seen stays until the tab is closed.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import {
-  Api,
-  type PartitionLag,
-  readPartialGroupLagResponse,
-  writePartialGroupLagRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
 import { type Client, StreamBusError } from '../../src/client/browser.js'
-import { ask, groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
+import { groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
 import { LagTrack, readingOf } from './lag.js'
+import { partialGroupLag, unreachableIn } from './partial-lag.js'
 
 export interface GroupRow {
   readonly group: string
@@ -45,15 +40,6 @@ export function trackOf(group: string): LagTrack {
   tracks.set(group, track)
   if (tracks.size > mostTracks) tracks.delete(tracks.keys().next().value!)
   return track
-}
-
-export async function partialGroupLag(client: Client, group: string, signal: AbortSignal) {
-  const write = (writer: ByteWriter) => writePartialGroupLagRequest(writer, { group })
-  return (await ask(client, Api.PartialGroupLag, write, readPartialGroupLagResponse, signal)).partitions
-}
-
-export function unreachableIn(partitions: readonly PartitionLag[]): number {
-  return partitions.filter(({ endOffset }) => endOffset < 0).length
 }
 
 /** Undefined: it was deleted meanwhile. */

@@ -5,7 +5,7 @@
  */
 import { type ReadonlySignal, useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { useEffect } from 'preact/hooks'
+import { useEffect, useRef } from 'preact/hooks'
 import { errorTable } from '../../native-free-core/errors/error-table.js'
 import { StreamBusError } from '../../src/client/browser.js'
 import type { Answer, Asked } from '../store/answer.js'
@@ -57,11 +57,13 @@ export function Fact({ value, children }: { value: ComponentChildren; children?:
 }
 
 const quietMs = 300
+const slowMs = 1500
 const blankRows = 24
 
 /** Blank paper of the size of what comes; nothing at all when it comes soon. */
 export function Blank({ rows = blankRows }: { rows?: number }) {
   const isLate = useSignal(false)
+  const sinceMs = useRef(nowMs.peek())
   useEffect(() => {
     const timer = setTimeout(() => {
       isLate.value = true
@@ -71,6 +73,7 @@ export function Blank({ rows = blankRows }: { rows?: number }) {
   if (!isLate.value) return null
   return (
     <div class="blank" role="status" aria-label="Loading">
+      {nowMs.value - sinceMs.current > slowMs && <p class="note">Waiting for the broker</p>}
       {Array.from({ length: rows }, (_, index) => (
         <i key={index} />
       ))}

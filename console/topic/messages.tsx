@@ -97,12 +97,14 @@ function MoreTopics({ topics, problem }: { topics: readonly string[]; problem: S
   )
 }
 
-function liveText(reader: Reader, isReading: boolean): string {
+function liveText(reader: Reader, isReading: boolean, leaderless: number): string {
   const { waitingCount, sampled } = reader
   if (offlineSinceMs.value > 0) return `Offline. These are the records as of ${timeText(offlineSinceMs.value)}`
+  if (!reader.isReady.value) return 'Waiting for the broker'
   const waiting = waitingCount.value === 0 ? '' : ` ${countOf(waitingCount.value, 'new record')}.`
   if (isStill.value) return `Paused.${waiting}`
   if (isReading) return `Stands still while you read.${waiting}`
+  if (leaderless > 0) return `Live, except for ${countOf(leaderless, 'partition')} without a leader`
   if (sampled.value === undefined) return 'Live. Every record is shown'
   return `Live. ${sampled.value.shown} of ${rateText(sampled.value.perS)} are shown`
 }
@@ -184,7 +186,8 @@ function useShown(wanted: Wanted): Wanted {
   return shown.current
 }
 
-export function Messages({ topics }: { topics: readonly string[] }) {
+/** `leaderless`: how many of the topics' partitions have no leader. */
+export function Messages({ topics, leaderless }: { topics: readonly string[]; leaderless: number }) {
   const { query } = address.value
   const current = client.value!
   const restarts = useSignal(0)
@@ -255,7 +258,7 @@ export function Messages({ topics }: { topics: readonly string[] }) {
         ) : reader.isFiltered ? (
           <SearchText reader={reader} />
         ) : (
-          <p>{liveText(reader, isReading)}</p>
+          <p>{liveText(reader, isReading, leaderless)}</p>
         )}
         {isReading && error === undefined && !isStill.value && (
           <Button look="small" onClick={toNewest}>
@@ -282,6 +285,15 @@ export function Messages({ topics }: { topics: readonly string[] }) {
           <Waiting reader={reader}>
             <NoRecords reader={reader} topics={topics} filter={filter} />
           </Waiting>
+        ) : leaderless > 0 ? (
+          <Notice
+            title={`The list waits for ${countOf(leaderless, 'partition')} without a leader`}
+            text="It begins by itself as soon as every partition can be read."
+          >
+            <a class="button" href={hrefOf(['topics', topics[0]!, 'partitions'])}>
+              Partitions
+            </a>
+          </Notice>
         ) : (
           <Blank />
         )

@@ -100,7 +100,7 @@ function Copy({ copy: { brokerId, state }, leader }: { copy: PartitionCopy; lead
     )
   }
   // Without a leader there is nobody to be behind.
-  const text = leader < 0 && state === 'behind' ? 'waits' : state
+  const text = leader < 0 && state === 'behind' ? 'waits' : `is ${state}`
   return (
     <span class={`copy ${state === 'down' || state === 'lost' ? 'bad' : 'warn'}`}>
       {brokerId} {text}

@@ -53,6 +53,7 @@ function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copi
   if (isUnknown) return <Copies of={worst!} />
   const sum = (of: (summary: TopicSummary) => number) =>
     summaries.reduce((total, one) => total + Math.max(0, of(one)), 0)
+  const more = worst !== undefined && worst.leaderless > 0 ? '+' : ''
   const recordCount = sum((one) => one.records)
   const [{ retentionMs }] = summaries as [TopicSummary]
   const isSameTime = summaries.every((one) => one.retentionMs === retentionMs)
@@ -64,8 +65,8 @@ function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copi
       <span class="low">
         <b class="read">{rateText(sum((one) => one.readPerS))}</b> read
       </span>
-      <Fact value={countText(recordCount)}>{recordCount === 1 ? 'record' : 'records'}</Fact>
-      <b class="low">{sizeText(sum((one) => one.sizeBytes))}</b>
+      <Fact value={countText(recordCount) + more}>{recordCount === 1 ? 'record' : 'records'}</Fact>
+      <b class="low">{sizeText(sum((one) => one.sizeBytes)) + more}</b>
       {isSameTime && <b class="low">{retentionMs < 0 ? 'kept until deleted' : `kept ${spanText(retentionMs)}`}</b>}
       {worst !== undefined && <Copies of={worst} />}
     </>
@@ -109,7 +110,7 @@ export function Topic() {
           )}
         </Notice>
       ) : tab.show === undefined ? (
-        <Messages topics={topics} />
+        <Messages topics={topics} leaderless={copies.reduce((sum, one) => sum + one.leaderless, 0)} />
       ) : (
         <tab.show topic={topics[0]!} />
       )}

@@ -5,7 +5,7 @@
  */
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { Client } from '../../src/client/exports.js'
-import { partialGroupLag } from '../groups/watch.js'
+import { partialGroupLag } from '../groups/partial-lag.js'
 import { listGroups } from '../store/broker.js'
 import { exactText, none } from '../words.js'
 

@@ -72,20 +72,21 @@ function cellsOf(topic: TopicRow, groups: Answer<GroupCounts>): ComponentChildre
   const copies = topic.copies && <Copies of={topic.copies} />
   // The figures of partitions without a leader are missing from the sums.
   const isUnknown = topic.copies?.leaderless === partitions
-  const known = (text: string) => (isUnknown ? none : text)
-  const isQuiet = writtenPoints.every((point) => point <= 0)
+  const isPartial = (topic.copies?.leaderless ?? 0) > 0
+  const known = (text: string) => (isUnknown ? none : isPartial ? `${text}+` : text)
+  const isQuiet = topic.writtenPerS <= 0 && writtenPoints.every((point) => point <= 0)
   return [
     <>
       <a class="name" href={hrefOf(['topics', name])}>
         {name}
       </a>
       <small>
-        {!isUnknown && `${sizeText(sizeBytes)}, `}
+        {!isUnknown && `${known(sizeText(sizeBytes))}, `}
         {copies ?? keptText(retentionMs)}
       </small>
     </>,
     rateText(writtenShown(topic)),
-    isQuiet ? <span class="faint">{known('quiet')}</span> : <Spark points={writtenPoints} />,
+    isQuiet ? <span class="faint">{isPartial ? none : 'quiet'}</span> : <Spark points={writtenPoints} />,
     rateText(readPerS),
     known(sizeText(sizeBytes)),
     known(countText(records)),

@@ -174,6 +174,19 @@ describe('the console', function () {
     }
   })
 
+  it('lists an open transaction with what it holds up, and the command that aborts it', async () => {
+    await room.client.admin().createTopic({ name: 'held' })
+    await room.client.producer({ transactionalId: '<b>pay ment' }).transaction(async (tx) => {
+      await tx.send({ topic: 'held', value: 'x' })
+      await room.open('/connections/transactions')
+      await room.page.locator('.transactions .body .row', { hasText: /<b>pay ment.*open.*held 0:0/ }).click()
+      await room.see("transaction abort '<b>pay ment'")
+      await room.expectAccessible('a transaction')
+    })
+    await room.see('No transaction is open')
+    expect(room.complaints).to.deep.equal([])
+  })
+
   it('shows how far a group is behind and who reads, and moves and deletes it', async () => {
     const reader = await connect({ server: `127.0.0.1:${room.broker.port}`, clientName: 'reader-1' })
     await room.client.admin().createTopic({ name: 'shared', partitions: 2 })
@@ -198,6 +211,7 @@ describe('the console', function () {
       await room.press('ArrowDown', 'Enter')
       await room.page.locator('h1', { hasText: 'readers' }).waitFor()
       await room.page.locator('tbody th', { hasText: 'reader-1' }).waitFor()
+      await room.page.locator('.offsets .body .row', { hasText: /shared.*1.*5.*5.*0.*reader-1/ }).waitFor()
       await room.expectAccessible('a group')
       await consumer.close()
       await room.see(/^Nobody reads for this group since/)

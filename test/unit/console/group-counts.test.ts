@@ -13,7 +13,7 @@ import type { Client } from '../../../src/client/exports.js'
 /** Returns the cells of a topic that all groups read, and of one that none reads. */
 async function cellsWith(groupCount: number, partitionCount: number, errors: Error[] = []): Promise<string[]> {
   const request = async ({ api, write }: { api: number; write(writer: ByteWriter): void }) => {
-    if (api === Api.GroupLag) {
+    if (api === Api.PartialGroupLag) {
       if (errors.length > 0) throw errors.pop()!
       return { partitions: Array(partitionCount).fill({ topic: 'read' }) }
     }

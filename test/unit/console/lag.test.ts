@@ -3,6 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { joinReadings, roundCount, roundSpan, seriesThrough } from '../../../console/groups/lag-series.js'
 import { lagSentence, LagTrack, readingOf } from '../../../console/groups/lag.js'
 
 const minuteMs = 60_000
@@ -93,6 +94,18 @@ describe('the lag of a group', () => {
     const track = new LagTrack()
     track.add({ timeMs: 1000, behindMs: 100, behindRecords: 1 })
     track.add({ timeMs: 3000, behindMs: 300, behindRecords: 1 })
-    expect([500, 1000, 2000, 3000, 4000].map(track.series)).to.deep.equal([Number.NaN, 100, 200, 300, Number.NaN])
+    expect([500, 1000, 2000, 3000, 4000].map(seriesThrough(track.all, 'behindMs'))).to.deep.equal([Number.NaN, 100, 200, 300, Number.NaN])
+  })
+
+  it('is drawn from what the broker has kept before that, with a gap where nobody looked', () => {
+    const at = (seconds: number, behindRecords: number) => ({ timeMs: seconds * 1000, behindMs: 0, behindRecords })
+    const readings = joinReadings([at(0, 10), at(20, 30), at(400, 50), at(421, 999)], [at(420, 70), at(422, 90)])
+    const drawn = [10, 200, 410, 421].map((seconds) => seriesThrough(readings, 'behindRecords')(seconds * 1000))
+    expect(drawn).to.deep.equal([20, Number.NaN, 60, 80])
+  })
+
+  it('has a scale of round numbers', () => {
+    expect([0, 11, 1341, 6001].map(roundCount)).to.deep.equal([10, 20, 2000, 10_000])
+    expect([0, 370, 100_000].map((seconds) => roundSpan(seconds * 1000) / 1000)).to.deep.equal([2, 600, 172_800])
   })
 })

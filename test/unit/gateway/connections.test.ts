@@ -5,7 +5,8 @@
 import { expect } from 'chai'
 import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
 import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import type { Role } from '../../../native-free-core/frontend/principal.js'
+import { ConnectionTraffic } from '../../../native-free-core/frontend/connection-traffic.js'
+import { Principal, type Role } from '../../../native-free-core/frontend/principal.js'
 import { type TokenEntry, TokenTable } from '../../../native-free-core/frontend/token-table.js'
 import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
 import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
@@ -65,6 +66,49 @@ describe('connections', () => {
     expect((await list(admin, { query: '127.0.0.1' })).total).to.equal(3)
     expect((await list(admin, { onlySlow: true })).total).to.equal(0)
     expect((await list(admin, { skip: 1, limit: 1 })).items.map(({ principal }) => principal)).to.deep.equal(['shop'])
+  })
+
+  async function find(client: RawClient, rest: Partial<codecs.FindConnectionsRequest> = {}) {
+    const request = { query: '', onlySlow: false, skip: 0, limit: 100, ...rest }
+    const { body } = await client.ask('FindConnections', (writer) => codecs.writeFindConnectionsRequest(writer, request))
+    return codecs.readFindConnectionsResponse(new ByteReader(body))
+  }
+
+  /** Stands in for so many open HTTP requests of `board`. */
+  function addHttpCalls(count: number): void {
+    const principal = new Principal({ name: 'board', roles: ['consume'], topics: ['*'] }, '')
+    const idle = { unsentBytes: -1, isFull: false, hasWaitingRequests: false, subscriptions: new Map() }
+    const call = { ...idle, principal, remoteAddress: '::1', clientName: 'curl', openedMs: 0, protocol: 'HTTP' } as const
+    fixture.gateway.connectionFinder.httpCalls = () =>
+      Array.from({ length: count }, (_, connectionId) => ({ ...call, connectionId, traffic: new ConnectionTraffic(0) }))
+  }
+
+  it('of all protocols are found only by admins and their own principal', async () => {
+    addHttpCalls(1)
+    const seen: string[][] = []
+    for (const name of ['shop', 'board', 'mara'] as const) {
+      const { items } = await find(await open(name))
+      seen.push(items.map(({ protocol, connection }) => `${connection.principal} ${protocol}`))
+    }
+    expect(seen).to.deep.equal([
+      ['shop WebSocket'],
+      ['board WebSocket', 'board HTTP'],
+      ['mara WebSocket', 'board WebSocket', 'shop WebSocket', 'board HTTP'],
+    ])
+  })
+
+  it('are listed up to a limit, and the search finds the others', async () => {
+    const most = fixedLimits.foundConnections
+    addHttpCalls(most + 50)
+    const admin = await open('mara')
+    const { found, total, items } = await find(admin, { skip: most - 10 })
+    expect([found, total, items.length]).to.deep.equal([most + 51, most, 10])
+    expect((await find(admin, { query: 'http3@' })).total).to.equal(1)
+  })
+
+  it('say so if the Kafka thread does not answer', async () => {
+    fixture.gateway.connectionFinder.askKafka = () => Promise.resolve(undefined)
+    expect((await find(await open('mara'))).missingBrokers).to.have.length(1)
   })
 
   it('of others are for admins', async () => {
