@@ -4,7 +4,11 @@
  */
 import { useRef } from 'preact/hooks'
 import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { Api, readListTransactionsResponse, writeListTransactionsRequest } from '../../native-free-core/protocol/codecs.generated.js'
+import {
+  Api,
+  readListTransactionsResponse,
+  writeListTransactionsRequest,
+} from '../../native-free-core/protocol/codecs.generated.js'
 import { aliasOf } from '../../native-free-core/text/name-alias.js'
 import { visibleInLine } from '../../native-free-core/text/safe-text.js'
 import {

@@ -4,21 +4,26 @@
  */
 import { aliasOf, mayBeAlias, resolveAlias } from '../../native-free-core/text/name-alias.js'
 import { address, hrefOf, keep } from '../frame/address.js'
+import { nowMs } from '../frame/clock.js'
 import { me } from '../frame/session.js'
 import { Button } from '../parts/button.js'
 import { Answered, Notice, Title } from '../parts/notice.js'
 import { Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
 import { groupNames } from '../store/broker.js'
-import { countOf, exactText, none } from '../words.js'
+import { countOf, exactText, none, timeText } from '../words.js'
 import { Group, TopicLinks } from './group.js'
 import { Lag } from './lag-text.js'
 import { type GroupRow, lookAtAll } from './watch.js'
 
 const refreshMs = 2000
+const oldMs = 30_000
 
 function rowOf({ group, memberCount, track, stopped, unreachable, topics = [] }: GroupRow) {
   const records = unreachable > 0 ? undefined : track.last?.behindRecords
+  // Groups far down the list are as new as the broker's own look at them, which fails while a partition is down.
+  const seenMs = track.last?.timeMs ?? nowMs.value
+  const isOld = unreachable === 0 && nowMs.value - seenMs > oldMs
   return [
     <a key="" class="name" href={hrefOf(['groups', aliasOf(group)])}>
       {aliasOf(group)}
@@ -26,6 +31,7 @@ function rowOf({ group, memberCount, track, stopped, unreachable, topics = [] }:
     <span key="">
       {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
       <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
+      {isOld && <span class="warn">, as of {timeText(seenMs)}</span>}
       {records !== undefined && records > 0 && <small>{countOf(records, 'record')}</small>}
     </span>,
     records === undefined ? none : exactText(records),

@@ -10,7 +10,6 @@ import { errorTable } from '../../native-free-core/errors/error-table.js'
 import { StreamBusError } from '../../src/client/browser.js'
 import type { Answer, Asked } from '../store/answer.js'
 import { nowMs } from '../frame/clock.js'
-import { isInCluster } from '../frame/session.js'
 import { roughSpanText } from '../words.js'
 import { Button } from './button.js'
 
@@ -28,20 +27,16 @@ export function Notice({ title, text, children }: { title: string; text?: string
 export function Title({
   text,
   facts,
-  scope,
   children,
 }: {
   text: string
   facts?: ComponentChildren
-  /** Shown in a cluster, where the page has figures of this broker only. */
-  scope?: string
   children?: ComponentChildren
 }) {
   return (
     <div class="title">
       <h1>{text}</h1>
       <p class="facts">{facts}</p>
-      {scope !== undefined && isInCluster.value && <p class="faint">{scope}</p>}
       {children !== undefined && <div class="actions">{children}</div>}
     </div>
   )

@@ -30,7 +30,8 @@ describe('the pages of the console in a cluster', () => {
     for (const partition of [0, 1, 2, 2]) await producer.send({ topic: 'single', partition, value: 'x' })
     const { topicId } = await client.admin().describeTopic('single')
     const offsets = [0, 1, 2].map((partition) => ({ topicId, partition, offset: 0, leaderEpoch: -1, metadata: '' }))
-    for (const group of groups) await askBroker(client, 'CommitOffsets', { group, memberId: '', memberEpoch: -1, offsets })
+    for (const group of groups)
+      await askBroker(client, 'CommitOffsets', { group, memberId: '', memberEpoch: -1, offsets })
   })
   after(async () => {
     await client?.close()
@@ -60,8 +61,8 @@ describe('the pages of the console in a cluster', () => {
         await kafka.ask('Produce', produceRequest('traffic', batchOf(['a', 'b']), own), byName)
         await kafka.ask('Fetch', fetchRequest('traffic', [0, 0, 0]), byName)
         const [[ofKafka], [ofHttp]] = [await find('kafka'), await find('http')]
-        const { writtenPerS = 0, sentPerS = 0 } = ofKafka?.connection ?? {}
-        return writtenPerS > 0 && sentPerS > 0 && (ofHttp?.connection.sentBytesPerS ?? 0) > 0
+        const rates = [ofKafka?.connection.writtenPerS, ofKafka?.connection.sentPerS, ofHttp?.connection.sentBytesPerS]
+        return rates.every((rate) => rate !== undefined && rate > 0)
       })
       const others = (await find('')).filter(({ protocol }) => protocol !== 'WebSocket')
       expect(others.map(({ brokerId, protocol, request }) => `${brokerId} ${protocol} ${request}`)).to.deep.equal([

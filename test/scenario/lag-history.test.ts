@@ -27,7 +27,8 @@ describe('the lag of the last hour', () => {
     const { topicId } = await client.admin().describeTopic('t')
     const offsets = [{ topicId, partition: 0, offset: 0, leaderEpoch: -1, metadata: '' }]
     const groups = Array.from({ length: fixedLimits.sampledGroups + 20 }, (_, index) => `idle-${index}`)
-    const commit = (group: string) => askBroker(client, 'CommitOffsets', { group, memberId: '', memberEpoch: -1, offsets })
+    const commit = (group: string) =>
+      askBroker(client, 'CommitOffsets', { group, memberId: '', memberEpoch: -1, offsets })
     await Promise.all(groups.map(commit))
     const consumer = client.consumer({ topic: 't', group: 'read' })
     const running = consumer.run({ eachRecord: () => undefined })

@@ -94,7 +94,13 @@ describe('the lag of a group', () => {
     const track = new LagTrack()
     track.add({ timeMs: 1000, behindMs: 100, behindRecords: 1 })
     track.add({ timeMs: 3000, behindMs: 300, behindRecords: 1 })
-    expect([500, 1000, 2000, 3000, 4000].map(seriesThrough(track.all, 'behindMs'))).to.deep.equal([Number.NaN, 100, 200, 300, Number.NaN])
+    expect([500, 1000, 2000, 3000, 4000].map(seriesThrough(track.all, 'behindMs'))).to.deep.equal([
+      Number.NaN,
+      100,
+      200,
+      300,
+      Number.NaN,
+    ])
   })
 
   it('is drawn from what the broker has kept before that, with a gap where nobody looked', () => {

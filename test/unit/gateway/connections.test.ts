@@ -70,7 +70,9 @@ describe('connections', () => {
 
   async function find(client: RawClient, rest: Partial<codecs.FindConnectionsRequest> = {}) {
     const request = { query: '', onlySlow: false, skip: 0, limit: 100, ...rest }
-    const { body } = await client.ask('FindConnections', (writer) => codecs.writeFindConnectionsRequest(writer, request))
+    const { body } = await client.ask('FindConnections', (writer) =>
+      codecs.writeFindConnectionsRequest(writer, request),
+    )
     return codecs.readFindConnectionsResponse(new ByteReader(body))
   }
 
@@ -78,7 +80,14 @@ describe('connections', () => {
   function addHttpCalls(count: number): void {
     const principal = new Principal({ name: 'board', roles: ['consume'], topics: ['*'] }, '')
     const idle = { unsentBytes: -1, isFull: false, hasWaitingRequests: false, subscriptions: new Map() }
-    const call = { ...idle, principal, remoteAddress: '::1', clientName: 'curl', openedMs: 0, protocol: 'HTTP' } as const
+    const call = {
+      ...idle,
+      principal,
+      remoteAddress: '::1',
+      clientName: 'curl',
+      openedMs: 0,
+      protocol: 'HTTP',
+    } as const
     fixture.gateway.connectionFinder.httpCalls = () =>
       Array.from({ length: count }, (_, connectionId) => ({ ...call, connectionId, traffic: new ConnectionTraffic(0) }))
   }

@@ -35,7 +35,14 @@ describe('the history of lags', () => {
     history.add(sample('g', 1, ['a']), 0)
     history.add(sample('g', 1, ['b']), 0)
     expect(look()).to.deep.equal([])
-    history.add(sample('g', 1, Array.from({ length: maxNamedTopics }, (_, index) => `t${index}`)), 0)
+    history.add(
+      sample(
+        'g',
+        1,
+        Array.from({ length: maxNamedTopics }, (_, index) => `t${index}`),
+      ),
+      0,
+    )
     look()
     expect(asked).to.deep.equal([['a', 'b'], undefined])
   })
