@@ -3,11 +3,11 @@
  * Runs on: browsers. Touches: nothing.
  */
 import type { TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
-import { cursorMs, hourMs, nowMs } from '../frame/clock.js'
+import { cursorMs, nowMs, spanMs } from '../frame/clock.js'
 
 /** What was written a second: now, or at the moment under the pointer. */
 export function writtenShown({ writtenPoints, writtenPerS }: TopicSummary): number {
   if (cursorMs.value === 0 || writtenPoints.length === 0) return writtenPerS
-  const share = 1 - (nowMs.value - cursorMs.value) / hourMs
+  const share = 1 - (nowMs.value - cursorMs.value) / spanMs.value
   return writtenPoints[Math.min(writtenPoints.length - 1, Math.floor(share * writtenPoints.length))] ?? -1
 }

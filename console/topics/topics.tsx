@@ -28,7 +28,7 @@ import { writtenShown } from './rates.js'
 const columns: readonly (readonly [sort: TopicSort | undefined, head: string, look?: string])[] = [
   ['name', 'Topic'],
   ['written', 'Written', 'num'],
-  [undefined, 'Last hour', 'chart'],
+  [undefined, 'Trend', 'chart'],
   ['read', 'Read', 'num low'],
   ['size', 'Size', 'num'],
   ['records', 'Records', 'num low'],

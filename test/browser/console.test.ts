@@ -55,7 +55,7 @@ describe('the console', function () {
     expect(path()).to.equal('/topics/first')
     expect(await room.page.title()).to.equal('first · Topics · StreamBus')
     await room.press('g', 'o')
-    await room.page.locator('.columns a.name', { hasText: 'first' }).waitFor()
+    await room.page.locator('.pairs-of-tables a.name', { hasText: 'first' }).waitFor()
     expect(path()).to.equal('/')
     expect(room.complaints).to.deep.equal([])
   })
