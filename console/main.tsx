@@ -6,6 +6,7 @@ import { type ComponentType, render } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { Cluster } from './cluster/cluster.js'
 import { Connections } from './connections/connections.js'
+import { watchCluster } from './store/cluster.js'
 import { watchHistory } from './store/live.js'
 import { address, followLinks } from './frame/address.js'
 import { startClock } from './frame/clock.js'
@@ -100,6 +101,7 @@ applyPreferences()
 followLinks()
 startClock()
 watchHistory()
+watchCluster()
 listenForKeys(() => {
   if ('client' in session.peek()) showDialog(<Palette />)
 })

@@ -14,7 +14,7 @@ const { values } = parseArgs({
 })
 const idleS = 5
 const pages = [
-  { name: 'overview', path: '/', selector: '.strip path.line[d^="M"]' },
+  { name: 'overview', path: '/', selector: '.panel path.line[d^="M"]' },
   { name: 'topics', path: '/topics', selector: '.topics .body a.name' },
   { name: 'messages', path: '/topics/orders.0', selector: '.messages .body .row' },
 ]

@@ -9,8 +9,8 @@ import { Answered, Fact, Notice, Title } from '../parts/notice.js'
 import { Gauge, Table } from '../parts/table.js'
 import { useAnswer } from '../store/answer.js'
 import { timeHere } from '../store/live.js'
-import { exactText, none, spanText, timeText } from '../words.js'
-import { Brokers } from './brokers.js'
+import { capital, exactText, none, spanText, timeText } from '../words.js'
+import { BrokenLinks, Brokers } from './brokers.js'
 import { Sets } from './sets.js'
 import { clusterVerdictOf } from './verdict.js'
 
@@ -24,8 +24,6 @@ const refreshMs = 1000
 const mostEvents = 12
 const mostMoves = 12
 const severities = { critical: ['Critical', 'bad'], warning: ['Warning', 'warn'], note: ['Note', 'faint'] } as const
-
-const capital = (text: string) => text.charAt(0).toUpperCase() + text.slice(1)
 
 function ProblemRow({ severity, what, remedy }: ClusterProblem) {
   const [word, tone] = severities[severity]
@@ -125,9 +123,10 @@ function Together({ cluster, ownId }: { cluster: ClusterDocument; ownId: number 
   return (
     <>
       <Verdict {...cluster} />
-      <Brokers brokers={cluster.brokers} ownId={ownId} />
+      <Brokers cluster={cluster} ownId={ownId} />
       <div class="halves">
         <section>
+          <BrokenLinks {...cluster} />
           <h2>Leaders and copies</h2>
           <Sets {...cluster} />
         </section>

@@ -7,17 +7,18 @@ import { Table } from '../parts/table.js'
 import { countOf, exactText, none, spanText } from '../words.js'
 
 const mostRows = 48
-const tones = { leads: 'leads', 'in sync': '', behind: 'warn', joining: '', leaving: '', down: 'bad', lost: 'bad' }
+const tones = { leads: 'leads', 'in sync': '', behind: 'warn', joining: '', leaving: '', down: 'gone', lost: 'gone' }
 
 function Copy({ set, brokerId }: { set: SetStatus; brokerId: number }) {
   const copy = set.copies.find((one) => one.brokerId === brokerId)
   if (copy === undefined) return <span class="faint">{none}</span>
   // Only a leader knows how far a copy is.
-  if (set.leader < 0 && tones[copy.state] !== 'bad') return <span class="copy warn">no leader</span>
+  if (set.leader < 0 && tones[copy.state] !== 'gone') return <span class="copy warn">no leader</span>
   const state = set.leader === brokerId ? 'leads' : copy.state
+  const tone = tones[state] === 'gone' ? `gone ${set.leader < 0 ? 'bad' : 'warn'}` : tones[state]
   return (
     <>
-      <span class={`copy ${tones[state]}`}>{state}</span>
+      <span class={`copy ${tone}`}>{state}</span>
       {copy.state !== 'in sync' && copy.behindRecords > 0 && (
         <small class="lacks">
           lacks {countOf(copy.behindRecords, 'record')}, {spanText(copy.behindMs)}

@@ -8,6 +8,7 @@ import { useLayoutEffect } from 'preact/hooks'
 import { OpenDialog, showDialog } from '../parts/dialog.js'
 import { timeText } from '../words.js'
 import { address } from './address.js'
+import { ClusterMark, CutOff, OtherConsoles } from './cluster-mark.js'
 import { Palette } from './palette.js'
 import { pages } from './pages.js'
 import { newRelease, offlineSinceMs, session } from './session.js'
@@ -49,6 +50,7 @@ function Top({ isIn }: { isIn: boolean }) {
           <nav class="nav" aria-label="Pages">
             <NavigationLinks />
           </nav>
+          <ClusterMark />
           <button type="button" class="find" aria-keyshortcuts="Control+K" onClick={openPalette}>
             <Icon path={glass} />
             <span>Go to, or do</span>
@@ -94,8 +96,10 @@ function Alert() {
           {hasData
             ? 'Everything below is from then. This page connects again by itself, and goes on where it stopped.'
             : 'This page tries again every 2 s.'}
+          <OtherConsoles />
         </p>
       )}
+      <CutOff />
     </div>
   )
 }

@@ -26,7 +26,6 @@ export const me = computed(() => ('me' in session.value ? session.value.me : und
 /** The role metrics alone reads figures of the broker, and knows no topics and no groups. */
 export const seesTopics = computed(() => me.value?.roles.some((role) => role !== 'metrics') ?? false)
 export const seesGroups = computed(() => seesTopics.value && me.value!.features.includes('groups'))
-/** Rates, sizes and connections are then those of one broker among several, and pages say so. */
 export const isInCluster = computed(() => me.value?.features.includes('cluster') ?? false)
 /** Stays the same while the connection is lost and comes back. */
 export const client = computed(() => ('client' in session.value ? session.value.client : undefined))

@@ -1,23 +1,30 @@
 /**
- * The tape on top of every page: the last hour, written upwards, read downwards, on one scale. Its holes are minutes,
- * punched where something happened.
+ * The tape on top of every page: up to an hour, written upwards, read downwards, on one scale. Its holes are minutes,
+ * punched where something happened. A band marks an outage.
  * Runs on: browsers. Touches: nothing.
  */
 import { barScale, barsPath } from '../store/charts.js'
-import { type Series, slotMs } from '../store/figures.js'
-import { events, figures, figureShown, newestShown } from '../store/live.js'
-import { Canvas, HourPlot, lastHour, placeOf } from '../parts/plot.js'
+import { brokerFigures, missingBrokers } from '../store/cluster.js'
+import { type Series, slotMs, slotOf } from '../store/figures.js'
+import { events, figures, figureShown, newestShown, timeHere } from '../store/live.js'
+import { Canvas, HourPlot, placeOf, shownRange } from '../parts/plot.js'
 import { isPhone } from '../parts/table.js'
-import { rateText, spanText, timeText } from '../words.js'
-import { cursorMs, hourMs, nowMs, pausedAtMs, togglePause } from './clock.js'
-import { isInCluster, offlineSinceMs, openSession, session } from './session.js'
+import { countOf, rateText, spanText, timeText } from '../words.js'
+import { cursorMs, nowMs, pausedAtMs, spanMs, spanName, togglePause } from './clock.js'
+import { offlineSinceMs, openSession, session } from './session.js'
 
 const minuteMs = 60_000
-const timeStepMs = 10 * minuteMs
-/** Nearer to an end, a time would be cut off. */
-const edgeMs = 75_000
-/** So near to an event, the pointer means it. */
-const nearMs = 40_000
+const timeStepsMs = [1, 2, 5, 10].map((count) => count * minuteMs)
+const mostTimes = 6
+/** Nearer to an end than this share of the width, a time would be cut off. */
+const edgeShare = 0.03
+/** Bars stay thin: on a short tape, several show the same sample. */
+const barStepsMs = [2000, 4000, 10_000, slotMs, minuteMs]
+const mostBars = { phone: 80, wide: 180 }
+const holeStepsMs = [5000, 10_000, slotMs, minuteMs]
+const mostHoles = 60
+/** Within this share of the width from an event, the pointer means it. */
+const nearShare = 0.02
 
 const written = figures.series('writtenPerS')
 const read = figures.series('readPerS')
@@ -26,32 +33,35 @@ const read = figures.series('readPerS')
 const marked = () => events.value.filter(({ kind }) => kind !== 'good')
 
 function Holes() {
-  const newestMinute = Math.floor(nowMs.value / minuteMs) * minuteMs
-  const punched = new Map<number, string>()
-  // Of several things in a minute, the worst counts.
+  const { fromMs, toMs } = shownRange()
+  const newestMinute = Math.floor(toMs / minuteMs) * minuteMs
+  const holes = new Map<number, string>()
+  for (let timeMs = newestMinute; timeMs >= fromMs; timeMs -= minuteMs) holes.set(timeMs, '')
+  // A short tape has room for holes between the minutes. Of several things in one place, the worst counts.
+  const stepMs = holeStepsMs.find((ms) => ms * mostHoles >= spanMs.value)!
+  const inSight = marked().filter(({ timeMs }) => timeMs >= fromMs && timeMs <= toMs)
   for (const kind of ['change', 'warn', 'bad']) {
-    for (const event of marked()) {
-      if (event.kind === kind) punched.set(Math.round(event.timeMs / minuteMs) * minuteMs, kind)
+    for (const event of inSight) {
+      if (event.kind === kind) holes.set(Math.floor(event.timeMs / stepMs) * stepMs, `punched ${kind}`)
     }
   }
   return (
     <>
-      {Array.from({ length: 60 }, (_, index) => {
-        const timeMs = newestMinute - index * minuteMs
-        const kind = punched.get(timeMs)
-        const look = kind === undefined ? '' : `punched ${kind}`
-        return <i key={timeMs} class={`hole ${look}`} style={{ left: placeOf(timeMs) }} />
-      })}
+      {Array.from(holes, ([timeMs, look]) => (
+        <i key={timeMs} class={`hole ${look}`} style={{ left: placeOf(Math.max(fromMs, timeMs)) }} />
+      ))}
     </>
   )
 }
 
 function Times() {
+  const timeStepMs = timeStepsMs.find((ms) => ms * mostTimes >= spanMs.value)!
+  const edgeMs = edgeShare * spanMs.value
   const newestTime = Math.floor(nowMs.value / timeStepMs) * timeStepMs
   return (
     <>
-      {Array.from({ length: 6 }, (_, index) => newestTime - index * timeStepMs)
-        .filter((timeMs) => nowMs.value - timeMs > edgeMs && nowMs.value - timeMs < hourMs - edgeMs)
+      {Array.from({ length: mostTimes }, (_, index) => newestTime - index * timeStepMs)
+        .filter((timeMs) => nowMs.value - timeMs > edgeMs && nowMs.value - timeMs < spanMs.value - edgeMs)
         .map((timeMs) => (
           <time key={timeMs} style={{ left: placeOf(timeMs) }}>
             {timeText(timeMs, 'm')}
@@ -72,8 +82,9 @@ function byMinute(series: Series): Series {
 function BarsOfHour() {
   // Drawn again with every answer, and when time goes on.
   void newestShown.value
-  const range = lastHour()
-  const [stepMs, up, down] = isPhone() ? [minuteMs, byMinute(written), byMinute(read)] : [slotMs, written, read]
+  const range = shownRange()
+  const stepMs = barStepsMs.find((ms) => ms * mostBars[isPhone() ? 'phone' : 'wide'] >= spanMs.value)!
+  const [up, down] = stepMs > slotMs ? [byMinute(written), byMinute(read)] : [written, read]
   const [high = 0, low = 0] = barScale([up, down], range, stepMs)
   // One scale for both: the line between them moves.
   const base = high + low === 0 ? 50 : (high / (high + low)) * 100
@@ -88,16 +99,46 @@ function BarsOfHour() {
   )
 }
 
+/** Those in sight, by this browser's clock. */
+function outages(): { readonly fromMs: number; readonly toMs: number; readonly text: string }[] {
+  const range = shownRange()
+  return (brokerFigures.value?.outages ?? []).flatMap((outage) => {
+    const [fromMs, toMs] = [timeHere(outage.fromMs), outage.toMs < 0 ? range.toMs : timeHere(outage.toMs)]
+    if (toMs <= range.fromMs || fromMs >= range.toMs) return []
+    const text = `${outage.text} for ${spanText(toMs - fromMs)}`
+    return { fromMs: Math.max(fromMs, range.fromMs), toMs: Math.min(toMs, range.toMs), text }
+  })
+}
+
+/** A narrower band has no room for words; the pointer and the list of events have them. */
+const leastBandShare = { phone: 0.2, wide: 0.07 }
+
+function Outages() {
+  const leastMs = spanMs.value * leastBandShare[isPhone() ? 'phone' : 'wide']
+  return (
+    <>
+      {outages().map(({ fromMs, toMs, text }, index) => (
+        <i key={index} class="outage" style={{ left: placeOf(fromMs), right: `calc(100% - ${placeOf(toMs)})` }}>
+          {toMs - fromMs >= leastMs && <span>{text}</span>}
+        </i>
+      ))}
+    </>
+  )
+}
+
 /** What happened at the moment under the pointer. */
 function Says() {
   const at = cursorMs.value
   if (at === 0) return null
   const distance = ({ timeMs }: { readonly timeMs: number }) => Math.abs(timeMs - at)
-  const nearest = marked()
-    .filter((event) => distance(event) < nearMs)
-    .sort((a, b) => distance(a) - distance(b))[0]
+  const outage = outages().find(({ fromMs, toMs }) => at >= fromMs && at <= toMs)
+  const nearest =
+    outage ??
+    marked()
+      .filter((event) => distance(event) < nearShare * spanMs.value)
+      .sort((a, b) => distance(a) - distance(b))[0]
   if (nearest === undefined) return null
-  const side = nowMs.value - at > hourMs / 2 ? '' : 'left'
+  const side = nowMs.value - at > spanMs.value / 2 ? '' : 'left'
   return (
     <p class={`says ${side}`} style={{ '--at': placeOf(at) }}>
       {nearest.text}
@@ -150,17 +191,36 @@ function Clock() {
   )
 }
 
+/** Who is missing from the totals of the moment that the page shows. Empty: nobody. */
+function missingText(): string {
+  if (cursorMs.value > 0) {
+    const slot = Math.floor(cursorMs.value / slotMs)
+    if (brokerFigures.value?.partialSamplesMs.some((endMs) => slotOf(timeHere(endMs)) === slot)) {
+      return 'Totals lack a broker'
+    }
+    if (slot < Math.floor(nowMs.value / slotMs)) return ''
+  }
+  const [first, ...others] = missingBrokers.value
+  if (first === undefined) return ''
+  if (others.length > 0) return `Totals without ${countOf(others.length + 1, 'broker')}`
+  return `Totals without broker ${first.brokerId}: ${first.missing}`
+}
+
 export function Tape() {
-  const where = isInCluster.value && ' on this broker'
+  const missing = missingText()
   return (
-    <section class="tape" aria-label="The last hour">
-      <dl class="flows">
-        <dt class="written">Written{where}</dt>
-        <dd>{rateText(figureShown('writtenPerS'))}</dd>
-        <dt class="read">Read{where}</dt>
-        <dd>{rateText(figureShown('readPerS'))}</dd>
-      </dl>
-      <HourPlot isSlider label="Records written, upwards, and read, downwards, in the last hour">
+    <section class="tape" aria-label={spanName.value}>
+      <div class="sums">
+        <dl class="flows">
+          <dt class="written">Written</dt>
+          <dd>{rateText(figureShown('writtenPerS'))}</dd>
+          <dt class="read">Read</dt>
+          <dd>{rateText(figureShown('readPerS'))}</dd>
+        </dl>
+        {missing !== '' && <p class="warn">{missing}</p>}
+      </div>
+      <HourPlot isSlider label="Records written, upwards, and read, downwards">
+        <Outages />
         <Holes />
         <Times />
         <BarsOfHour />

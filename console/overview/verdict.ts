@@ -2,10 +2,20 @@
  * How the broker is, as a sentence, and what needs a look.
  * Runs on: browsers. Touches: nothing.
  */
-import type { ClusterDocument } from '../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument, ClusterProblem } from '../../native-free-core/cluster/cluster-document.js'
 import type { HistorySample } from '../../native-free-core/protocol/codecs.generated.js'
 import { clusterVerdictOf } from '../cluster/verdict.js'
-import { countOf, latencyText, numberWord, percentText, roughSpanText, sizeText, timeText } from '../words.js'
+import {
+  capital,
+  countOf,
+  latencyText,
+  numberWord,
+  percentText,
+  roughSpanText,
+  sizeText,
+  spanText,
+  timeText,
+} from '../words.js'
 import { longWaitMs } from '../../native-free-core/transaction/transaction-list.js'
 
 const minuteMs = 60_000
@@ -17,6 +27,8 @@ const certificateWarningMs = 30 * dayMs
 /** Clients notice a main thread that is later than this. */
 const lateMs = 100
 const fullShare = 0.75
+/** From here on, a shard's gauge is red. */
+const busiestShare = 0.9
 /** A minute: what is over sooner needs nobody. */
 const leastSamples = 3
 
@@ -30,6 +42,8 @@ export interface BrokerState {
   readonly connections: number
   readonly maxConnections: number
   readonly cluster?: ClusterDocument
+  /** In a cluster they are among its problems too. */
+  readonly clockProblems?: readonly ClusterProblem[]
 }
 
 export interface Concern {
@@ -45,8 +59,16 @@ export interface Concern {
   readonly hasStopped?: boolean
 }
 
+/** Why there is no all-clear, although no group is known to need a look. */
+export type Doubt =
+  | { readonly why: 'waiting' | 'no right' }
+  | { readonly why: 'failed'; readonly detail: string }
+  /** A group is behind, but not far enough to need a look. */
+  | { readonly why: 'trailing'; readonly group: string; readonly behindMs: number }
+
 export interface Verdict {
   readonly sentence: string
+  readonly tone: '' | 'faint' | 'warn' | 'bad'
   /** "Two things need a look."; empty: none does. */
   readonly call: string
   readonly concerns: readonly Concern[]
@@ -61,34 +83,54 @@ export function diskFullInMs(samples: readonly HistorySample[]): number {
   return filledBytes <= 0 ? Infinity : (last.diskFreeBytes * (last.timeMs - first.timeMs)) / filledBytes
 }
 
-/**
- * `samples`: of the last hour, the oldest first. `groups`: those that are late or have stopped.
- */
+type Headline = Pick<Verdict, 'sentence' | 'tone'>
+
+/** `samples`: of the last hour, the oldest first. `groups`: those that are late or have stopped. */
 export function verdictOf(
   samples: readonly HistorySample[],
   state: BrokerState | undefined,
-  groups: readonly Concern[],
+  groups: readonly Concern[] | Doubt,
   nowMs: number,
 ): Verdict {
-  const concerns = [...stateConcerns(state, nowMs), ...groups, ...sampleConcerns(samples)]
+  const [late, doubt] = 'why' in groups ? [[], groups] : [groups, undefined]
+  const unchecked = doubt?.why === 'failed' ? [{ ...uncheckedGroups, detail: doubt.detail }] : []
+  const concerns = [...stateConcerns(state, nowMs), ...late, ...unchecked, ...sampleConcerns(samples)]
   const call = concerns.length === 0 ? '' : `${numberWord(concerns.length)} ${looks(concerns.length)}`
-  if (state?.problem) return { sentence: 'The broker is not ready.', call, concerns }
-  const trouble = state?.cluster && clusterVerdictOf(state.cluster).trouble
-  if (trouble) return { sentence: trouble, call, concerns }
-  if (isHeldUp(state)) return { sentence: 'Readers wait for an open transaction.', call, concerns }
+  const troubles = troublesOf(state, late)
+  const worst = troubles.find(({ tone }) => tone === 'bad') ?? troubles[0]
+  return { ...(worst ?? calmOf(samples, doubt)), call, concerns }
+}
+
+const uncheckedGroups = { name: 'Groups', href: '/groups', fact: 'Their lag is not known', sinceMs: 0 }
+
+function troublesOf(state: BrokerState | undefined, groups: readonly Concern[]): Headline[] {
+  const found: Headline[] = []
+  const cluster = state?.cluster && clusterVerdictOf(state.cluster)
+  if (cluster?.trouble) found.push({ sentence: cluster.trouble, tone: cluster.tone })
+  if (state?.problem) found.push({ sentence: 'The broker is not ready.', tone: 'bad' })
+  if (isHeldUp(state)) found.push({ sentence: 'Readers wait for an open transaction.', tone: 'warn' })
   const stopped = groups.filter(({ hasStopped }) => hasStopped)
   if (stopped.length > 0) {
     const who = stopped.length === 1 ? `${stopped[0]!.name} has` : `${numberWord(stopped.length)} groups have`
-    return { sentence: `${who} stopped at a record that fails.`, call, concerns }
+    found.push({ sentence: `${who} stopped at a record that fails.`, tone: 'bad' })
   }
-  const [group] = groups
-  if (group !== undefined) {
-    const sentence =
-      groups.length === 1 ? `${group.name} is behind.` : `${numberWord(groups.length)} groups are behind.`
-    return { sentence, call, concerns }
+  if (groups.length > 0) {
+    const who = groups.length === 1 ? `${groups[0]!.name} is` : `${numberWord(groups.length)} groups are`
+    found.push({ sentence: `${who} behind.`, tone: 'warn' })
+  }
+  return found
+}
+
+/** An all-clear needs a look at the groups. */
+function calmOf(samples: readonly HistorySample[], doubt: Doubt | undefined): Headline {
+  if (doubt?.why === 'waiting') return { sentence: 'Looking at the groups …', tone: 'faint' }
+  if (doubt?.why === 'failed') return { sentence: 'The groups can’t be checked.', tone: 'warn' }
+  if (doubt?.why === 'trailing') {
+    return { sentence: `${doubt.group} is ${spanText(doubt.behindMs)} behind.`, tone: '' }
   }
   const isQuiet = samples.every(({ writtenPerS, readPerS }) => writtenPerS <= 0 && readPerS <= 0)
-  return { sentence: isQuiet ? 'All is quiet.' : 'Everything flows.', call, concerns }
+  if (doubt === undefined) return { sentence: isQuiet ? 'All is quiet.' : 'Everything flows.', tone: '' }
+  return { sentence: `${isQuiet ? 'No records flow' : 'Records flow'}. Your token sees no groups.`, tone: '' }
 }
 
 const isHeldUp = (state: BrokerState | undefined) => (state?.transactionWaitMs ?? 0) > longWaitMs
@@ -103,9 +145,11 @@ function stateConcerns(state: BrokerState | undefined, nowMs: number): Concern[]
   const concerns: Concern[] = []
   const add = (name: string, fact: string, detail: string, href = '') =>
     concerns.push({ name, href, fact, detail, sinceMs: 0 })
-  if (problem) add('Broker', problem.message, problem.remedy)
+  if (problem) add('Broker', capital(problem.message), problem.remedy)
   const worst = state.cluster?.problems[0]
   if (worst && worst.severity !== 'note') add('Cluster', worst.what, worst.remedy, '/cluster')
+  const clock = state.cluster === undefined ? state.clockProblems?.[0] : undefined
+  if (clock !== undefined) add('Clock', clock.what, clock.remedy)
   if (damagedSegments > 0) {
     add('Storage', countOf(damagedSegments, 'damaged segment'), 'Their records can’t be read; the log names the files')
   }
@@ -150,8 +194,10 @@ function sampleConcerns(samples: readonly HistorySample[]): Concern[] {
   }
   add('Main thread', `${latencyText(last.lateP99Ms)} late`, 'All clients wait so much longer', isLate)
   add('Request rings', `${percentText(last.ringShare)} full`, 'Shards are slower than what comes', isRingFull)
+  add('Shards', 'One is busy all the time', 'Writes wait for it; more partitions spread them out', isShardBusy)
   return concerns
 }
 
+const isShardBusy = ({ shards }: HistorySample) => shards.some(({ busyShare }) => busyShare > busiestShare)
 const isLate = ({ lateP99Ms }: HistorySample) => lateP99Ms > lateMs
 const isRingFull = ({ ringShare }: HistorySample) => ringShare > fullShare

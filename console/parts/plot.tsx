@@ -1,18 +1,18 @@
 /**
- * Charts of the last hour: the same moment is at the same place in all of them, and one line goes through all.
+ * Charts of the history: all cover the same time, and a line in each marks the moment under the pointer.
  * Runs on: browsers. Touches: nothing.
  */
 import type { ComponentChildren } from 'preact'
-import { extentOf, linePath, seriesOf } from '../store/charts.js'
+import { extentOf, linePath, roundScale, seriesOf } from '../store/charts.js'
 import { type Series, slotMs } from '../store/figures.js'
-import { cursorMs, hourMs, nowMs } from '../frame/clock.js'
-import { none, timeText } from '../words.js'
+import { cursorMs, nowMs, spanMs, spanName } from '../frame/clock.js'
+import { none, roughSpanText, timeText } from '../words.js'
 
-export const lastHour = () => ({ fromMs: nowMs.value - hourMs, toMs: nowMs.value })
+export const shownRange = () => ({ fromMs: nowMs.value - spanMs.value, toMs: nowMs.value })
 
 /** Where a moment is, in percent of the width. */
 export function placeOf(timeMs: number): string {
-  return `${((1 - (nowMs.value - timeMs) / hourMs) * 100).toFixed(2)}%`
+  return `${((1 - (nowMs.value - timeMs) / spanMs.value) * 100).toFixed(2)}%`
 }
 
 /** Stretched over its element; lines keep their width. */
@@ -24,12 +24,12 @@ export function Canvas({ children }: { children: ComponentChildren }) {
   )
 }
 
-const cursorStepMs = 10_000
+const cursorStepMs = 2000
 
 function seek(event: PointerEvent & { readonly currentTarget: Element }): void {
   const { left, width } = event.currentTarget.getBoundingClientRect()
   const share = Math.min(1, Math.max(0, (event.clientX - left) / width))
-  cursorMs.value = Math.round((nowMs.peek() - hourMs * (1 - share)) / cursorStepMs) * cursorStepMs
+  cursorMs.value = Math.round((nowMs.peek() - spanMs.peek() * (1 - share)) / cursorStepMs) * cursorStepMs
 }
 
 function leave(): void {
@@ -54,7 +54,7 @@ function stepWithKeys(event: KeyboardEvent): void {
   if (stepMs === undefined) return
   event.preventDefault()
   const timeMs = (cursorMs.value || nowMs.value) + stepMs
-  cursorMs.value = timeMs >= nowMs.value ? 0 : Math.max(timeMs, nowMs.value - hourMs)
+  cursorMs.value = timeMs >= nowMs.value ? 0 : Math.max(timeMs, nowMs.value - spanMs.value)
 }
 
 /** What makes a plot the one that takes the focus: the others follow it. */
@@ -62,7 +62,7 @@ const sliderProps = () =>
   ({
     role: 'slider',
     tabIndex: 0,
-    'aria-valuemin': -hourMs / 1000,
+    'aria-valuemin': -Math.ceil(spanMs.value / 1000),
     'aria-valuemax': 0,
     'aria-valuenow': cursorMs.value > 0 ? Math.round((cursorMs.value - nowMs.value) / 1000) : 0,
     'aria-valuetext': cursorMs.value > 0 ? timeText(cursorMs.value) : 'now',
@@ -94,76 +94,55 @@ export function HourPlot({ label, isSlider = false, children }: HourPlotProps) {
   )
 }
 
-export interface StripProps {
+export interface PanelProps {
   readonly label: string
   /** Its name on /metrics. */
   readonly metric: string
   readonly value: number
   readonly series: Series
   readonly words: (value: number) => string
-  /** A second line below the value, such as the median. */
+  /** The words for the round value at the top of the axis. */
+  readonly top: (value: number) => string
+  /** Beside the value, such as the median. */
   readonly note?: string
-  /** Drawn as an area below the line. */
+  /** Drawn as an area below the line. Absent: the series itself. */
   readonly area?: Series
-  /** A level is drawn between its lowest and its highest value; all else from 0. */
-  readonly isLevel?: boolean
+  readonly tone?: 'written' | 'read'
   /** The scale reaches at least so far: less is no news. */
   readonly leastHigh?: number
-  readonly isTinted?: boolean
 }
 
-/** One row of the overview: what, how much, its last hour, its highest. */
-export function Strip({
-  label,
-  metric,
-  value,
-  series,
-  words,
-  note,
-  area,
-  isLevel = false,
-  isTinted = false,
-  leastHigh = 0,
-}: StripProps) {
-  const range = lastHour()
-  const extent = extentOf(series, range, slotMs)
-  const { low, high } = extent ?? { low: 0, high: 1 }
-  const scale = isLevel
-    ? { low: low - (high - low) * 0.2 - 0.5, high: high + (high - low) * 0.1 + 0.5 }
-    : { low: 0, high: Math.max(leastHigh, high * 1.08) || 1 }
+/** A small chart: what it shows and how much that is now, right above its line. */
+export function Panel({ label, metric, value, series, words, top, note, area, tone, leastHigh = 0 }: PanelProps) {
+  const range = shownRange()
+  const scale = { low: 0, high: roundScale(Math.max(leastHigh, extentOf(series, range, slotMs)?.high ?? 0)) }
   return (
-    <div class={`strip ${isTinted ? 'tinted' : ''}`}>
-      <h2 title={metric}>{label}</h2>
+    <div class="panel">
+      <h2 title={metric} class={tone}>
+        {label}
+      </h2>
       <output class="value" aria-live="off">
         {Number.isNaN(value) ? none : words(value)}
-        {note !== undefined && <span class="faint">{note}</span>}
+        <span class="faint">{note}</span>
       </output>
-      <HourPlot label={`${label}, last hour`}>
+      <HourPlot label={`${label}, ${spanName.value.toLowerCase()}`}>
+        <span class="top-value">{top(scale.high)}</span>
         <Canvas>
-          {area !== undefined && <path class="area" d={linePath(area, range, slotMs, scale, true)} />}
-          <path class="line" d={linePath(series, range, slotMs, scale)} />
+          <g class={tone}>
+            <path class="area" d={linePath(area ?? series, range, slotMs, scale, true)} />
+            <path class="line" d={linePath(series, range, slotMs, scale)} />
+          </g>
         </Canvas>
       </HourPlot>
-      <p class="peak">
-        {extent !== undefined &&
-          (isLevel ? (
-            low === high ? (
-              ''
-            ) : (
-              `${words(low)} to ${words(high)}`
-            )
-          ) : (
-            <>
-              up to {words(high)}
-              <span class="faint">, {timeText(extent.highMs, 'm')}</span>
-            </>
-          ))}
+      <p class="ends" aria-hidden="true">
+        <span>{roughSpanText(spanMs.value)} ago</span>
+        <span>now</span>
       </p>
     </div>
   )
 }
 
-/** A small line of the last hour, in a row of a table. */
+/** A small line over time, in a row of a table. */
 export function Spark({ points, kind = 'written' }: { points: readonly number[]; kind?: string }) {
   if (points.length === 0) return <span class="spark" />
   // Its own hour: it is as new as the answer that brought it.

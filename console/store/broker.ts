@@ -9,6 +9,7 @@ import {
   type ConnectionFramesPush,
   type DescribeConnectionResponse,
   type DescribeSessionResponse,
+  type GetBrokerFiguresResponse,
   type GetHistoryResponse,
   type GroupLagResponse,
   type GroupLagsRequest,
@@ -36,6 +37,7 @@ import {
   readConnectionFramesPush,
   readDescribeConnectionResponse,
   readDescribeSessionResponse,
+  readGetBrokerFiguresResponse,
   readGetHistoryResponse,
   readListConnectionsResponse,
   readListTopicsResponse,
@@ -51,6 +53,7 @@ import type { Client } from '../../src/client/exports.js'
 import type { ConnectionUser } from '../../src/client/connection.js'
 import { fetchOffsets } from '../../src/client/processing/group-calls.js'
 import { stopReasonOf } from '../../src/client/processing/offset-metadata.js'
+import { hourMs, spanAt } from './span.js'
 
 /** What only reads is sent again after a lost connection. */
 export function ask<Response>(
@@ -231,6 +234,10 @@ export function getHistory(client: Client, sinceMs: number, signal: AbortSignal)
   )
 }
 
+export function getBrokerFigures(client: Client, signal: AbortSignal): Promise<GetBrokerFiguresResponse> {
+  return ask(client, Api.GetBrokerFigures, () => {}, readGetBrokerFiguresResponse, signal)
+}
+
 export const topicSorts = ['name', 'written', 'read', 'size', 'records', 'partitions', 'expires'] as const
 export type TopicSort = (typeof topicSorts)[number]
 
@@ -241,16 +248,12 @@ export interface TopicQuery {
   readonly limit: number
 }
 
-/** Of the small lines. */
-const pointsOfHour = 60
-
-export function listTopics(client: Client, query: TopicQuery, signal: AbortSignal): Promise<ListTopicsResponse> {
-  const request = { ...query, internal: false, points: pointsOfHour }
-  return ask(
-    client,
-    Api.ListTopics,
-    (writer) => writeListTopicsRequest(writer, request),
-    readListTopicsResponse,
-    signal,
-  )
+/** The points of the small lines cover the same time as the tape: one for each sample, and later for each minute. */
+export async function listTopics(client: Client, query: TopicQuery, signal: AbortSignal): Promise<ListTopicsResponse> {
+  const share = spanAt(Date.now()) / hourMs
+  const request = { ...query, internal: false, points: share < 1 / 3 ? 180 : 60 }
+  const write = (writer: ByteWriter) => writeListTopicsRequest(writer, request)
+  const list = await ask(client, Api.ListTopics, write, readListTopicsResponse, signal)
+  const shown = Math.round(request.points * share)
+  return { ...list, items: list.items.map((item) => ({ ...item, writtenPoints: item.writtenPoints.slice(-shown) })) }
 }

@@ -128,3 +128,20 @@ export function seriesOf(points: readonly number[], { fromMs, toMs }: TimeRange)
   const partMs = (toMs - fromMs) / points.length
   return (timeMs) => points[Math.min(points.length - 1, Math.floor((timeMs - fromMs) / partMs))] ?? Number.NaN
 }
+
+const secondMs = 1000
+const [minuteMs, hourMs, dayMs] = [60 * secondMs, 3600 * secondMs, 86_400 * secondMs]
+const roundSpansMs = [
+  ...[2, 4, 10, 20, 40].map((count) => count * secondMs),
+  ...[1, 2, 4, 6, 10, 20, 30, 40].map((count) => count * minuteMs),
+  ...[1, 2, 4, 6, 12].map((count) => count * hourMs),
+  dayMs,
+]
+
+/** The top of an axis: the next round value whose half is round too. `ms`: a span, which people read in m and h. */
+export function roundScale(high: number, unit: 'count' | 'ms' = 'count'): number {
+  if (unit === 'ms') return roundSpansMs.find((ms) => ms >= high) ?? roundScale(high / dayMs) * dayMs
+  if (!(high > 0)) return 1
+  const power = 10 ** Math.floor(Math.log10(high))
+  return [1, 2, 4, 6, 8, 10].find((digit) => digit * power >= high)! * power
+}

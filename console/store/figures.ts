@@ -1,5 +1,5 @@
 /**
- * The last hour of the broker's figures, for the tape and the strips: a value for each 20 s, and the newest one.
+ * The last hour of the broker's figures, for the tape and the charts: a value for each 20 s, and the newest one.
  * Runs on: browsers. Touches: nothing by itself; is given what the broker answers.
  */
 import type { HistorySample } from '../../native-free-core/protocol/codecs.generated.js'
@@ -13,20 +13,21 @@ export const slotMs = 20_000
 /** Two hours: a page that is paused goes on showing the hour before. */
 const slotCount = 361
 
+/** The slot that a sample covers most of. It ends about when the slot does, a little earlier or later. */
+export function slotOf(endMs: number): number {
+  return Math.round(endMs / slotMs) - 1
+}
+
 export class Figures {
   private readonly slots = new Map<number, HistorySample>()
   /** The slot that has not ended, and how many readings it is made of. */
   private newSlot = 0
   private newCount = 0
 
-  /** The slot of a sample: it ended shortly after the slot did, or is still growing. */
   add(sample: HistorySample): void {
-    const slot = Math.floor((sample.timeMs - 1) / slotMs)
+    const slot = slotOf(sample.timeMs)
     this.slots.set(slot, sample)
-    for (const old of this.slots.keys()) {
-      if (old > slot - slotCount) break
-      this.slots.delete(old)
-    }
+    for (const old of this.slots.keys()) if (old <= slot - slotCount) this.slots.delete(old)
   }
 
   /** The newest figures, until the broker has a whole sample of that time. */
@@ -70,6 +71,8 @@ function merged(before: HistorySample, now: HistorySample, count: number): Histo
     ...now,
     writtenPerS: mean(before.writtenPerS, now.writtenPerS),
     readPerS: mean(before.readPerS, now.readPerS),
+    writtenBytesPerS: mean(before.writtenBytesPerS, now.writtenBytesPerS),
+    readBytesPerS: mean(before.readBytesPerS, now.readBytesPerS),
     produceP99Ms: Math.max(before.produceP99Ms, now.produceP99Ms),
     commitP99Ms: Math.max(before.commitP99Ms, now.commitP99Ms),
     lateP99Ms: Math.max(before.lateP99Ms, now.lateP99Ms),

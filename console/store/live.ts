@@ -13,6 +13,7 @@ import type {
 } from '../../native-free-core/protocol/codecs.generated.js'
 import { getHistory } from './broker.js'
 import { type Figure, Figures } from './figures.js'
+import { historyFromMs } from './span.js'
 
 const askMs = 1000
 /** After an answer that did not come. */
@@ -20,6 +21,8 @@ const retryMs = 3000
 /** The clocks of broker and browser are taken as they were until they differ by so much more. */
 const mostDriftMs = 2000
 const mostEvents = 200
+/** Of so many questions, one asks for the whole hour. */
+const wholeEvery = 60
 
 /** Times in it are of this browser's clock. */
 export const figures = new Figures()
@@ -59,6 +62,7 @@ function take({ isWhole, now, samples, events: happened }: GetHistoryResponse): 
   const here = <Timed extends { readonly timeMs: number }>(one: Timed) => ({ ...one, timeMs: one.timeMs + skew })
   for (const sample of samples) {
     figures.add(here(sample))
+    historyFromMs.value = Math.min(historyFromMs.peek(), here(sample).timeMs - sample.spanMs)
     sinceMs = Math.max(sinceMs, sample.timeMs)
   }
   figures.addNow(here(now))
@@ -77,6 +81,7 @@ function addEvents(happened: readonly HistoryEvent[]): void {
 
 function forget(): void {
   figures.clear()
+  historyFromMs.value = Infinity
   sinceMs = 0
   skewMs = undefined
   events.value = []
@@ -95,11 +100,13 @@ export function watchHistory(): void {
 }
 
 async function askAgain(current: Client, signal: AbortSignal): Promise<void> {
+  let round = 0
   while (!signal.aborted) {
     let waitMs = askMs
     if (!document.hidden) {
       try {
-        take(await getHistory(current, sinceMs, signal))
+        // A broker that has just started gets its past from another one, maybe after our first question.
+        take(await getHistory(current, round++ % wholeEvery === 0 ? 0 : sinceMs, signal))
       } catch {
         // A lost connection has a line of its own.
         waitMs = retryMs

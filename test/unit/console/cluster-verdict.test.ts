@@ -21,6 +21,18 @@ describe('the verdict on a cluster', () => {
     )
   })
 
+  it('names a broken link, a wrong clock, and a broker that is cut off', () => {
+    const calm = clusterWithout()
+    const troubleOf = (changes: Partial<typeof calm>) => clusterVerdictOf({ ...calm, ...changes }).trouble
+    expect(troubleOf({ brokenLinks: [{ from: 2, to: 0, fault: 'unreachable', via: 1 }] })).to.equal(
+      'The link between brokers 0 and 2 is broken.',
+    )
+    expect(troubleOf({ brokers: [{ ...calm.brokers[1]!, clockAheadMs: 60_000 }] })).to.equal(
+      'The clock of broker 1 is wrong.',
+    )
+    expect(troubleOf({ isCutOff: true })).to.equal('This broker is cut off from its cluster.')
+  })
+
   it('offers no comfort when a partition outside the sets is down', () => {
     const problems = [{ severity: 'critical', what: 'The only copy is down.', remedy: '' }] as const
     expect(clusterVerdictOf({ ...clusterWithout(2), problems })).to.include({ tone: 'bad', comfort: '' })

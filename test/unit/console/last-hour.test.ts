@@ -3,10 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type BrokerState, diskFullInMs, verdictOf } from '../../../console/overview/verdict.js'
-import { barScale, barsPath, extentOf, linePath } from '../../../console/store/charts.js'
+import { type BrokerState, diskFullInMs, type Doubt, verdictOf } from '../../../console/overview/verdict.js'
+import { barScale, barsPath, extentOf, linePath, roundScale } from '../../../console/store/charts.js'
 import { Figures, slotMs } from '../../../console/store/figures.js'
 import type { HistorySample } from '../../../native-free-core/protocol/codecs.generated.js'
+import { clusterWithout } from '../../support/cluster-documents.js'
 
 const startMs = 1_800_000_000_000
 
@@ -53,6 +54,12 @@ describe('Figures', () => {
     expect(figures.at('commitP99Ms', startMs + 2 * slotMs)).to.deep.equal(Number.NaN)
   })
 
+  it('puts a sample that ends a little late into the time that it covers', () => {
+    const figures = new Figures()
+    figures.add(sampleOf(0, { timeMs: startMs + slotMs + 7, connections: 7 }))
+    expect(figures.at('connections', startMs + 1)).to.equal(7)
+  })
+
   it('has the mean rate and the highest latency of a time that is not over, until the broker has counted it', () => {
     const figures = new Figures()
     const timeMs = startMs + 5000
@@ -76,6 +83,11 @@ describe('charts of the last hour', () => {
     expect(linePath(series, range, 20, { low: 0, high: 100 }, true)).to.match(/^M100.*V100H100\.0ZM700.*V100H700\.0Z$/)
     expect(extentOf(series, range, 20)).to.deep.equal({ low: 10, high: 100, highMs: 100 })
     expect(extentOf(() => Number.NaN, range, 20)).to.equal(undefined)
+  })
+
+  it('end their axes at round values', () => {
+    expect([0, 3, 101, 7100].map((high) => roundScale(high))).to.deep.equal([1, 4, 200, 8000])
+    expect([900, 370_000, 30 * 3_600_000].map((ms) => roundScale(ms, 'ms'))).to.deep.equal([2000, 600_000, 172_800_000])
   })
 
   it('draw no bar for nothing, and a visible one for little', () => {
@@ -110,7 +122,12 @@ describe('the verdict', () => {
   const nowMs = startMs + 180 * slotMs
 
   it('has nothing to say when all is well', () => {
-    expect(verdictOf(hour(), state, [], nowMs)).to.deep.equal({ sentence: 'Everything flows.', call: '', concerns: [] })
+    expect(verdictOf(hour(), state, [], nowMs)).to.deep.equal({
+      sentence: 'Everything flows.',
+      tone: '',
+      call: '',
+      concerns: [],
+    })
     const quiet = hour(() => ({ writtenPerS: 0 }))
     expect(verdictOf(quiet, state, [], nowMs).sentence).to.equal('All is quiet.')
   })
@@ -120,6 +137,26 @@ describe('the verdict', () => {
     const { sentence, call } = verdictOf(hour(), state, [groupOf('invoicing')], nowMs)
     expect(`${sentence} ${call}`).to.equal('invoicing is behind. One thing needs a look.')
     expect(verdictOf(hour(), state, [groupOf('a'), groupOf('b')], nowMs).sentence).to.equal('Two groups are behind.')
+  })
+
+  it('gives no all-clear while the groups have not been looked at, or can not be', () => {
+    const sentenceOf = (doubt: Doubt) => verdictOf(hour(), state, doubt, nowMs).sentence.replaceAll('\u202f', ' ')
+    expect(sentenceOf({ why: 'waiting' })).to.equal('Looking at the groups …')
+    expect(sentenceOf({ why: 'no right' })).to.equal('Records flow. Your token sees no groups.')
+    expect(sentenceOf({ why: 'failed', detail: 'no coordinator' })).to.equal('The groups can’t be checked.')
+    expect(sentenceOf({ why: 'trailing', group: 'shipping', behindMs: 110_000 })).to.equal(
+      'shipping is 1 m 50 s behind.',
+    )
+  })
+
+  it('begins with the worst trouble, in its colour', () => {
+    const withoutOne = { ...state, cluster: clusterWithout(2) }
+    const stopped = { name: 'billing', href: '', fact: '', detail: '', sinceMs: 0, hasStopped: true }
+    expect(verdictOf(hour(), withoutOne, [], nowMs)).to.include({ sentence: 'Broker 2 is down.', tone: 'warn' })
+    expect(verdictOf(hour(), withoutOne, [stopped], nowMs)).to.include({
+      sentence: 'billing has stopped at a record that fails.',
+      tone: 'bad',
+    })
   })
 
   it('does not say that everything flows while a transaction holds up readers', () => {

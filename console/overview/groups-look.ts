@@ -1,0 +1,66 @@
+/**
+ * The Overview's look at the groups: those that are furthest behind, and those that need a look.
+ * Runs on: browsers. Touches: the broker.
+ */
+import { aliasOf } from '../../native-free-core/text/name-alias.js'
+import type { Client } from '../../src/client/browser.js'
+import { hrefOf } from '../frame/address.js'
+import { lagSentence } from '../groups/lag.js'
+import { type GroupRow, type GroupRows, lookAtAll, lookForLate } from '../groups/watch.js'
+import type { Answer } from '../store/answer.js'
+import { groupLags } from '../store/broker.js'
+import { countOf } from '../words.js'
+import type { Concern, Doubt } from './verdict.js'
+
+export interface GroupsLook extends GroupRows {
+  readonly late: readonly GroupRow[]
+  /** False: the broker is still measuring some of them. */
+  readonly isWhole: boolean
+  readonly timeMs: number
+}
+
+export const lookEveryMs = 5000
+/** A look that is older no longer supports an all-clear. */
+const staleMs = 10_000 + lookEveryMs
+/** More than the time between two commits of a group that keeps up. */
+const trailingMs = 30_000
+
+export async function lookAtGroups(client: Client, signal: AbortSignal): Promise<GroupsLook> {
+  const found = await lookAtAll(client, '', signal)
+  if (!found.hasMore && found.rows.every(({ topics }) => topics !== undefined)) {
+    const late = found.rows.filter((row) => row.memberCount > 0 && (row.stopped.length > 0 || row.track.needsLook))
+    return { ...found, late, isWhole: true, timeMs: Date.now() }
+  }
+  const { isWhole } = await groupLags(client, { prefix: '', limit: 1 }, signal)
+  return { ...found, late: await lookForLate(client, signal), isWhole, timeMs: Date.now() }
+}
+
+/** `shownSinceMs`: when the page began to wait for a look. */
+export function groupConcernsOf(
+  { value, error }: Answer<GroupsLook | undefined>,
+  shownSinceMs: number,
+  nowMs: number,
+): readonly Concern[] | Doubt {
+  if (error !== undefined) return { why: 'failed', detail: error.message }
+  if (nowMs - Math.max(shownSinceMs, value?.timeMs ?? 0) > staleMs) {
+    return { why: 'failed', detail: 'Their coordinators don’t answer' }
+  }
+  if (value === undefined || (!value.isWhole && value.late.length === 0)) return { why: 'waiting' }
+  const [worst] = value.rows
+  const behindMs = worst !== undefined && worst.memberCount > 0 ? (worst.track.last?.behindMs ?? 0) : 0
+  if (value.late.length > 0 || behindMs < trailingMs) return value.late.map(concernOf)
+  return { why: 'trailing', group: aliasOf(worst!.group), behindMs }
+}
+
+function concernOf({ group: name, track, memberCount, stopped }: GroupRow): Concern {
+  const group = aliasOf(name)
+  const href = hrefOf(['groups', group])
+  if (stopped.length > 0) {
+    const fact = `${countOf(stopped.length, 'partition')} stopped`
+    return { name: group, href, fact, detail: stopped[0]!.reason, sinceMs: 0, hasStopped: true }
+  }
+  const [who, is, has] = memberCount === 1 ? ['member', 'is', 'has'] : [`${memberCount} members`, 'are', 'have']
+  const isGrowing = track.trend?.direction === 'growing'
+  const detail = `Its ${who} ${isGrowing ? `${is} slower than what comes` : `${has} not caught up`}`
+  return { name: group, href, fact: lagSentence(track, memberCount).text, detail, sinceMs: 0 }
+}

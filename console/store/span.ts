@@ -1,0 +1,15 @@
+/**
+ * How much time the tape and the charts cover: five minutes at first, then all that the history has, up to an hour.
+ * Runs on: browsers. Touches: nothing.
+ */
+import { signal } from '@preact/signals'
+
+export const hourMs = 3_600_000
+const leastSpanMs = 300_000
+
+/** Where the history begins. Infinite: not known yet. */
+export const historyFromMs = signal(Infinity)
+
+export function spanAt(nowMs: number): number {
+  return Math.min(hourMs, Math.max(leastSpanMs, nowMs - historyFromMs.value))
+}
