@@ -46,6 +46,11 @@ export function groupConcernsOf(
     return { why: 'failed', detail: 'Their coordinators don’t answer' }
   }
   if (value === undefined || (!value.isWhole && value.late.length === 0)) return { why: 'waiting' }
+  const unknown = value.rows.find(({ unreachable }) => unreachable > 0)
+  if (unknown !== undefined && value.late.length === 0) {
+    const detail = `${countOf(unknown.unreachable, 'partition')} of ${aliasOf(unknown.group)} can’t be reached`
+    return { why: 'failed', detail }
+  }
   const [worst] = value.rows
   const behindMs = worst !== undefined && worst.memberCount > 0 ? (worst.track.last?.behindMs ?? 0) : 0
   if (value.late.length > 0 || behindMs < trailingMs) return value.late.map(concernOf)

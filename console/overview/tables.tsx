@@ -33,15 +33,15 @@ export function Groups({ look, hasFailed }: { look: GroupsLook | undefined; hasF
         <Table
           label="Groups"
           columns={[['Group'], ['How far behind', 'words grow'], ['Records', 'num'], ['Members', 'num low']]}
-          rows={rows.slice(0, mostGroups).map(({ group, track, memberCount, stopped }) => [
+          rows={rows.slice(0, mostGroups).map(({ group, track, memberCount, stopped, unreachable }) => [
             <a key="" class="name" href={hrefOf(['groups', aliasOf(group)])}>
               {aliasOf(group)}
             </a>,
             <span key="">
               {stopped.length > 0 && <span class="lag bad">{countOf(stopped.length, 'partition')} stopped, </span>}
-              <Lag track={track} memberCount={memberCount} />
+              <Lag track={track} memberCount={memberCount} unreachable={unreachable} />
             </span>,
-            track.last === undefined ? none : exactText(track.last.behindRecords),
+            track.last === undefined || unreachable > 0 ? none : exactText(track.last.behindRecords),
             memberCount === 0 ? 'none' : exactText(memberCount),
           ])}
         />

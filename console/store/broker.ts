@@ -32,20 +32,17 @@ import {
   writeGroupLagRequest,
   writeGroupLagsRequest,
   writeListGroupsRequest,
-  type ListConnectionsResponse,
   type ListTopicsResponse,
   readConnectionFramesPush,
   readDescribeConnectionResponse,
   readDescribeSessionResponse,
   readGetBrokerFiguresResponse,
   readGetHistoryResponse,
-  readListConnectionsResponse,
   readListTopicsResponse,
   writeAttachConnectionRequest,
   writeCloseConnectionRequest,
   writeDescribeConnectionRequest,
   writeGetHistoryRequest,
-  writeListConnectionsRequest,
   writeListTopicsRequest,
 } from '../../native-free-core/protocol/codecs.generated.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
@@ -64,22 +61,6 @@ export function ask<Response>(
   signal?: AbortSignal,
 ): Promise<Response> {
   return client.connection.request({ api, write, read, isRepeatable: true }, { signal })
-}
-
-export interface ConnectionQuery {
-  readonly query: string
-  readonly onlySlow: boolean
-  readonly skip: number
-  readonly limit: number
-}
-
-export function listConnections(
-  client: Client,
-  query: ConnectionQuery,
-  signal: AbortSignal,
-): Promise<ListConnectionsResponse> {
-  const write = (writer: ByteWriter) => writeListConnectionsRequest(writer, query)
-  return ask(client, Api.ListConnections, write, readListConnectionsResponse, signal)
 }
 
 export function describeConnection(
