@@ -194,9 +194,10 @@ const consolePage = {
   platform: 'browser',
   target: 'es2022',
   loader: { '.html': 'copy' },
-  // The console stays with its broker, and never loads these parts of the client.
+  // The console stays with its broker and joins no group, so it never loads these parts of the client.
   external: [
     './src/client/cluster/cluster.ts',
+    './src/client/processing/index.ts',
     './src/client/streams/streams.ts',
     './src/client/transactions/transactions.ts',
   ],
