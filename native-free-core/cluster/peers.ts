@@ -25,7 +25,7 @@ export interface PeerLink {
   readonly via?: number | undefined
 }
 
-/** Messages are JSON, arrive in order, and may be lost. */
+/** Messages are JSON, and may be lost. They arrive in order, except when a link changes its route. */
 export interface Peers {
   links(): readonly PeerLink[]
   onLink(listener: (link: PeerLink) => void): void

@@ -986,10 +986,22 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       test: 'cluster/peer-links.test.ts > closes a connection that never proves anything',
     },
     {
-      what: 'Admitted connections of one other broker',
+      what: 'Admitted connections of one other broker, directly or through one third broker',
       limit: `${peerLimits.connectionsPerBroker}, a quarter for each kind of traffic`,
       effect: 'The broker closes the oldest of that kind.',
       test: 'unit/peer/connection.test.ts > gives way to newer ones',
+    },
+    {
+      what: 'Connections that a broker passes on between two others',
+      limit: `${peerLimits.relayedConnections}; a broken link takes eight`,
+      effect: 'The broker refuses further ones, and their brokers try another.',
+      test: 'unit/peer/connection.test.ts > passes only so many connections on',
+    },
+    {
+      what: 'Bytes that wait in each direction of such a connection',
+      limit: `about ${bytes(peerLimits.relayQueueBytes)}, and as many in the write under way`,
+      effect: 'The broker stops reading from the sender.',
+      test: 'unit/peer/connection.test.ts > stops reading while the other end takes nothing',
     },
     {
       what: 'A frame from another broker',
