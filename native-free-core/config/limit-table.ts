@@ -4,6 +4,7 @@
  * To add a limit, add a row to the section it belongs to. Its `test` must reach the limit; test/tidy/limits.test.ts
  * checks that the test exists and that every setting named max... has a row.
  */
+import { maxOpenQuestions } from '../frontend/figures/other-brokers.js'
 import { mostCopiedOffsets } from '../log/copied-batch.js'
 import { defaultMaxDecompressedBytes, maxRecordHeaders } from '../log/record-batch.js'
 import { maxCommandBytes, maxPartitionsPerTopic } from '../metadata/metadata-command.js'
@@ -1051,6 +1052,12 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       limit: `about ${ms(peerLimits.answerMs)}`,
       effect: 'The broker answers with `REQUEST_TIMED_OUT`.',
       test: 'unit/forwarding/dispatcher.test.ts > gives up on a leader that never answers',
+    },
+    {
+      what: 'Unanswered questions for figures to one other broker',
+      limit: count(maxOpenQuestions),
+      effect: 'The console and `top` show that broker as missing from their totals and lists.',
+      test: 'unit/frontend/figures/totals.test.ts > limits the open questions to a broker',
     },
     {
       what: 'Connections of one other broker that get changes of groups from this one',
