@@ -51,6 +51,7 @@ const patient = [
   ['test:browser'],
   ['test:nodes', '--short'],
   ['test:cluster'],
+  ['test:hosts', '--short'],
   ['chaos:transactions', '--minutes', '0.4'],
   ['chaos:cluster-power', '--rounds', '2'],
   ['demo', '--seconds', '10', '--kill-every', '3', '--plain'],
