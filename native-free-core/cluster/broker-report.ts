@@ -1,5 +1,6 @@
 /**
- * What each broker sends to all others: four times a second, and at once when a leader changes or a move is ready.
+ * What each broker sends to all others: at once when a leader changes or a move is ready, four times a second while
+ * anything else changes, and otherwise once a second.
  * Runs on: main. Touches: nothing.
  */
 import { isCount, isFlag, isNumber, isText, listOf, maybe, objectOf } from './json-shape.js'

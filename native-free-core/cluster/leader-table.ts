@@ -11,6 +11,8 @@ export class LeaderTable implements Leaders {
   minority: Minority | undefined
   private leaders: readonly SetLeader[] = []
   private state: ClusterState | undefined
+  /** All that listeners may depend on. */
+  private summary = ''
   private readonly listeners: (() => void)[] = []
 
   of(setId: number): SetLeader {
@@ -32,10 +34,13 @@ export class LeaderTable implements Leaders {
 
   update(state: ClusterState): void {
     const leaders = state.cluster.sets.map((set) => state.leaderOf(set))
-    const hasChanged = leaders.some(({ brokerId, term }, setId) => {
-      const before = this.of(setId)
-      return brokerId !== before.brokerId || (brokerId >= 0 && term !== before.term)
-    })
+    const summary = [
+      state.image.version,
+      ...state.image.brokers.map(({ brokerId }) => state.isUp(brokerId)),
+      ...leaders.map(({ brokerId, term, inSync }) => `${brokerId} ${brokerId < 0 ? 0 : term} ${inSync.join(' ')}`),
+    ].join()
+    const hasChanged = summary !== this.summary
+    this.summary = summary
     this.leaders = leaders
     this.state = state
     if (hasChanged) for (const listener of this.listeners) listener()

@@ -24,6 +24,6 @@ export interface Leaders {
   of(setId: number): SetLeader
   /** Whether this broker hears from that one. */
   isUp(brokerId: number): boolean
-  /** Called as soon as any set has another leader, or none, and when `minority` changes. */
+  /** Called as soon as any set has another leader or `minority` changes, and soon after any other change. */
   onChange(listener: () => void): void
 }

@@ -9,7 +9,7 @@ import { Doorbell } from '../ring/doorbell.js'
 /** How long one turn may drain, and how long it may fan out. */
 const turnMs = 0.5
 /** A lost wake-up would be a bug; it costs this much, not for ever. Also keeps the process alive. */
-const watchdogIntervalMs = 100
+const watchdogIntervalMs = 1000
 /** When something waits for room in a ring: shards do not say that they made some. */
 const retryMs = 1
 

@@ -17,9 +17,11 @@ export const PeerFrameType = {
   bulk: 2,
   /** To shards, without payload: the broker's connection was reset, and a new one refused. */
   brokerDown: 3,
+  /** To shards, without payload: no sign of life has come from the broker. In place of the slot: for how many ms. */
+  brokerSilent: 4,
 } as const
 
-export const PeerFrame = { brokerAt: 0, slotAt: 4, payloadAt: 8 } as const
+export const PeerFrame = { brokerAt: 0, slotAt: 4, silentMsAt: 4, payloadAt: 8 } as const
 
 export const peerRingBytes = 16 << 20
 /** The largest batch, and the bounds of all partitions that a pull may name. */

@@ -81,6 +81,7 @@ export function raftIdOf(brokerId: number): number {
   return brokerId + 1
 }
 
+export const clusterHeartbeatTicks = 3
 const defaultProposalTicks = 50
 /** One append takes so much of the queue; the rest follows in the next round. */
 const maxAppendBytes = 256 * 1024
@@ -128,7 +129,7 @@ export class MetadataNode {
     this.raft = options.instance.createNode({
       id: options.raftId ?? raftIdOf(options.brokerId),
       electionTicks: options.electionTicks ?? 10,
-      heartbeatTicks: this.isInCluster ? 3 : 1,
+      heartbeatTicks: this.isInCluster ? clusterHeartbeatTicks : 1,
       stepDownOnRemoval: true,
       checkQuorum: true,
       preVote: true,
@@ -185,6 +186,11 @@ export class MetadataNode {
   /** An entry of the current leader's term is applied: everything that was committed before that term is. */
   get isCaughtUp(): boolean {
     return this.softState.leader !== 0 && this.appliedTerm === this.term
+  }
+
+  /** Those of this broker that have no answer yet. */
+  get hasProposals(): boolean {
+    return this.waiting.size > 0
   }
 
   status(): RaftStatus {

@@ -3,13 +3,13 @@
  * Runs on: shard worker. Touches: nothing.
  */
 import { brokerOfCopy } from '../cluster/cluster-image.js'
-import type { Standing } from './peer-message.js'
+import type { Quiesce, Standing } from './peer-message.js'
 
 /** A copy is in sync while it is less than this behind. */
 export const inSyncMs = 1000
 
 interface Follower {
-  standing: Standing | undefined
+  standing: Standing | Quiesce | undefined
   /** When the leader had nothing that this copy lacks now. */
   caughtUpMs: number
   hasCaughtUp: boolean
@@ -31,7 +31,7 @@ export class Followers {
     return follower
   }
 
-  note(raftId: number, standing: Standing, own: Standing, nowMs: number): void {
+  note(raftId: number, standing: Standing | Quiesce, own: Standing, nowMs: number): void {
     const follower = this.of(raftId, own.appliedIndex, nowMs)
     follower.standing = standing
     follower.behindRecords = Math.max(0, own.records - standing.records)
@@ -43,6 +43,20 @@ export class Followers {
 
   brokerDown(brokerId: number): void {
     for (const [raftId, follower] of this.byId) if (brokerOfCopy(raftId) === brokerId) follower.hasCaughtUp = false
+  }
+
+  /** Quiet copies report nothing, and count as level until then. */
+  extendTo(timeMs: number): void {
+    for (const follower of this.byId.values()) follower.caughtUpMs = timeMs
+  }
+
+  /** Takes back what `extendTo` has promised beyond this time. */
+  limitTo(timeMs: number): void {
+    for (const follower of this.byId.values()) follower.caughtUpMs = Math.min(follower.caughtUpMs, timeMs)
+  }
+
+  isLevel(raftId: number, leaderIndex: number, nowMs: number): boolean {
+    return this.isInSync(raftId, nowMs) && this.byId.get(raftId)!.standing!.appliedIndex === leaderIndex
   }
 
   isInSync(raftId: number, nowMs: number): boolean {

@@ -41,10 +41,26 @@ export class LeaderDuties {
 
   /** Hands over to a copy that claims the lead, or to any that accepts it if this one declines. */
   considerHandover(wish: Standing['wish'], nowMs: number): void {
-    if (this.handover !== undefined || nowMs < this.nextHandoverMs || wish === 'claims') return
-    const best = (theirs: Standing['wish']) => this.followers.bestWith(theirs, this.node.members.voters, nowMs)
-    const to = best('claims') ?? (wish === 'declines' ? best('accepts') : undefined)
+    if (this.handover !== undefined || nowMs < this.nextHandoverMs) return
+    const to = this.heirOf(wish, nowMs)
     if (to !== undefined) this.handover = { to, untilMs: nowMs + drainMs, isBegun: false }
+  }
+
+  private heirOf(wish: Standing['wish'], nowMs: number): number | undefined {
+    if (wish === 'claims') return undefined
+    const best = (theirs: Standing['wish']) => this.followers.bestWith(theirs, this.node.members.voters, nowMs)
+    return best('claims') ?? (wish === 'declines' ? best('accepts') : undefined)
+  }
+
+  get others(): number[] {
+    const { voters, learners } = this.node.members
+    return [...voters, ...learners].filter((id) => id !== this.log.raftId)
+  }
+
+  /** Every copy has applied everything, and the lead stays here. */
+  isDone(wish: Standing['wish'], nowMs: number): boolean {
+    if (this.isHandingOver || this.heirOf(wish, nowMs) !== undefined) return false
+    return this.others.every((id) => this.followers.isLevel(id, this.log.lastIndex, nowMs))
   }
 
   /** Raft begins only when all entries are agreed, so that no producer is left in doubt. */
@@ -91,7 +107,7 @@ export class LeaderDuties {
       // Of a voter that has been silent since the election, only what was written since is known to be missing.
       const theirs = follower.standing?.records ?? (isVoter ? this.recordsAtStart : 0)
       const behindRecords = level.isInSync ? follower.behindRecords : Math.max(0, records - theirs)
-      const behindMs = level.isInSync && behindRecords === 0 ? 0 : Math.round(nowMs - follower.caughtUpMs)
+      const behindMs = level.isInSync && behindRecords === 0 ? 0 : Math.max(0, Math.round(nowMs - follower.caughtUpMs))
       return { ...level, behindRecords, behindMs }
     })
     return { members, removed: this.removedForGood() }

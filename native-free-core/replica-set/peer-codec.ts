@@ -9,7 +9,7 @@ import { ByteWriter } from '../bytes/byte-writer.js'
 import { StreamBusError } from '../errors/streambus-error.js'
 import { type PartitionBounds, type PeerContent, type PeerMessage, wishes } from './peer-message.js'
 
-const kinds = ['raft', 'pull', 'pulled', 'standing', 'inSync', 'expired'] as const
+const kinds = ['raft', 'pull', 'pulled', 'standing', 'inSync', 'expired', 'quiesce'] as const
 const head = new ByteWriter()
 
 /** The parts, to be sent one after another. The first is valid until the next call. */
@@ -39,6 +39,7 @@ function writeContent(content: PeerContent): readonly Uint8Array[] {
       writeBounds(content.bounds)
       return [content.body]
     case 'standing':
+    case 'quiesce':
       head.i64(content.appliedIndex)
       head.i64(content.records)
       head.u8(wishes.indexOf(content.wish))
@@ -91,6 +92,7 @@ function readContent(kind: PeerContent['kind'], reader: ByteReader, bytes: Uint8
       return body && { ...fields, body }
     }
     case 'standing':
+    case 'quiesce':
       return { kind, appliedIndex: reader.i64(), records: reader.i64(), wish: wishes[reader.u8()] ?? 'declines' }
     case 'expired': {
       const one = () => ({ partitionId: reader.u32(), offset: reader.i64() })

@@ -50,6 +50,11 @@ export interface Standing {
   readonly wish: (typeof wishes)[number]
 }
 
+/** A leader's offer to stop ticking, or a follower's acceptance. Releases before 0.11 ignore it. */
+export interface Quiesce extends Omit<Standing, 'kind'> {
+  readonly kind: 'quiesce'
+}
+
 /** From each copy to all others, now and then. Releases before 0.8 ignore it. */
 export interface ExpiredTombstones {
   readonly kind: 'expired'
@@ -64,6 +69,7 @@ export type PeerContent =
   | PullRequest
   | PullAnswer
   | Standing
+  | Quiesce
   | ExpiredTombstones
   | { readonly kind: 'inSync' }
 

@@ -20,12 +20,15 @@ import type {
   PeerMessage,
   PullAnswer,
   PullRequest,
+  Quiesce,
   RaftParcel,
   Standing,
 } from './peer-message.js'
+import { leaseMsOf } from './quiescence.js'
 import type { RaftRound } from './raft-round.js'
 import type { PlacedEntry, SetLog } from './set-log.js'
 import { heartbeatTicks, SetNode, type SetNodeOptions, tickMs } from './set-node.js'
+import { SetTicker } from './set-ticker.js'
 
 /** What a set needs of its partitions. */
 export interface ReplicatedPartitions {
@@ -82,7 +85,12 @@ export class ReplicaSet {
   private catchUp: CatchUp | undefined
   /** In the open commit. */
   private pulled: PlacedEntry | undefined
-  private nextTickMs = 0
+  private readonly ticker = new SetTicker()
+  /** What it went quiet with. A change ends that. */
+  private quietWish: Standing['wish'] = 'accepts'
+  private hasNewPlan = false
+  /** Ticks that a quiet copy has left out since the last sign of life. 0: nobody is silent. */
+  private missedTicks = 0
   private tickCount = 0
   private nextKeepAliveMs = 0
   private downBroker = -1
@@ -100,6 +108,7 @@ export class ReplicaSet {
 
   follow(plan: SetImage): void {
     this.plan = plan
+    this.hasNewPlan = true
   }
 
   /** 0: this copy doesn't lead. */
@@ -110,13 +119,18 @@ export class ReplicaSet {
   /** A round that is left over waits for the settler or for metadata, and both wake the shard. */
   get hasWork(): boolean {
     if (this.round !== undefined) return false
-    if (this.node.hasNews || this.inbox.length > 0) return true
+    if (this.node.hasNews || this.inbox.length > 0 || this.hasNewPlan) return true
     return this.leadership?.hasProposal === true && !this.duties!.isHandingOver
+  }
+
+  /** It needs no ticks. */
+  get isQuiet(): boolean {
+    return this.ticker.quiescence.isQuiet && this.round === undefined
   }
 
   /** Apart from ticks. */
   get nextDeadlineMs(): number {
-    return this.node.outbox.dueMs
+    return this.isQuiet ? this.ticker.dueMs : this.node.outbox.dueMs
   }
 
   /** It still needs bytes of messages that it has received. */
@@ -134,9 +148,18 @@ export class ReplicaSet {
 
   brokerDown(brokerId: number): void {
     this.duties?.followers.brokerDown(brokerId)
+    this.brokerSilent(brokerId, tickMs)
     if (brokerId !== this.leadingBroker) return
     this.downBroker = brokerId
-    this.nextTickMs = 0
+    this.ticker.dueMs = 0
+  }
+
+  /** No sign of life has come from that broker, or from one of its shards. */
+  brokerSilent(brokerId: number, silentMs: number): void {
+    if (!this.ticker.quiescence.isQuiet) return
+    const watched = this.duties?.others ?? [this.node.leader]
+    if (!watched.some((raftId) => brokerOfCopy(raftId) === brokerId)) return
+    this.missedTicks = Math.ceil(Math.min(silentMs, this.options.electionTimeoutMs) / tickMs)
   }
 
   beforeWrite(nowMs: number): void {
@@ -166,6 +189,8 @@ export class ReplicaSet {
 
   /** Those who wait get this code of the error table. Only the log is used afterwards. */
   close(code: number): void {
+    // A heartbeat without an offer sets the followers' timers going.
+    if (this.leadership !== undefined && this.ticker.quiescence.isOffered) this.node.repeatHeartbeats()
     this.resign(code)
     this.node.close()
     this.changeCount++
@@ -207,16 +232,19 @@ export class ReplicaSet {
 
   private beginRound(nowMs: number): RaftRound | undefined {
     const { node, log, leadership } = this
-    const isTickDue = nowMs >= this.nextTickMs
+    this.reviewQuiet(nowMs)
+    const isTickDue = nowMs >= this.ticker.dueMs
     if (isTickDue) node.compact(log.forgetOverwritten())
-    const { leader } = node
+    const { leader, heartbeatCount } = node
     this.propose(isTickDue, nowMs)
     for (const message of this.inbox.splice(0)) this.take(message, nowMs)
     this.inboxBytes = 0
-    if (isTickDue) this.tick(nowMs)
+    if (nowMs >= this.ticker.dueMs) for (let left = this.ticker.take(nowMs); left > 0; left--) this.tick(nowMs)
     const round = node.beginRound()
     if (node.leader !== leader) this.changeCount++
+    if (node.leader !== leader || round?.changesLog === true) this.wake(0, nowMs)
     if (node.leadingTerm !== leadership?.term) this.resign(errorTable.NOT_LEADER_OR_FOLLOWER.code)
+    if (node.heartbeatCount !== heartbeatCount || (isTickDue && this.plan.members.length === 1)) this.offerQuiet(nowMs)
     // Pulled changes fit the partitions as they are now, so no entry may be applied in the same turn.
     if (round?.changesLog !== true) this.pull(nowMs)
     return round
@@ -245,13 +273,13 @@ export class ReplicaSet {
     if (this.downBroker >= 0 && this.downBroker === this.leadingBroker) node.replaceLeader()
     this.downBroker = -1
     node.tick()
-    this.nextTickMs = nextTickAfter(nowMs)
     const isFollowing = node.leader !== 0 && node.leader !== this.log.raftId
     if (++this.tickCount % heartbeatTicks === 0 && isFollowing) this.options.send(node.leader, this.standing(nowMs))
   }
 
   private keepAlive(nowMs: number): void {
-    if (nowMs < this.nextTickMs || nowMs < this.nextKeepAliveMs || nowMs > this.nextTickMs + keepAliveMs) return
+    const { dueMs } = this.ticker
+    if (nowMs < dueMs || nowMs < this.nextKeepAliveMs || nowMs > dueMs + keepAliveMs) return
     this.nextKeepAliveMs = nowMs + heartbeatTicks * tickMs
     this.node.repeatHeartbeats()
   }
@@ -282,7 +310,10 @@ export class ReplicaSet {
         if (answer !== undefined) send(from, answer)
         return
       }
+      case 'quiesce':
+        return this.takeQuiesce(from, content, nowMs)
       case 'standing':
+        if (this.duties !== undefined && this.ticker.quiescence.isQuiet) this.wake(heartbeatTicks, nowMs)
         this.duties?.followers.note(from, content, this.standing(nowMs), nowMs)
         if (this.duties?.followers.isInSync(from, nowMs) === true) send(from, { kind: 'inSync' })
         return
@@ -294,7 +325,7 @@ export class ReplicaSet {
           this.inSyncSinceMs = nowMs
           this.changeCount++
         }
-        this.inSyncUntilMs = nowMs + inSyncMs
+        this.inSyncUntilMs = Math.max(this.inSyncUntilMs, nowMs + inSyncMs)
     }
   }
 
@@ -302,12 +333,81 @@ export class ReplicaSet {
     if (parcel.bodies.length > 0 && !this.options.around.mayStore) return
     const facts = this.node.unpack(parcel)
     if (facts === undefined) return
+    // A follower that woke for another's vote would forget for how long its leader has been silent.
+    if (from === this.node.leader) this.wake(0, nowMs)
+    else if (this.isQuiet && this.duties !== undefined && facts.type !== MessageType.heartbeatReply) {
+      this.wake(heartbeatTicks, nowMs)
+    }
     if (nowMs >= this.inSyncUntilMs) for (const body of parcel.bodies) this.caughtUpBytes += body.length
     const isBehind = facts.type === MessageType.snapshot && facts.snapshotIndex > this.log.appliedIndex
     if (!isBehind) return this.node.step(parcel.bytes)
     const snapshot = { from, index: facts.snapshotIndex, message: parcel.bytes.slice() }
     if (this.catchUp === undefined) this.catchUp = new CatchUp(snapshot, nowMs)
     else this.catchUp.offer(snapshot, nowMs)
+  }
+
+  // ---- going quiet
+
+  private reviewQuiet(nowMs: number): void {
+    const { ticker, missedTicks, hasNewPlan } = this
+    this.missedTicks = 0
+    this.hasNewPlan = false
+    if (hasNewPlan) ticker.worked(nowMs)
+    if (!ticker.quiescence.isQuiet) return
+    if (missedTicks === 0 && !hasNewPlan && nowMs < ticker.dueMs && this.wish(nowMs) === this.quietWish) return
+    // Enough for a leader's heartbeat or a follower's standing, which wake the others.
+    const ticks = Math.max(heartbeatTicks, this.duties === undefined ? missedTicks : 0)
+    // After a leader's end the voters take turns, which are counted in ticks.
+    this.wake(this.downBroker >= 0 ? 1 : ticks, nowMs, missedTicks * tickMs)
+  }
+
+  private wake(ticks: number, nowMs: number, silentMs = 0): void {
+    if (!this.ticker.quiescence.end()) return
+    this.ticker.resume(ticks, nowMs)
+    this.duties?.followers.limitTo(nowMs - silentMs)
+    this.inSyncUntilMs = Math.min(this.inSyncUntilMs, nowMs - silentMs + inSyncMs)
+  }
+
+  private isIdle(nowMs: number): boolean {
+    const { log } = this
+    if (!this.ticker.isIdle(nowMs) || log.appliedIndex < log.lastIndex) return false
+    return this.duties?.isDone(this.wish(nowMs), nowMs) ?? (nowMs < this.inSyncUntilMs && this.catchUp === undefined)
+  }
+
+  private offerQuiet(nowMs: number): void {
+    const { quiescence } = this.ticker
+    this.wake(0, nowMs)
+    if (this.duties === undefined || !this.isIdle(nowMs)) return
+    const { others } = this.duties
+    quiescence.offer(others)
+    for (const raftId of others) this.options.send(raftId, { ...this.standing(nowMs), kind: 'quiesce' })
+    if (quiescence.isQuiet) this.goQuiet(nowMs)
+  }
+
+  private takeQuiesce(from: number, theirs: Quiesce, nowMs: number): void {
+    const { quiescence } = this.ticker
+    const own = this.standing(nowMs)
+    this.duties?.followers.note(from, theirs, own, nowMs)
+    if (theirs.appliedIndex !== own.appliedIndex || !this.isIdle(nowMs)) return
+    if (this.duties !== undefined) {
+      if (quiescence.acceptedBy(from)) this.goQuiet(nowMs)
+    } else if (from === this.node.leader) {
+      quiescence.accept()
+      this.options.send(from, { ...own, kind: 'quiesce' })
+      this.goQuiet(nowMs)
+    }
+  }
+
+  private goQuiet(nowMs: number): void {
+    const { ticker, duties } = this
+    this.quietWish = this.wish(nowMs)
+    if (duties === undefined) {
+      ticker.dueMs = nowMs + leaseMsOf(this.options.electionTimeoutMs)
+      this.inSyncUntilMs = ticker.dueMs
+    } else {
+      ticker.pauseAsLeader(nowMs)
+      duties.followers.extendTo(ticker.dueMs)
+    }
   }
 
   // ---- applying
@@ -327,6 +427,7 @@ export class ReplicaSet {
     ) {
       this.partitions.apply(entry)
       log.advance()
+      this.ticker.worked(nowMs)
       this.node.applied(entry)
       if (this.leadership !== undefined) this.leadership.applied(entry.index, nowMs)
       else if (entry.term === this.leadingTerm) this.lead()
@@ -381,11 +482,6 @@ export class ReplicaSet {
     )
     if (source !== undefined) send(source, this.partitions.pullRequest())
   }
-}
-
-/** All sets tick on one grid, so that their heartbeats can share a frame. */
-export function nextTickAfter(nowMs: number): number {
-  return (Math.floor(nowMs / tickMs) + 1) * tickMs
 }
 
 /** Roughly the memory that a message takes. */

@@ -69,6 +69,8 @@ export class SetNode {
   private role: number = RaftRole.follower
   /** Raft may have a Ready. */
   hasNews = true
+  /** Sent as the leader. */
+  heartbeatCount = 0
 
   constructor({ raft, log, plan, limits, electionTimeoutMs, send }: SetNodeOptions) {
     const { raftId } = log
@@ -265,6 +267,7 @@ export class SetNode {
   send(message: RaftMessage): void {
     const { to, type, bytes } = message
     if (type === MessageType.heartbeat || type === MessageType.heartbeatReply) this.heartbeats.set(to, message)
+    if (type === MessageType.heartbeat) this.heartbeatCount++
     if (type === MessageType.snapshot) this.snapshotTicks.set(to, snapshotRepeatMs / tickMs)
     const bodies = type === MessageType.append ? readRaftMessage(bytes)!.entries.map((one) => this.bodyOf(one)) : []
     if (!this.outbox.mustLeave(message, bodies.length)) return

@@ -28,6 +28,10 @@ export class Doorbell {
     if (Atomics.compareExchange(this.words, parkedIndex, 1, 0) === 1) Atomics.notify(this.words, parkedIndex, 1)
   }
 
+  get isParked(): boolean {
+    return Atomics.load(this.words, parkedIndex) === 1
+  }
+
   /** Owner: says that it is about to sleep. Look into every ring after this, before `sleep`. */
   park(): void {
     Atomics.store(this.words, parkedIndex, 1)

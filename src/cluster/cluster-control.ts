@@ -30,6 +30,7 @@ export class ClusterControl {
   private readonly planner: PlannerLoop
   readonly events: ClusterEvents
   private isStopped = false
+  private reviewedVersion = -1
   /** Since this broker first reached another. */
   private ticksInCompany = 0
   private readonly options: ControlOptions
@@ -64,7 +65,7 @@ export class ClusterControl {
     this.exchange.takeReport(report)
   }
 
-  /** Called four times a second, and at once when a leader changes. */
+  /** Called at once when a leader changes, within 250 ms of other news, and otherwise once a second. */
   onReport(listener: () => void): void {
     this.listeners.push(listener)
   }
@@ -131,8 +132,8 @@ export class ClusterControl {
   }
 
   private tick(): void {
-    this.exchange.tick(this.options.image().brokers.map(({ brokerId }) => brokerId))
-    this.review()
+    const { brokers, version } = this.options.image()
+    if (this.exchange.tick(brokers.map(({ brokerId }) => brokerId)) || version !== this.reviewedVersion) this.review()
     if (this.ticksInCompany < storyAfterTicks) this.askWhatHappened()
   }
 
@@ -151,6 +152,7 @@ export class ClusterControl {
   private review(): void {
     if (this.isStopped) return
     const state = this.state()
+    this.reviewedVersion = state.image.version
     this.leaders.update(state)
     this.events.observe(state, eventLoop.timeMs())
     this.planner.step(state)

@@ -25,6 +25,8 @@ export interface ExchangeOptions {
 
 /** A broker or a shard that has been silent for this long counts as down. */
 const silenceMs = 2000
+/** A report that says nothing new is repeated this often. */
+const repeatMs = 900
 const subject = 'report'
 
 export class ReportExchange {
@@ -34,6 +36,11 @@ export class ReportExchange {
   private readonly shards = new Map<number, { readonly report: ShardReport; readonly seenMs: number }>()
   private pulled: { readonly atMs: number; readonly bytes: number; readonly perSecond: number }
   private tickedMs: number
+  private sentMs = Number.NEGATIVE_INFINITY
+  /** By broker: its last report, without what changes by itself. */
+  private readonly contents = new Map<number, string>()
+  private hasNews = true
+  private hasOwnNews = true
   private kafka: KafkaAddresses | undefined
 
   constructor(options: ExchangeOptions) {
@@ -45,6 +52,7 @@ export class ReportExchange {
       if (isBrokerReport(message) && from !== options.brokerId) options.onNews(this.keep(from, message))
     })
     options.peers.onLink(({ brokerId, isUp }) => {
+      this.hasOwnNews = true
       if (isUp) return options.peers.send(brokerId, subject, this.ownReport())
       this.markDown(brokerId)
       options.onNews(true)
@@ -73,8 +81,11 @@ export class ReportExchange {
     this.options.onNews(isUrgent)
   }
 
-  /** Call four times a second, with the brokers of the image. */
-  tick(brokerIds: readonly number[]): void {
+  /**
+   * Call four times a second, with the brokers of the image. Returns whether anything has changed, and true once a
+   * second in any case.
+   */
+  tick(brokerIds: readonly number[]): boolean {
     const nowMs = this.options.nowMs()
     // After a pause of this process, the others' silence says nothing about them.
     const wasPaused = nowMs - this.tickedMs > silenceMs
@@ -88,27 +99,41 @@ export class ReportExchange {
     for (const brokerId of brokerIds) {
       if (!this.sightings.has(brokerId)) this.sightings.set(brokerId, { report: undefined, seenMs: nowMs })
     }
-    this.measurePulling(nowMs)
-    const own = this.ownReport()
-    this.keep(this.options.brokerId, own)
-    this.send(own)
+    if (this.hasOwnNews || nowMs - this.sentMs >= repeatMs) {
+      this.measurePulling(nowMs)
+      const own = this.ownReport()
+      this.keep(this.options.brokerId, own)
+      this.send(own)
+      this.hasNews = true
+    }
+    const { hasNews } = this
+    this.hasNews = false
+    return hasNews
   }
 
   private markDown(brokerId: number): void {
     const known = this.sightings.get(brokerId)
     if (known !== undefined) this.sightings.set(brokerId, { ...known, report: undefined })
+    this.hasNews ||= known?.report !== undefined
   }
 
   /** Returns whether the report has urgent news. */
   private keep(brokerId: number, report: BrokerReport): boolean {
     const before = this.sightings.get(brokerId)?.report
     this.sightings.set(brokerId, { report, seenMs: this.options.nowMs() })
+    const content = JSON.stringify([report.shards, report.kafka, report.failingLinks])
+    if (before !== undefined && content === this.contents.get(brokerId)) return false
+    this.contents.set(brokerId, content)
+    this.hasNews = true
+    this.hasOwnNews ||= brokerId === this.options.brokerId
     if (before?.kafka === undefined && report.kafka !== undefined) return true
     return before === undefined || urgentPartOf(before) !== urgentPartOf(report)
   }
 
   private send(report: BrokerReport): void {
     const { peers } = this.options
+    this.sentMs = this.options.nowMs()
+    this.hasOwnNews = false
     for (const { brokerId, isUp } of peers.links()) if (isUp) peers.send(brokerId, subject, report)
   }
 

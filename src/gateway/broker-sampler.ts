@@ -2,7 +2,6 @@
  * Samples of the broker's figures: what the threads counted between two looks, as rates, shares and percentiles.
  * Runs on: main. Touches: the metrics of all threads (reads), a monitor of main's event loop.
  */
-import { monitorEventLoopDelay } from 'node:perf_hooks'
 import type { BrokerSample } from '../../native-free-core/frontend/figures/add-samples.js'
 import type { ShardProxy } from '../../native-free-core/frontend/shard-proxy.js'
 import { countsBetween, type Histogram, percentileMs } from '../../native-free-core/metrics/histogram.js'
@@ -11,7 +10,8 @@ import type { ThreadMetrics } from '../../native-free-core/metrics/prometheus.js
 import { metricIndex } from '../../native-free-core/metrics/shared-metrics.js'
 import type { ShardSample } from '../../native-free-core/protocol/codecs.generated.js'
 import { eventLoop } from './event-loop.js'
-import { delayMs, delayResolutionMs, type MainGauges } from './main-gauges.js'
+import { LoopDelay } from './loop-delay.js'
+import type { MainGauges } from './main-gauges.js'
 import { diskLevelsOf, histogram, type ThreadValues, total, valuesOf } from './status-document.js'
 
 export interface SamplerSources {
@@ -44,7 +44,7 @@ const leastSpanMs = 900
 
 export class BrokerSampler {
   private readonly sources: SamplerSources
-  private readonly delay = monitorEventLoopDelay({ resolution: delayResolutionMs })
+  private readonly delay = new LoopDelay()
   /** At the last sample of the history, and at the one before. */
   private sampled: Reading
   private sampledBefore: Reading
@@ -70,7 +70,7 @@ export class BrokerSampler {
   /** Since the last sample. */
   take(): BrokerSample {
     const reading = this.read()
-    const sample = this.between(this.sampled, reading, delayMs(this.delay, 99))
+    const sample = this.between(this.sampled, reading, this.delay.percentileMs(99))
     this.delay.reset()
     this.slowestCommitMs = slowestMs(countsBetween(this.sampled.commit, reading.commit))
     this.sampledBefore = this.sampled

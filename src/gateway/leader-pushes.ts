@@ -13,8 +13,8 @@ export interface LeaderWatcher {
   flush(): void
 }
 
-/** New leaders are pushed at once. Other changes wait for the next look. */
-const lookIntervalMs = 100
+/** What the table of leaders announces is pushed at once. Other changes wait for the next look. */
+const lookIntervalMs = 1000
 
 export class LeaderPushes {
   private readonly cluster: Pick<ClusterAccess, 'brokerId' | 'image'>

@@ -4,8 +4,6 @@
  */
 import {
   type EventLoopUtilization,
-  type IntervalHistogram,
-  monitorEventLoopDelay,
   performance,
   PerformanceObserver,
 } from 'node:perf_hooks'
@@ -14,8 +12,8 @@ import { HeapAccount, heapLookIntervalMs } from '../../native-free-core/metrics/
 import { quantileLabels } from '../../native-free-core/metrics/metric-table.js'
 import type { ScrapedSample } from '../../native-free-core/metrics/prometheus.js'
 import type { MetricsWriter } from '../../native-free-core/metrics/shared-metrics.js'
+import { LoopDelay } from './loop-delay.js'
 
-export const delayResolutionMs = 20
 /** How long what `recent` tells is of. */
 const windowMs = 1000
 
@@ -32,7 +30,7 @@ export interface RecentGauges {
 
 export class MainGauges {
   private readonly writer: MetricsWriter
-  private readonly delay = monitorEventLoopDelay({ resolution: delayResolutionMs })
+  private readonly delay = new LoopDelay()
   private readonly collections = new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) this.writer.observe(this.pauseAt, duration / 1000)
   })
@@ -41,8 +39,8 @@ export class MainGauges {
   private readonly pauseAt: number
   private readonly allocatedAt: number
   private utilisation: EventLoopUtilization = performance.eventLoopUtilization()
-  // A monitor of its own: the other counts since the last scrape, whoever asks for the status meanwhile.
-  private readonly recentDelay = monitorEventLoopDelay({ resolution: delayResolutionMs })
+  // A histogram of its own: the other counts since the last scrape, whoever asks for the status meanwhile.
+  private readonly recentDelay = new LoopDelay()
   private recentUtilisation: EventLoopUtilization = performance.eventLoopUtilization()
   private windowStartMs = Number.NEGATIVE_INFINITY
   private window = { eventLoopDelayP50Ms: 0, eventLoopDelayP99Ms: 0, eventLoopDelayMaxMs: 0, eventLoopUtilisation: 0 }
@@ -80,7 +78,7 @@ export class MainGauges {
     this.noteHeap()
     const delayAt = this.writer.index('streambus_event_loop_delay_seconds')
     for (const [index, label] of quantileLabels.entries()) {
-      this.writer.set(delayAt + index, delayMs(this.delay, Number(label) * 100) / 1000)
+      this.writer.set(delayAt + index, this.delay.percentileMs(Number(label) * 100) / 1000)
     }
     this.delay.reset()
     const now = performance.eventLoopUtilization()
@@ -108,19 +106,13 @@ export class MainGauges {
     recentDelay.enable()
     const now = performance.eventLoopUtilization()
     this.window = {
-      eventLoopDelayP50Ms: delayMs(recentDelay, 50),
-      eventLoopDelayP99Ms: delayMs(recentDelay, 99),
-      eventLoopDelayMaxMs: delayMs(recentDelay, 100),
+      eventLoopDelayP50Ms: recentDelay.percentileMs(50),
+      eventLoopDelayP99Ms: recentDelay.percentileMs(99),
+      eventLoopDelayMaxMs: recentDelay.percentileMs(100),
       eventLoopUtilisation: performance.eventLoopUtilization(now, this.recentUtilisation).utilization,
     }
     this.recentUtilisation = now
     this.windowStartMs = nowMs
     recentDelay.reset()
   }
-}
-
-/** A monitor counts the time between its own timer's ticks: what is beyond the interval is the delay. */
-export function delayMs(monitor: IntervalHistogram, percentile: number): number {
-  const ms = monitor.percentile(percentile) / 1e6
-  return Number.isFinite(ms) ? Math.max(0, ms - delayResolutionMs) : 0
 }

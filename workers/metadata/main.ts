@@ -35,6 +35,8 @@ let clockFile: ClockFile | undefined
 let loop: MetadataLoop | undefined
 let quorum: QuorumAdapter | undefined
 let isRunScheduled = false
+let usualTickMs = tickMs
+let timerMs = 0
 
 function say(message: FromMetadata): void {
   port.postMessage(message)
@@ -104,9 +106,19 @@ function guarded(act: () => void): void {
   if (ended) return
   try {
     act()
+    setTimer()
   } catch (error) {
     die(error)
   }
+}
+
+/** Starts the timer again whenever the quorum goes quiet or wakes. */
+function setTimer(): void {
+  const wantedMs = loop?.quietMs ?? usualTickMs
+  if (ended || loop === undefined || wantedMs === timerMs) return
+  timerMs = wantedMs
+  clearInterval(timer)
+  timer = setInterval(() => guarded(() => loop!.tick()), wantedMs)
 }
 
 /** Proposals and messages that arrive in one turn of the event loop share one synced write. */
@@ -122,8 +134,9 @@ function work(act: () => void): void {
 
 function begin(opened: MetadataLoop, intervalMs: number): void {
   loop = opened
+  usualTickMs = intervalMs
   opened.run()
-  timer = setInterval(() => guarded(() => opened.tick()), intervalMs)
+  setTimer()
 }
 
 function stop(): void {

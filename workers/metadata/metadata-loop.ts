@@ -25,6 +25,8 @@ export interface LoopCluster {
   /** Called before the image is published. */
   report(): void
   contactWith(raftId: number): Contact
+  /** While the quorum is quiet: the time to the next tick. */
+  readonly quietMs?: number | undefined
 }
 
 export class MetadataLoop {
@@ -67,6 +69,10 @@ export class MetadataLoop {
       const { code, message } = StreamBusError.from(error)
       this.say({ kind: 'result', token, ok: false, code, message })
     }
+  }
+
+  get quietMs(): number | undefined {
+    return this.cluster?.quietMs
   }
 
   tick(): void {

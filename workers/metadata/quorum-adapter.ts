@@ -5,6 +5,7 @@
  */
 import type { MessagePort } from 'node:worker_threads'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import type { MetadataPacket } from '../../native-free-core/mailbox/peer-messages.js'
 import type { FromMetadata, MetadataSettings } from '../../native-free-core/metadata/metadata-control.js'
 import { MetadataNode } from '../../native-free-core/metadata/metadata-node.js'
 import type { RaftInstance } from '../../native-free-core/metadata/raft/raft-instance.js'
@@ -12,6 +13,7 @@ import type { RaftMessage } from '../../native-free-core/metadata/raft/raft-type
 import type { FromQuorum, ToQuorum } from '../../native-free-core/quorum/quorum-control.js'
 import type { Contact } from '../../native-free-core/quorum/quorum-progress.js'
 import { Quorum, ticksPerElection } from '../../native-free-core/quorum/quorum.js'
+import { leaseMsOf, renewalMs } from '../../native-free-core/replica-set/quiescence.js'
 import type { Disk } from '../shared/disk.js'
 import { ClusterFolder } from './cluster-folder.js'
 import { type LoopCluster, MetadataLoop } from './metadata-loop.js'
@@ -68,7 +70,17 @@ export class QuorumAdapter implements LoopCluster {
   }
 
   contactWith(raftId: number): Contact {
-    return this.quorum!.contactWith(raftId, this.settings.cluster!.electionTimeoutMs / ticksPerElection)
+    return this.quorum!.contactWith(raftId, this.tickMs)
+  }
+
+  get quietMs(): number | undefined {
+    if (!this.quorum!.isQuiet) return undefined
+    const { brokerId, cluster } = this.settings
+    return this.quorum!.status.leader === brokerId ? renewalMs : leaseMsOf(cluster!.electionTimeoutMs)
+  }
+
+  private get tickMs(): number {
+    return this.settings.cluster!.electionTimeoutMs / ticksPerElection
   }
 
   close(): void {
@@ -92,8 +104,12 @@ export class QuorumAdapter implements LoopCluster {
 
   private connect(port: MessagePort): void {
     this.port = port
-    port.on('message', ({ brokerId, bytes }: { brokerId: number; bytes?: Uint8Array }) =>
-      this.host.work(() => (bytes === undefined ? this.quorum?.brokerDown(brokerId) : this.receive(brokerId, bytes))),
+    port.on('message', ({ brokerId, bytes, silentMs }: MetadataPacket) =>
+      this.host.work(() => {
+        if (bytes !== undefined) this.receive(brokerId, bytes)
+        else if (silentMs === undefined) this.quorum?.brokerDown(brokerId)
+        else this.quorum?.brokerSilent(brokerId, Math.ceil(silentMs / this.tickMs))
+      }),
     )
   }
 
@@ -117,9 +133,8 @@ export class QuorumAdapter implements LoopCluster {
   }
 
   private begin(raftId: number): void {
-    const { host, folder, settings } = this
+    const { host, folder, settings, tickMs } = this
     const { log, restored } = folder.opened!
-    const tickMs = settings.cluster!.electionTimeoutMs / ticksPerElection
     const node = new MetadataNode({
       instance: host.instance,
       brokerId: settings.brokerId,

@@ -153,7 +153,8 @@ export class ShardThread {
     const message = this.port.receive()
     if (message !== undefined) this.obey(message, running)
     else if (!worked && !shard.hasWork()) {
-      const wakeMs = Math.min(shard.nextDeadlineMs, running.chores.nextMs, nowMs + longestSleepMs)
+      const reportMs = running.opened.reporter?.nextMs ?? Number.POSITIVE_INFINITY
+      const wakeMs = Math.min(shard.nextDeadlineMs, running.chores.nextMs, reportMs, nowMs + longestSleepMs)
       const mostMs = running.isBehind ? placementPollMs : longestSleepMs
       const sleepMs = Math.min(mostMs, wakeMs - performance.now())
       if (sleepMs > 0) return sleepMs

@@ -14,6 +14,7 @@ export const MessageType = {
   heartbeat: 8,
   heartbeatReply: 9,
   transferLeader: 13,
+  preVote: 17,
   preVoteReply: 18,
 } as const
 export const ConfChangeType = { addNode: 0, removeNode: 1, updateNode: 2, addLearner: 3 } as const

@@ -25,6 +25,7 @@ import { SetNetwork } from './set-network.js'
 import { SetOperator } from './set-operator.js'
 
 export const stepMs = 10
+const pingMs = 200
 const setIds = [0, 1, 2]
 const slotCount = 2
 
@@ -37,6 +38,8 @@ export class SetCluster {
   image = MetadataImage.empty('c1'.repeat(16))
   nowMs = 0
   pullCount = 0
+  messageCount = 0
+  private readonly pingedMs = new Map<string, number>()
   /** How long each request seems to take a shard. */
   requestMs = 0
   private spentMs = 0
@@ -112,11 +115,13 @@ export class SetCluster {
     const type = content.kind === 'raft' ? readRaftMessage(content.bytes)!.type : undefined
     if (type === MessageType.appendReply || type === MessageType.voteReply) this.judge.answered(sender, setId)
     if (content.kind === 'pulled') this.pullCount++
+    this.messageCount++
     return this.network.send(message, this.nowMs)
   }
 
   step(): void {
     this.nowMs += stepMs
+    if (this.nowMs % pingMs === 0) this.ping()
     for (const broker of this.brokers) {
       for (const message of this.network.takeDue(this.nowMs))
         this.brokers[brokerOfCopy(message.to) - 1]!.receive(message)
@@ -124,6 +129,20 @@ export class SetCluster {
     }
     this.judge.check(this.brokers)
     this.operator.step()
+  }
+
+  /** What the peer workers do for quiet sets. */
+  private ping(): void {
+    const { nowMs } = this
+    const running = this.brokers.filter(({ run, frozenUntilMs }) => run !== undefined && nowMs >= frozenUntilMs)
+    for (const to of running) {
+      for (const from of this.brokers) {
+        const pair = `${from.id}>${to.id}`
+        if (running.includes(from) && !this.network.isCut(from.id, to.id, nowMs)) this.pingedMs.set(pair, nowMs)
+        const silentMs = nowMs - (this.pingedMs.get(pair) ?? 0)
+        if (silentMs > pingMs) for (const { shard } of to.run!.shards) shard.sets!.brokerSilent(from.id, silentMs)
+      }
+    }
   }
 
   /** Steps until there is no complaint, for a simulated minute at most. */

@@ -82,7 +82,10 @@ class SetHistory {
     // These turn the journals over while sets have no majority.
     const singles = producers.filter(({ partitionId }) => partitionId >= 3)
     const singlesChance = random.pick([0, 1])
+    // Sets go quiet in a lull, and the first faults after it meet them so.
+    const lullAtMs = random.chance(0.5) ? random.below(faultyMs / stepMs) * stepMs : -1
     while (cluster.nowMs < faultyMs) {
+      if (cluster.nowMs === lullAtMs) this.lull()
       for (const change of ownChanges) if (random.chance(0.02)) change(cluster, random.pick(brokers))
       if (kinds.length > 0 && random.chance(faultChance)) this.inject(random.pick(kinds))
       if (random.chance(singlesChance)) random.pick(singles).addBatch()
@@ -103,6 +106,12 @@ class SetHistory {
 
   note(event: string): void {
     this.events.push(`${this.cluster.nowMs} ms: ${event}`)
+  }
+
+  private lull(): void {
+    const { cluster } = this
+    this.note('a lull')
+    for (const endMs = cluster.nowMs + 1000; cluster.nowMs < endMs; ) cluster.step()
   }
 
   private inject(kind: string): void {

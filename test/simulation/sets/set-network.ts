@@ -22,6 +22,10 @@ export class SetNetwork {
     this.cutUntilMs.set(`${from}>${to}`, untilMs)
   }
 
+  isCut(from: number, to: number, nowMs: number): boolean {
+    return nowMs < (this.cutUntilMs.get(`${from}>${to}`) ?? 0)
+  }
+
   heal(): void {
     this.cutUntilMs.clear()
     this.troubleChance = 0
@@ -30,11 +34,7 @@ export class SetNetwork {
   /** False: the sender's ring was full. Of all other trouble the sender learns nothing. */
   send(message: PeerMessage, nowMs: number): boolean {
     if (this.hasTrouble()) return false
-    if (
-      this.hasTrouble() ||
-      nowMs < (this.cutUntilMs.get(`${brokerOfCopy(message.from)}>${brokerOfCopy(message.to)}`) ?? 0)
-    )
-      return true
+    if (this.hasTrouble() || this.isCut(brokerOfCopy(message.from), brokerOfCopy(message.to), nowMs)) return true
     do {
       const dueMs = nowMs + (this.hasTrouble() ? this.random.below(this.random.pick([50, 2000])) : 0)
       this.travelling.push({ dueMs, message: { ...message, content: this.copyOf(message.content) } })

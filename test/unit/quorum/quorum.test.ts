@@ -48,7 +48,7 @@ class Network {
   tick(count: number): void {
     for (let tick = 0; tick < count; tick++) {
       for (const [id, { node, quorum }] of this.brokers.entries()) {
-        if (this.down.has(id)) continue
+        if (this.down.has(id) || quorum.isQuiet) continue
         quorum.tick()
         node.tick()
         this.run(id)
@@ -87,6 +87,35 @@ describe('the metadata quorum', () => {
         .takeResults()
         .map(({ result }) => result.ok),
     ).to.deep.equal([true])
+  })
+
+  it('goes quiet, and wakes for a proposal at a follower', () => {
+    const network = new Network(3)
+    const quiet = () => network.brokers.map(({ quorum }) => quorum.isQuiet)
+    expect(quiet()).to.deep.equal([true, true, true])
+    network.propose(2, newTopic('t'))
+    network.tick(1)
+    expect(quiet()).to.deep.equal([false, false, false])
+    network.tick(20)
+    expect(network.node(1).image.topicByName('t')).to.not.equal(undefined)
+    expect(quiet()).to.deep.equal([true, true, true])
+  })
+
+  it('replaces a quiet leader within two election timeouts of its last sign of life', () => {
+    const network = new Network(3)
+    network.down.add(0)
+    for (const id of [1, 2]) network.brokers[id]!.quorum.brokerSilent(0, 10)
+    network.tick(10)
+    expect([1, 2]).to.include(network.brokers[1]!.quorum.status.leader)
+  })
+
+  it('keeps a quiet leader that was only late', () => {
+    const network = new Network(3)
+    network.brokers[1]!.quorum.brokerSilent(0, 8)
+    for (let tick = 0; tick < 20; tick++) {
+      network.tick(1)
+      expect(network.brokers.map(({ quorum }) => quorum.status.leader)).to.deep.equal([0, 0, 0])
+    }
   })
 
   it('applies a proposal once when its first attempt arrives after a change of leader', () => {

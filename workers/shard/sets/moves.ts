@@ -43,6 +43,10 @@ export class Moves {
     this.context = context
   }
 
+  get isEmpty(): boolean {
+    return this.moving.size === 0
+  }
+
   /** Follows what the image says about the partition now. */
   note(partition: Partition): void {
     const { image } = this.context

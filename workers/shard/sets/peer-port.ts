@@ -95,6 +95,10 @@ class PeerPort implements PeerNetwork {
         receiver.brokerDown(brokerId)
         continue
       }
+      if (type === PeerFrameType.brokerSilent) {
+        receiver.brokerSilent(brokerId, view.getUint32(at + PeerFrame.silentMsAt, true))
+        continue
+      }
       const payload = this.keep(bytes.subarray(at + PeerFrame.payloadAt, at + bodyBytes))
       const message = decodePeerMessage(payload, view.getUint32(at + PeerFrame.slotAt, true))
       if (message !== undefined && brokerOfCopy(message.from) === brokerId) receiver.receive(message)

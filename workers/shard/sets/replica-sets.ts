@@ -11,9 +11,10 @@ import type { ShardSettings } from '../../../native-free-core/mailbox/control.js
 import type { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
 import type { SetLimits } from '../../../native-free-core/replica-set/leadership.js'
 import { noSet, type PeerContent, type PeerMessage } from '../../../native-free-core/replica-set/peer-message.js'
-import { nextTickAfter, ReplicaSet, type SetSurroundings } from '../../../native-free-core/replica-set/replica-set.js'
+import { ReplicaSet, type SetSurroundings } from '../../../native-free-core/replica-set/replica-set.js'
 import { SetLog } from '../../../native-free-core/replica-set/set-log.js'
 import { firstPoint, type SetPoint } from '../../../native-free-core/replica-set/set-point.js'
+import { nextTickAfter } from '../../../native-free-core/replica-set/set-ticker.js'
 import type { Partition } from '../partition.js'
 import { PullAnswers } from './missing-changes.js'
 import { Moves } from './moves.js'
@@ -195,12 +196,21 @@ export class ReplicaSets implements SetContext, SetSurroundings, PeerReceiver {
     for (const set of this.running) set.brokerDown(brokerId)
   }
 
+  brokerSilent(brokerId: number, silentMs: number): void {
+    for (const set of this.running) set.brokerSilent(brokerId, silentMs)
+  }
+
+  /** Nothing here needs ticks. */
+  get isQuiet(): boolean {
+    return this.moves.isEmpty && this.running.every((set) => set.isQuiet)
+  }
+
   get hasWork(): boolean {
     return !this.isClosed && (this.network.hasMessages || this.running.some((set) => set.hasWork))
   }
 
   get nextDeadlineMs(): number {
-    let nextMs = nextTickAfter(this.shard.commit.steadyMs)
+    let nextMs = this.isQuiet ? Number.POSITIVE_INFINITY : nextTickAfter(this.shard.commit.steadyMs)
     for (const set of this.running) nextMs = Math.min(nextMs, set.nextDeadlineMs)
     return nextMs
   }
@@ -230,5 +240,6 @@ export class ReplicaSets implements SetContext, SetSurroundings, PeerReceiver {
   close(code: number): void {
     this.isClosed = true
     for (const set of this.running.splice(0)) set.close(code)
+    this.network.flush()
   }
 }

@@ -3,11 +3,14 @@
  * Runs on: shard worker, after its turns. Touches: its sets (reads), the journal's superblock.
  */
 import type { ShardReport } from '../../../native-free-core/cluster/shard-report.js'
+import { nextTickAfter } from '../../../native-free-core/replica-set/set-ticker.js'
 import { Clearing } from '../clearing.js'
 import type { Placement } from '../placement.js'
 import type { Shard } from '../shard.js'
 
 const intervalMs = 250
+/** While all sets are quiet. Main takes a shard for down after twice that. */
+const quietIntervalMs = 1000
 
 export class Reporter {
   private readonly number: number
@@ -19,7 +22,7 @@ export class Reporter {
   /** The same for their folders. An earlier run may have left some. */
   private freedVersion = -1
   private followedVersion = -1
-  private nextMs = 0
+  private reportedMs = Number.NEGATIVE_INFINITY
   private lastNews = -1
   private caughtUpBytes = 0
 
@@ -30,16 +33,23 @@ export class Reporter {
     this.clearing = new Clearing(shard, 0)
   }
 
+  /** When to call `step` though the shard has nothing else to do. */
+  get nextMs(): number {
+    const { isQuiet, placementVersion } = this.shard.sets!
+    const isSettled = isQuiet && this.followedVersion === placementVersion
+    return isSettled ? nextTickAfter(this.reportedMs, quietIntervalMs) : this.reportedMs + intervalMs
+  }
+
   /** Undefined: no report is due. */
   step(nowMs: number): ShardReport | undefined {
     const { gate, failure } = this.shard
     const { byId, moves, budget } = this.shard.sets!
     this.follow(nowMs)
-    let news = this.followedVersion + moves.readyCount
+    let news = this.followedVersion + moves.readyCount + (failure !== undefined || gate.reserve.isReached ? 1 : 0)
     for (const set of byId.values()) news += set.changeCount
     if (news === this.lastNews && nowMs < this.nextMs) return undefined
     this.lastNews = news
-    this.nextMs = nowMs + intervalMs
+    this.reportedMs = nowMs
     for (const set of byId.values()) this.caughtUpBytes += set.takeCaughtUpBytes()
     return {
       shard: this.number,

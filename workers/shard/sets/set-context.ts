@@ -42,6 +42,7 @@ export interface PeerReceiver {
   readonly keepsMessages: boolean
   receive(message: PeerMessage): void
   brokerDown(brokerId: number): void
+  brokerSilent(brokerId: number, silentMs: number): void
 }
 
 /** What sets use of their shard. */
