@@ -29,7 +29,7 @@ COPY --from=build /build/docs docs
 COPY --from=build /build/package.json /build/LICENSE /build/NOTICE /build/README.md ./
 COPY --from=build /build/deploy/container/health.mjs health.mjs
 RUN install -d -o 10001 -g 10001 -m 0700 /var/lib/streambus
-ENV NODE_ENV=production STREAMBUS_HOST=0.0.0.0 STREAMBUS_DATA_FOLDER=/var/lib/streambus
+ENV NODE_ENV=production STREAMBUS_HOST=:: STREAMBUS_DATA_FOLDER=/var/lib/streambus
 USER 10001:10001
 VOLUME /var/lib/streambus
 EXPOSE 9400

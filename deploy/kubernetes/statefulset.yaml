@@ -10,10 +10,9 @@ spec:
   replicas: 3
   # A broker is ready only once it has found the others. Started one by one, the first would wait forever.
   podManagementPolicy: Parallel
-  # Updates still go one by one, and wait until the restarted broker has caught up.
+  # A change restarts no pod: roll.sh does. Kubernetes' own rolling update would stop a second broker while one is down.
   updateStrategy:
-    type: RollingUpdate
-  minReadySeconds: 5
+    type: OnDelete
   selector:
     matchLabels:
       app.kubernetes.io/name: streambus
@@ -110,8 +109,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Passes with a full disk, so that readers and administrators still get through.
           readinessProbe:
-            httpGet: { path: /health/ready, port: clients, scheme: HTTPS }
+            httpGet: { path: /health/serving, port: clients, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3

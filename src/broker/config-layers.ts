@@ -16,6 +16,7 @@ import { isQuantityUnit, parseQuantity } from '../../native-free-core/config/qua
 import { ConfigError, type ConfigProblem } from './config-problems.js'
 import { environmentNameOf, readVariables, type Variables } from './config-variables.js'
 import { nearestOf } from '../../native-free-core/errors/nearest.js'
+import { listenHostOf } from './listen-host.js'
 
 export const configKeys = Object.keys(brokerConfigRows) as BrokerConfigKey[]
 // The package's types speak of a default export inside the default export; what it exports is the class.
@@ -85,7 +86,8 @@ export function readSurroundings(environment: Variables, overrides: Partial<Brok
 export function combine(file: string | undefined, layers: readonly Layer[], problems: ConfigProblem[]): LoadedConfig {
   for (const { values, placeOf } of layers) check(values, placeOf, problems)
   if (problems.length > 0) throw new ConfigError(inOrder(problems))
-  const config = brokerConfigOf(Object.assign({}, ...layers.map(({ values }) => values)) as Partial<BrokerConfig>)
+  const given = brokerConfigOf(Object.assign({}, ...layers.map(({ values }) => values)) as Partial<BrokerConfig>)
+  const config = { ...given, host: listenHostOf(given.host) }
   const lastFirst = [...layers].reverse()
   const giver = (key: string): Layer | undefined => lastFirst.find(({ values }) => values[key] !== undefined)
   checkTogether(config, (key) => giver(key)?.placeOf(key, 'value') ?? { place: '' }, problems)

@@ -198,6 +198,7 @@ describe('the files for Kubernetes', () => {
 
   it('take one broker away at a time, and give it time to stop', () => {
     expect(budget.spec.maxUnavailable).to.equal(1)
+    expect(set.spec.updateStrategy).to.deep.equal({ type: 'OnDelete' })
     expect(pod.terminationGracePeriodSeconds * 1000).to.be.greaterThan(brokerConfigOf().shutdownTimeoutMs)
   })
 

@@ -62,6 +62,12 @@ class Network {
     }
   }
 
+  /** The others' peer workers miss its pings. */
+  silence(id: number): void {
+    this.down.add(id)
+    for (const { quorum } of this.brokers) quorum.brokerSilent(id, 0)
+  }
+
   private run(id: number): void {
     const broker = this.brokers[id]!
     const { node, quorum } = broker
@@ -134,7 +140,7 @@ describe('the metadata quorum', () => {
 
   it('refuses a proposal for good when no leader appears', () => {
     const network = new Network(3)
-    network.down.add(0).add(1)
+    for (const id of [0, 1]) network.silence(id)
     network.tick(20)
     network.propose(2, newTopic('t'))
     network.tick(50)
@@ -146,7 +152,7 @@ describe('the metadata quorum', () => {
 
   it('has three voters among four brokers, replaces one that is long gone, and has five among five', () => {
     const network = new Network(4)
-    network.down.add(1)
+    network.silence(1)
     network.tick(200)
     expect(network.voters(3)).to.deep.equal([0, 1, 2])
     network.tick(60)
