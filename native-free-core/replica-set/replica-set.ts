@@ -330,7 +330,8 @@ export class ReplicaSet {
   }
 
   private step(from: number, parcel: RaftParcel, nowMs: number): void {
-    if (parcel.bodies.length > 0 && !this.options.around.mayStore) return
+    // A new leader's empty entry takes no room. Without it, a cluster with full disks would have no leaders.
+    if (!this.options.around.mayStore && parcel.bodies.some(({ length }) => length > 0)) return
     const facts = this.node.unpack(parcel)
     if (facts === undefined) return
     // A follower that woke for another's vote would forget for how long its leader has been silent.

@@ -32,7 +32,7 @@ describe('deploy/kubernetes on Kubernetes', function () {
 
   async function until(what: string, isDone: () => Promise<boolean> | boolean): Promise<void> {
     for (const endMs = Date.now() + 150_000; !(await isDone()); await delay(300)) {
-      if (Date.now() > endMs) throw new Error(`${what}: not yet\n${await kubectl('get', 'pods,events')}`)
+      if (Date.now() > endMs) throw new Error(`${what}: not yet\n${await kubectl('get', 'pods')}`)
     }
   }
 

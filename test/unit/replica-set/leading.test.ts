@@ -68,6 +68,20 @@ describe('the lead of a set', () => {
     three.becomeWell()
   })
 
+  holds('is taken after a restart though all disks are full, so that records can be read', [], (three) => {
+    expect(three.produce(three.leader, batchOf(0)).code).to.equal(0)
+    three.wait(100)
+    for (const broker of three.brokers) {
+      broker.crash('kill', 0)
+      broker.disk.free = 1 << 20
+    }
+    three.wait(3000)
+    for (const { reports } of three.brokers) {
+      expect(reports[0]!.trouble).to.equal('disk full')
+      expect(reports[0]!.copies[0]).to.include({ isInSync: true, records: 1 })
+    }
+  })
+
   holds("doesn't let a replaced leader name the latest offset", ['replaced-leader-answers-alone'], (three) => {
     const { leader } = three
     leader.frozenUntilMs = forEver
