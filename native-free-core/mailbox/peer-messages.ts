@@ -56,6 +56,8 @@ export interface Disturbance {
 export interface MetadataPacket {
   readonly brokerId: number
   readonly bytes?: Uint8Array
+  /** In place of bytes: the process may still run, but has given no sign of life for so long. */
+  readonly silentMs?: number
 }
 
 export type ToPeerWorker =

@@ -79,9 +79,13 @@ function join(one: net.Socket, other: net.Socket): void {
 
 function attachShard({ peers }: Node) {
   const [toPeers, fromPeers] = [createRing(peerRingBytes), createRing(peerRingBytes)]
-  peers.attachShards([{ toPeers, fromPeers, shardDoorbell: createDoorbell(), peerDoorbell: peers.doorbell }])
+  const shardDoorbell = createDoorbell()
+  peers.attachShards([{ toPeers, fromPeers, shardDoorbell, peerDoorbell: peers.doorbell }])
   const [outgoing, incoming] = [new RingProducer(toPeers), new RingConsumer(fromPeers)]
+  const doorbell = new Doorbell(shardDoorbell)
+  doorbell.park()
   return {
+    hang: () => doorbell.unpark(),
     send(type: number, to: number, payload: Uint8Array): void {
       const at = outgoing.claim(type, 8 + payload.length)
       outgoing.view.setUint32(at, to, true)
@@ -90,7 +94,12 @@ function attachShard({ peers }: Node) {
       new Doorbell(peers.doorbell).ring()
     },
     async receives(type: number, from: number, payload: Buffer): Promise<void> {
-      await until('a frame', () => incoming.next())
+      // A busy machine can make any broker late.
+      for (;;) {
+        await until('a frame', () => incoming.next())
+        if (incoming.type === type || incoming.type !== PeerFrameType.brokerSilent) break
+        incoming.release()
+      }
       const at = incoming.bodyPosition
       expect([incoming.type, incoming.view.getUint32(at, true)]).to.deep.equal([type, from])
       expect(payload.equals(incoming.bytes.subarray(at + 8, at + incoming.bodyBytes))).to.equal(true)
@@ -179,13 +188,28 @@ describe('links between brokers', () => {
       for (const payload of payloads) await second.receives(PeerFrameType.raft, 1, payload)
       for (const payload of payloads) await first.receives(PeerFrameType.bulk, 2, payload)
       const bytes = Buffer.alloc(peerLimits.queueBytes + 1, 'a snapshot')
+      let arrived: Uint8Array | undefined
+      one.peers.metadataPort.on('message', (packet) => (arrived ??= packet.bytes))
       two.peers.metadataPort.postMessage({ brokerId: 1, bytes })
-      expect(bytes.equals((await once(one.peers.metadataPort, 'message'))[0].bytes)).to.equal(true)
+      await until('the snapshot', () => arrived !== undefined)
+      expect(bytes.equals(arrived!)).to.equal(true)
       await two.peers.stop()
       await first.receives(PeerFrameType.brokerDown, 2, Buffer.alloc(0))
       await link(one, await start(2, fixed))
     })
   }
+
+  it('tell quiet groups of a shard that hangs, and of a broker that falls silent', async () => {
+    const [one, two] = await Promise.all([start(1), start(2)])
+    const [first, second] = [attachShard(one), attachShard(two)]
+    await link(one, two)
+    second.hang()
+    await first.receives(PeerFrameType.brokerSilent, 2, Buffer.alloc(0))
+    let silentMs = 0
+    one.peers.metadataPort.on('message', (packet) => (silentMs = packet.silentMs))
+    two.peers.disturb([{ brokers: [1], direction: 'out', untilMs: Date.now() + 60_000 }])
+    await until('the metadata is told', () => silentMs >= 600)
+  })
 
   it('refuse a wrong secret, a twin and a changed identity, and log each once', async () => {
     const other = { clusterSecret: 'another long secret' }

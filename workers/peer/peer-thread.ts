@@ -22,6 +22,7 @@ import { Handshake, type Introduction, introductionIn } from './handshake.js'
 import { Peer, type PeerHost } from './peer.js'
 import { tickMs } from './route.js'
 import { ShardRelay } from './shard-relay.js'
+import { SilenceNotices } from './silence-notices.js'
 import { type Endpoint, Sockets } from './sockets.js'
 import { Tunnels } from './tunnels.js'
 import { jsonBytes, Kind, Lane, objectIn, tunnelLane } from './wire.js'
@@ -43,6 +44,7 @@ export class PeerThread implements DiallerHost, PeerHost {
   private readonly admission: Admission
   private readonly channels: ChannelRelay
   private readonly tunnels: Tunnels
+  private readonly notices: SilenceNotices
   private readonly sources: ReplySource[] = []
   private readonly pump: ReplyPump
   private readonly ticker: NodeJS.Timeout
@@ -58,6 +60,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     this.channels = new ChannelRelay(say, this.admission.warnings)
     const { peers, sockets, admission, channels, faults } = this
     this.tunnels = new Tunnels({ peers, sockets, admission, channels, faults, open: this.open.bind(this) })
+    this.notices = new SilenceNotices(peers, metadataPort, () => this.relays)
     this.pump = new ReplyPump(eventLoop, settings.doorbell, this.sources, {
       onTurn: () => undefined,
       afterDrain: () => undefined,
@@ -67,6 +70,7 @@ export class PeerThread implements DiallerHost, PeerHost {
       this.nowMs += tickMs
       for (const peer of peers.values()) peer.tick()
       this.tunnels.tick(this.nowMs)
+      this.notices.tick()
     }, tickMs)
     metadataPort.on('message', ({ brokerId, bytes }: Required<MetadataPacket>) => {
       this.peers.get(brokerId)?.send(bytes.length > bulkyBytes ? Lane.bulk : Lane.control, Kind.metadata, bytes)
@@ -170,6 +174,8 @@ export class PeerThread implements DiallerHost, PeerHost {
     } else if (kind === Kind.refusal) {
       this.admission.wasRefused(connection, peer.introduction, body)
       peer.close('REFUSAL')
+    } else if (kind === Kind.stalled) {
+      this.notices.stalled(brokerId)
     } else if (kind === Kind.ended) {
       const { processId } = objectIn(body)
       const far = [...this.peers.values()].find(({ introduction }) => introduction.processId === processId)

@@ -51,7 +51,7 @@ export class Peer implements RouteOwner {
     return this.inUse.via
   }
 
-  /** Since the last frame on the route in use, in whole ticks. */
+  /** Since the last frame on the route in use. */
   get silentMs(): number {
     return this.inUse.silentMs
   }

@@ -77,6 +77,7 @@ export class Route {
   private toldReaches: readonly number[] | undefined
   /** On the clock of pings. Older probes prove nothing. */
   private failedAtMs = 0
+  private heardAtMs = 0
 
   constructor(via: number | undefined, owner: RouteOwner, host: RouteHost, faults: FaultyLink) {
     this.via = via
@@ -90,9 +91,9 @@ export class Route {
     return this.lines.map(({ connection }) => connection)
   }
 
-  /** Since the last frame, in whole ticks. A running broker sends one at least with each of its ticks. */
+  /** Since the last frame. It grows by no more than a tick with each tick: this process may have been paused. */
   get silentMs(): number {
-    return this.host.nowMs - this.verdict.heardMs
+    return Math.min(this.host.nowMs - this.verdict.heardMs, performance.now() - this.heardAtMs)
   }
 
   connectionsOf(lane: number): Connection[] {
@@ -220,6 +221,7 @@ export class Route {
     const { connection } = line
     if (connection.isClosed) return
     this.verdict.heard(this.host.nowMs)
+    this.heardAtMs = performance.now()
     if (kind === Kind.alive) return
     if (kind === Kind.ping) this.takePing(line, body)
     else if (kind === Kind.pong) this.takePong(line, body)

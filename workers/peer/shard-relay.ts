@@ -16,6 +16,8 @@ export class ShardRelay implements ReplySource {
   private readonly doorbell: Doorbell
   private readonly peers: ReadonlyMap<number, Peer>
   private willRing = false
+  /** Since the last look, the shard was neither found asleep, nor has it sent anything. */
+  private isUnheard = false
 
   constructor(rings: PeerRings, peers: ReadonlyMap<number, Peer>) {
     this.outgoing = new RingConsumer(rings.toPeers)
@@ -38,6 +40,13 @@ export class ShardRelay implements ReplySource {
     this.willRing = true
   }
 
+  /** Call it regularly. True: the shard seems to have been in one step since the last call. */
+  lookForStall(): boolean {
+    const { isUnheard } = this
+    this.isUnheard = !this.doorbell.isParked
+    return isUnheard && this.isUnheard
+  }
+
   hasReplies(): boolean {
     return !this.outgoing.isEmpty()
   }
@@ -51,6 +60,7 @@ export class ShardRelay implements ReplySource {
       const lane = outgoing.type === PeerFrameType.bulk ? Lane.bulk : Lane.raft
       peer?.send(lane, Kind.shard, outgoing.bytes.subarray(at, at + outgoing.bodyBytes))
       outgoing.release()
+      this.isUnheard = false
     }
     return false
   }

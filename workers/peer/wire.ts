@@ -46,6 +46,8 @@ export const Kind = {
   resume: 18,
   /** An empty sign of life between two heartbeats. Unlike `keepAlive`, it is subject to injected faults. */
   alive: 19,
+  /** One of the sender's shards hangs. See silence-notices.ts. */
+  stalled: 20,
 } as const
 
 /** Each lane is a connection of its own, so that no kind of traffic queues behind another. */

@@ -1,0 +1,56 @@
+/**
+ * Tells quiet raft groups when a sign of life is missing: that of another broker, or that of a shard which hangs.
+ * Runs on: peer worker, at each tick. Touches: the shards' peer rings, the metadata worker's port, the control lanes.
+ */
+import type { MessagePort } from 'node:worker_threads'
+import { PeerFrame, PeerFrameType } from '../../native-free-core/mailbox/peer-frames.js'
+import type { MetadataPacket } from '../../native-free-core/mailbox/peer-messages.js'
+import type { Peer } from './peer.js'
+import { tickMs } from './route.js'
+import type { ShardRelay } from './shard-relay.js'
+import { Kind, Lane, noBytes } from './wire.js'
+
+/** A running broker sends a frame with each tick. */
+const lateMs = 1.5 * tickMs
+/** A group that was told stays awake, so later notices would only wake threads. */
+const lastNoticeMs = 10 * tickMs
+
+export class SilenceNotices {
+  private readonly peers: ReadonlyMap<number, Peer>
+  private readonly metadataPort: MessagePort
+  private readonly relays: () => readonly ShardRelay[]
+  /** By broker: for how many ticks in a row it has been silent or down. */
+  private readonly silentTicks = new Map<number, number>()
+
+  constructor(peers: ReadonlyMap<number, Peer>, metadataPort: MessagePort, relays: () => readonly ShardRelay[]) {
+    this.peers = peers
+    this.metadataPort = metadataPort
+    this.relays = relays
+  }
+
+  tick(): void {
+    let isAnyStalled = false
+    for (const relay of this.relays()) if (relay.lookForStall()) isAnyStalled = true
+    for (const peer of this.peers.values()) {
+      if (isAnyStalled) peer.send(Lane.control, Kind.stalled, noBytes)
+      const { brokerId, silentMs, isUp } = peer
+      const ticks = isUp && silentMs < lateMs ? 0 : (this.silentTicks.get(brokerId) ?? 0) + 1
+      this.silentTicks.set(brokerId, ticks)
+      if (ticks === 0 || ticks * tickMs > lastNoticeMs) continue
+      const packet = { brokerId, silentMs: Math.round(Math.min(lastNoticeMs, Math.max(lateMs, silentMs))) }
+      this.tellShards(brokerId, packet.silentMs)
+      this.metadataPort.postMessage(packet satisfies MetadataPacket)
+    }
+  }
+
+  /** That broker says that one of its shards has been in one step since its last tick. */
+  stalled(brokerId: number): void {
+    this.tellShards(brokerId, tickMs)
+  }
+
+  private tellShards(brokerId: number, silentMs: number): void {
+    const frame = Buffer.alloc(PeerFrame.payloadAt)
+    frame.writeUInt32LE(silentMs, PeerFrame.silentMsAt)
+    for (const relay of this.relays()) relay.deliver(PeerFrameType.brokerSilent, brokerId, frame)
+  }
+}
