@@ -92,7 +92,7 @@ async function describe(client, topic, partition) {
 rmSync(target, { recursive: true, force: true })
 for (const entry of readdirSync(dataFolder, { recursive: true, withFileTypes: true })) {
   // The lock names a process of the machine on which the vector was made.
-  if (!entry.isFile() || entry.name.startsWith('broker.lock')) continue
+  if (!entry.isFile() || /^broker\.c?lock/.test(entry.name)) continue
   const path = join(entry.parentPath ?? entry.path, entry.name)
   const packed = join(target, `${relative(dataFolder, path)}.gz`)
   mkdirSync(dirname(packed), { recursive: true })

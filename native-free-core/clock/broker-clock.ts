@@ -66,6 +66,11 @@ export class BrokerClock {
     return this.isAgreed && this.leapMs === 0
   }
 
+  /** Returns `timeMs`, or a time at which nothing is old. */
+  forExpiry(timeMs: number): number {
+    return this.mayExpire ? timeMs : Number.NEGATIVE_INFINITY
+  }
+
   /** How far the time is ahead of the trusted one, if that is enough to hold expiry. Otherwise 0. */
   get leapMs(): number {
     const leapMs = this.timeMs() - this.trustedMs

@@ -49,3 +49,10 @@ export function holdProblem(brokerId: number, clock: BrokerClock): ClusterProble
     'streambus broker config set maxExpiryHoldMs=0'
   return { severity: 'warning', what, remedy }
 }
+
+export function leapBackText(timeMs: number): string {
+  return (
+    `The clock says ${new Date(timeMs).toISOString()}, which is more than an hour before the time at which the ` +
+    'broker last ran. If that is wrong, set the clock: what the broker stamps meanwhile will expire early.'
+  )
+}

@@ -50,8 +50,8 @@ export class ExpiryHold {
     return { trustedMs, leapMs: Math.round(this.firstLeapMs), heldMs: Math.round(this.heldMs) }
   }
 
-  /** Call it about once a second. Returns what has happened to the hold, if anything. */
-  step(): 'began' | 'ended' | undefined {
+  /** Call it about once a second. Returns what is worth a line in the log. */
+  step(): 'began' | 'ended' | 'leapt back' | undefined {
     const { clock } = this
     const nowMs = clock.machine.steadyMs()
     const elapsedMs = nowMs - this.steppedMs
@@ -61,6 +61,11 @@ export class ExpiryHold {
     if (Number.isNaN(clock.trustedMs)) clock.trust(clock.vouchedMs)
     const timeMs = clock.timeMs()
     const leapMs = timeMs - clock.trustedMs
+    if (leapMs < -longestTrustedLeapMs) {
+      // A mark that stayed in the future would let every later leap pass.
+      this.accept(timeMs)
+      return 'leapt back'
+    }
     const isVouchedFor = timeMs - clock.vouchedMs <= longestTrustedLeapMs
     if (!(leapMs > longestTrustedLeapMs) || isVouchedFor) return this.accept(timeMs)
     const isNew = Math.abs(leapMs - this.lastLeapMs) > toleranceMs

@@ -84,7 +84,7 @@ export class ClockExchange {
   }
 
   private decide(): void {
-    const { log, brokerIds } = this.options
+    const { brokerId: own, log, brokerIds, isUp } = this.options
     this.comparison.decide(brokerIds())
     const warn = ({ what, remedy }: ClusterProblem): void => log.warn(`cluster: ${what} ${remedy}`)
     for (const [brokerId, aheadMs] of this.comparison.aheadOfMajority()) {
@@ -99,6 +99,8 @@ export class ClockExchange {
     }
     const noAgreement = this.hasLoggedNoAgreement ? undefined : this.noAgreement()
     if (noAgreement === undefined) return
+    // An answer that is on its way may still make a majority.
+    if (brokerIds().some((id) => id !== own && isUp(id) && !this.comparison.hasHeard(id))) return
     this.hasLoggedNoAgreement = true
     warn(noAgreement)
   }

@@ -24,7 +24,11 @@ describe('a broker whose clock is set', () => {
 
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'streambus-clock-'))
-    setClock(0)
+    await start(0)
+  })
+
+  async function start(shiftMs: number): Promise<void> {
+    setClock(shiftMs)
     const small = { journalMemoryBytes: 4 << 20, shards: 1, pinShards: false, retentionCheckIntervalMs: 50 } as const
     broker = new BrokerProcess(
       { dataFolder: join(folder, 'data'), port: 0, ...small },
@@ -34,7 +38,13 @@ describe('a broker whose clock is set', () => {
     )
     await broker.ready
     client = await connect({ server: broker.server, requestTimeoutMs: 5000 })
-  })
+  }
+
+  async function restart(shiftMs: number): Promise<void> {
+    await client.close()
+    await broker.kill()
+    await start(shiftMs)
+  }
 
   afterEach(async () => {
     await client.close().catch(() => undefined)
@@ -107,5 +117,43 @@ describe('a broker whose clock is set', () => {
     await producer.close()
     const { logStartOffset, highWatermark } = (await admin.describeTopic('t')).partitions[0]!
     expect({ logStartOffset, highWatermark }).to.deep.equal({ logStartOffset: 0, highWatermark: 50 })
+  })
+
+  it('ahead by eight days between two runs holds expiry through restarts, until the operator confirms it', async () => {
+    const startOf = async (topic: string) => (await client.admin().describeTopic(topic)).partitions[0]!.logStartOffset
+    await client.admin().createTopic({ name: 't', partitions: 1 })
+    const bySize = { 'segment.bytes': '65536', 'retention.bytes': '65536' }
+    await client.admin().createTopic({ name: 'by-size', partitions: 1, configs: bySize })
+    await produce(5)
+    for (let run = 0; run < 2; run++) {
+      await restart(8 * dayMs)
+      await until(() => broker.complaint.includes('nothing expires'))
+      expect(broker.complaint).to.match(/warn: .*8 days ahead.*nothing expires for 24 h.*maxExpiryHoldMs=0/)
+      const producer = client.producer()
+      const before = await startOf('by-size')
+      await until(async () => {
+        await producer.send({ topic: 'by-size', value: Buffer.alloc(60_000), timestampMs: Date.now() + 8 * dayMs })
+        return (await startOf('by-size')) > before + 1
+      })
+      await producer.close()
+      expect(await startOf('t')).to.equal(0)
+    }
+    expect(JSON.stringify((await client.admin().clusterStatus())['clockProblems'])).to.contain('8 days ahead')
+    await client.admin().alterBrokerConfig({ maxExpiryHoldMs: 0 })
+    await until(async () => (await startOf('t')) === 5)
+    expect((await client.admin().clusterStatus())['clockProblems']).to.deep.equal([])
+  })
+
+  it('ahead between two runs keeps the streams of before, and still ends a TTL that began since', async () => {
+    const ask = async (method: string, name: string, headers = {}) =>
+      (await fetch(`http://${broker.server}/v1/stream/drafts/${name}`, { method, headers })).status
+    await client.admin().createTopic({ name: 'drafts', partitions: 1, configs: { kind: 'streams' } })
+    expect(await ask('PUT', 'before', { 'stream-ttl': '3600' })).to.equal(201)
+    const tomorrow = { 'stream-expires-at': new Date(Date.now() + dayMs).toISOString() }
+    await restart(8 * dayMs)
+    expect(await ask('PUT', 'dated', tomorrow)).to.equal(201)
+    expect(await ask('PUT', 'since', { 'stream-ttl': '1' })).to.equal(201)
+    await until(async () => (await ask('HEAD', 'since')) === 404)
+    expect([await ask('HEAD', 'before'), await ask('HEAD', 'dated')]).to.deep.equal([200, 200])
   })
 })

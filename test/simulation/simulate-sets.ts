@@ -5,6 +5,8 @@
 import { installNativeCrc32c } from '../../workers/shared/native-crc32c.js'
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../support/random.js'
+import { clockCanaries } from './sets/clock-canaries.js'
+import { runClockHistory } from './sets/clock-history.js'
 import { findSetCanary, setCanaries } from './sets/set-canaries.js'
 import { runSetHistory, type SetHistoryCounts } from './sets/set-history.js'
 
@@ -12,9 +14,11 @@ checkOptions(`npm run simulate:sets -- [options]: replica sets on three to five 
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (200)
   --most N        ends after so many failing seeds (5)
+  --clocks        histories with wrong clocks, in place of the other faults
   --canaries      finds for each mistake that is put in the first seed that shows it`)
 
 const seedCount = numberOption('--seeds', 200)
+const [runHistory, canaries] = hasFlag('--clocks') ? [runClockHistory, clockCanaries] : [runSetHistory, setCanaries]
 const startMs = performance.now()
 
 function play(): number {
@@ -23,7 +27,7 @@ function play(): number {
   let failures = 0
   for (let seed = firstSeed; seed < firstSeed + seedCount && failures < numberOption('--most', 5); seed++) {
     try {
-      histories.push(runSetHistory(seed))
+      histories.push(runHistory(seed))
     } catch (error) {
       failures++
       console.error(seedCount === 1 ? error : (error as Error).message)
@@ -40,8 +44,8 @@ function play(): number {
 
 function searchCanaries(): number {
   let missing = 0
-  for (const canary of setCanaries) {
-    const finding = findSetCanary(canary, numberOption('--seed', 1), seedCount)
+  for (const canary of canaries) {
+    const finding = findSetCanary(canary, numberOption('--seed', 1), seedCount, runHistory)
     if (finding === undefined) missing++
     console.log(`${canary.name}: ${finding ?? `not found within ${seedCount} seeds`}`)
   }

@@ -3,7 +3,7 @@
  * Runs on: metadata worker. Touches: broker.clock, the broker's clock, the times of the journals (reads).
  */
 import type { BrokerClock } from '../../native-free-core/clock/broker-clock.js'
-import { holdProblem } from '../../native-free-core/clock/clock-problems.js'
+import { holdProblem, leapBackText } from '../../native-free-core/clock/clock-problems.js'
 import { type ClockMark, ExpiryHold, isClockMark } from '../../native-free-core/clock/expiry-hold.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
 import type { Disk } from '../shared/disk.js'
@@ -67,7 +67,8 @@ export class ClockFile {
     if (event === undefined) return
     this.nextSaveMs = Number.NEGATIVE_INFINITY
     const problem = holdProblem(brokerId, clock)
-    if (problem === undefined) log('info', 'the broker trusts its clock again, and expiry resumes')
+    if (event === 'leapt back') log('warn', leapBackText(clock.timeMs()))
+    else if (problem === undefined) log('info', 'the broker trusts its clock again, and expiry resumes')
     else log('warn', `${problem.what} ${problem.remedy}`)
   }
 }

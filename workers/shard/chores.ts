@@ -158,7 +158,7 @@ export class Chores {
     const jumpMs = this.watch.look(wallMs, nowMs)
     // The others see the same.
     if (jumpMs !== 0 && this.settings.shard === 0) this.warn(jumpText(jumpMs))
-    return this.clock.mayExpire ? this.watch.trustedMs(wallMs, nowMs) : Number.NEGATIVE_INFINITY
+    return this.clock.forExpiry(this.watch.trustedMs(wallMs, nowMs))
   }
 
   reconfigure(settings: ShardLiveSettings, nowMs: number): void {

@@ -38,7 +38,8 @@ export class StreamHosts implements HostContext {
   }
 
   get trustedMs(): number {
-    return this.clock?.mayExpire === false ? Number.NEGATIVE_INFINITY : this.watchedMs()
+    const watchedMs = this.watchedMs()
+    return this.clock?.forExpiry(watchedMs) ?? watchedMs
   }
 
   /** A TTL that began during a hold has run by one clock, so it ends on time whether or not that clock is right. */

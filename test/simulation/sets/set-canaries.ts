@@ -170,10 +170,15 @@ export function withRareMistake<Result>(name: RareMistake, body: () => Result): 
 export const setCanaries: readonly SetCanary[] = Object.entries(mistakes).map(([name, apply]) => ({ name, apply }))
 
 /** What the first failing history says; undefined: none fails. */
-export function findSetCanary(canary: SetCanary, firstSeed: number, seedCount: number): string | undefined {
+export function findSetCanary(
+  canary: SetCanary,
+  firstSeed: number,
+  seedCount: number,
+  runHistory: (seed: number) => unknown = runSetHistory,
+): string | undefined {
   const takeOut = canary.apply()
   try {
-    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) runSetHistory(seed)
+    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) runHistory(seed)
     return undefined
   } catch (error) {
     return (error as Error).message.split('\n')[0]
