@@ -52,7 +52,7 @@ export async function writePair(
   const certificate = await sign(key)
   const { certificateFile, keyFile } = pair
   try {
-    mkdirSync(dirname(keyFile), { recursive: true })
+    makeFolder(dirname(keyFile))
     if (pair.key === undefined) {
       writeFileSync(keyFile, key.export({ type: 'pkcs8', format: 'pem' }), { flag: 'wx', mode: 0o600, flush: true })
     }
@@ -66,4 +66,11 @@ export async function writePair(
     throw refusal(`${certificateFile} can't be written (${code})`, 'Choose another folder with --folder.', cause)
   }
   return { certificate, key }
+}
+
+/** Node's own `recursive` loops for ever where a file system answers ENOENT, as /proc does. */
+function makeFolder(folder: string): void {
+  if (existsSync(folder)) return
+  if (dirname(folder) !== folder) makeFolder(dirname(folder))
+  mkdirSync(folder)
 }
