@@ -353,6 +353,14 @@ describe('a topic in the console', () => {
     expect(room.complaints).to.deep.equal([])
   })
 
+  it('has records near the top of a phone, with their keys, and all tabs in sight', async () => {
+    await room.open('/topics/orders', room.broker.port, { viewport: { width: 360, height: 740 } })
+    await room.page.locator('.messages .body .row .key').last().waitFor()
+    expect((await room.page.locator('.messages .body').boundingBox())!.y).to.be.below(740 * 0.4)
+    const lastTab = (await room.page.locator('.tabs a').last().boundingBox())!
+    expect(lastTab.x + lastTab.width).to.be.at.most(360)
+  })
+
   for (const [colorScheme, width] of [
     ['light', 1280],
     ['dark', 360],
