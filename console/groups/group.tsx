@@ -239,7 +239,12 @@ export function Group({ name }: { name: string }) {
             </p>
             <p class="why">{whyOf(state)}</p>
             <Stopped group={name} stopped={state.stopped} partitions={state.partitions} />
-            <LagCharts group={name} track={track} isKnown={unreachable === 0 && error === undefined} />
+            <LagCharts
+              group={name}
+              track={track}
+              partitionCount={state.partitions.length}
+              isKnown={unreachable === 0 && error === undefined}
+            />
             <Letters group={name} topics={topics} />
             {memberCount > 0 ? <Members state={state} /> : <Nobody name={name} state={state} />}
             <Offsets partitions={state.partitions} memberNames={memberNames} />

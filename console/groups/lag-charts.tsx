@@ -96,8 +96,15 @@ function Chart({ name, value, pastMs, past, coming, round, text }: ChartProps) {
   )
 }
 
-/** `isKnown`: the track's last reading is the present lag. */
-export function LagCharts({ group, track, isKnown }: { group: string; track: LagTrack; isKnown: boolean }) {
+interface LagChartsProps {
+  readonly group: string
+  readonly track: LagTrack
+  readonly partitionCount: number
+  /** The track's last reading is the present lag. */
+  readonly isKnown: boolean
+}
+
+export function LagCharts({ group, track, partitionCount, isKnown }: LagChartsProps) {
   const kept = useAnswer((client, signal) => historyOf(client, group, signal), group, historyRefreshMs)
   const readings = joinReadings(kept.answer.value.value ?? [], track.all)
   const toMs = nowMs.value
@@ -106,7 +113,7 @@ export function LagCharts({ group, track, isKnown }: { group: string; track: Lag
   const { trend } = track
   const last = isKnown ? track.last : undefined
   const pastOf = (field: 'behindMs' | 'behindRecords'): Series => {
-    const through = seriesThrough(readings, field)
+    const through = seriesThrough(readings, field, partitionCount)
     // The newest reading is a second or two old.
     return (timeMs) => (timeMs > toMs ? Number.NaN : last && timeMs > last.timeMs ? last[field] : through(timeMs))
   }

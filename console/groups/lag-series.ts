@@ -5,8 +5,9 @@
 import type { LagReading } from '../../native-free-core/client/lag-track.js'
 import type { Series } from '../store/figures.js'
 
-/** The broker samples a quiet group once a minute, and a very large one less often. */
-const maxGapMs = 150_000
+/** The broker samples a quiet group once a minute, and takes longer the more partitions a group has. */
+const usualGapMs = 150_000
+const gapPerPartitionMs = 40
 /** Beside the page's own readings, one of the broker's adds only noise. */
 const nearMs = 10_000
 
@@ -17,7 +18,12 @@ export function joinReadings(kept: readonly LagReading[], seen: readonly LagRead
 }
 
 /** NaN before the first reading, after the last, and where readings are missing. */
-export function seriesThrough(readings: readonly LagReading[], field: 'behindMs' | 'behindRecords'): Series {
+export function seriesThrough(
+  readings: readonly LagReading[],
+  field: 'behindMs' | 'behindRecords',
+  partitionCount = 0,
+): Series {
+  const maxGapMs = usualGapMs + partitionCount * gapPerPartitionMs
   return (timeMs) => {
     const index = readings.findIndex((reading) => reading.timeMs >= timeMs)
     const [before, next] = [readings[index - 1], readings[index]]

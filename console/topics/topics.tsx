@@ -81,7 +81,7 @@ function cellsOf(topic: TopicRow, groups: Answer<GroupCounts>): ComponentChildre
         {name}
       </a>
       <small>
-        {!isUnknown && `${known(sizeText(sizeBytes))}, `}
+        {!isPartial && `${sizeText(sizeBytes)}, `}
         {copies ?? keptText(retentionMs)}
       </small>
     </>,

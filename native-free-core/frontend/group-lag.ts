@@ -41,6 +41,9 @@ export const watcher: GroupAsker = {
   groupChanged: () => undefined,
 }
 
+/** To one shard. */
+const maxRequestsAtOnce = 16
+
 const unreachable: Standing = { logStartOffset: -1, endOffset: -1, firstUnreadMs: -1 }
 
 export function lagOf(guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
@@ -136,14 +139,24 @@ async function standingsOf(guard: Guard, progress: readonly Progress[], ask: Ask
     if (indexes === undefined) indexesByShard.set(shard, [index])
     else indexes.push(index)
   }
+  const askFor = async (some: readonly number[]): Promise<void> => {
+    const answers = await ask(
+      guard,
+      some.map((index) => progress[index]!),
+    )
+    for (const [position, index] of some.entries()) standings[index] = answers[position]!
+  }
   const askShard = async (indexes: readonly number[]): Promise<void> => {
-    for (let start = 0; start < indexes.length; start += mostUnreadOffsets) {
-      const some = indexes.slice(start, start + mostUnreadOffsets)
-      const answers = await ask(
-        guard,
-        some.map((index) => progress[index]!),
-      )
-      for (const [position, index] of some.entries()) standings[index] = answers[position]!
+    for (let start = 0, requestCount = 1; start < indexes.length; ) {
+      const wave = indexes.slice(start, start + requestCount * mostUnreadOffsets)
+      const asking: Promise<void>[] = []
+      for (let at = 0; at < wave.length; at += mostUnreadOffsets)
+        asking.push(askFor(wave.slice(at, at + mostUnreadOffsets)))
+      await Promise.all(asking)
+      start += wave.length
+      // Only unread records can cost the shard a read from its disk. Without any, more requests share a round trip.
+      const hasUnread = wave.some((index) => standings[index]!.firstUnreadMs >= 0)
+      requestCount = hasUnread ? 1 : Math.min(2 * requestCount, maxRequestsAtOnce)
     }
   }
   await Promise.all(Array.from(indexesByShard.values(), askShard))

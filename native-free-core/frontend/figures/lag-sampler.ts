@@ -22,12 +22,16 @@ interface LastSample {
   /** The sum of its committed and end offsets, which changes whenever it or its topics move. */
   readonly position: number
   readonly isQuiet: boolean
+  readonly partitionCount: number
 }
 
-/** A round looks at this many partitions on average. Groups beyond that wait for a later round. */
-const partitionsPerRound = 10_000
-/** A group that hasn't moved is sampled in every third round. */
+/** A round looks at this many partitions of large groups on average. Those beyond that wait for a later round. */
+const partitionsPerRound = 2000
+/** Groups with no more partitions don't wait for large ones. */
+const smallGroupPartitions = 20
+/** A group that hasn't moved is sampled in every third round, and a round later for each 500 partitions. */
 const quietRounds = 3
+const partitionsPerQuietRound = 500
 /** Groups that are looked at together share the wake-ups of the shards. */
 const groupsAtOnce = 10
 
@@ -101,16 +105,18 @@ export class LagSampler {
   private async sample(): Promise<void> {
     this.round++
     this.budget = Math.min(0, this.budget) + partitionsPerRound
-    if (this.budget <= 0) return
     const groups = await this.ownGroups()
     this.lasts = new Map(groups.map((group) => [group, this.lasts.get(group)]))
     const roundOf = (group: string): number => this.lasts.get(group)?.round ?? 0
     const due = groups
-      .filter((group) => this.lasts.get(group)?.isQuiet !== true || this.round - roundOf(group) >= quietRounds)
+      .filter((group) => isDue(this.lasts.get(group), this.round))
       .sort((one, other) => roundOf(one) - roundOf(other))
     const samples: LagSample[] = []
-    for (let first = 0; first < due.length && this.budget > 0; first += groupsAtOnce) {
-      const some = await Promise.all(due.slice(first, first + groupsAtOnce).map((group) => this.sampleOf(group)))
+    const isAffordable = (group: string): boolean =>
+      this.budget > 0 || (this.lasts.get(group)?.partitionCount ?? 0) <= smallGroupPartitions
+    for (let first = 0; first < due.length; first += groupsAtOnce) {
+      const chosen = due.slice(first, first + groupsAtOnce).filter(isAffordable)
+      const some = await Promise.all(chosen.map((group) => this.sampleOf(group)))
       samples.push(...some.filter((sample) => sample !== undefined))
     }
     if (samples.length === 0) return
@@ -141,16 +147,23 @@ export class LagSampler {
   private async sampleOf(group: string): Promise<LagSample | undefined> {
     // It was deleted, or its coordinator has moved.
     const partitions = await partialLagOf(this.guard, watcher, group).catch(() => [])
-    this.budget -= partitions.length
+    const partitionCount = partitions.length
+    if (partitionCount > smallGroupPartitions) this.budget -= partitionCount
     let [lagRecords, lagMs, position] = [0, 0, 0]
     for (const one of partitions) {
       lagRecords += one.lagRecords
       lagMs = Math.max(lagMs, one.lagMs)
       position += one.committedOffset + one.endOffset
     }
-    this.lasts.set(group, { round: this.round, position, isQuiet: position === this.lasts.get(group)?.position })
-    if (partitions.length === 0 || partitions.some(({ endOffset }) => endOffset < 0)) return undefined
+    const isQuiet = position === this.lasts.get(group)?.position
+    this.lasts.set(group, { round: this.round, position, isQuiet, partitionCount })
+    if (partitionCount === 0 || partitions.some(({ endOffset }) => endOffset < 0)) return undefined
     const topics = [...new Set(partitions.map(({ topic }) => topic))]
     return { group: aliasOf(group), lagRecords, lagMs, topics: topics.length <= maxNamedTopics ? topics : undefined }
   }
+}
+
+function isDue(last: LastSample | undefined, round: number): boolean {
+  if (last?.isQuiet !== true) return true
+  return round - last.round >= quietRounds + Math.floor(last.partitionCount / partitionsPerQuietRound)
 }
