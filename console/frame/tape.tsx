@@ -3,7 +3,7 @@
  * punched where something happened. A band marks an outage.
  * Runs on: browsers. Touches: nothing.
  */
-import { barScale, barsPath } from '../store/charts.js'
+import { barScale, barsPath, type TimeRange } from '../store/charts.js'
 import { brokerFigures, missingBrokers } from '../store/cluster.js'
 import { type Series, slotMs, slotOf } from '../store/figures.js'
 import { events, figures, figureShown, newestShown, timeHere } from '../store/live.js'
@@ -99,29 +99,38 @@ function BarsOfHour() {
   )
 }
 
+interface Band extends TimeRange {
+  readonly text: string
+  readonly duration: string
+}
+
 /** Those in sight, by this browser's clock. */
-function outages(): { readonly fromMs: number; readonly toMs: number; readonly text: string }[] {
+function outages(): Band[] {
   const range = shownRange()
   return (brokerFigures.value?.outages ?? []).flatMap((outage) => {
     const [fromMs, toMs] = [timeHere(outage.fromMs), outage.toMs < 0 ? range.toMs : timeHere(outage.toMs)]
     if (toMs <= range.fromMs || fromMs >= range.toMs) return []
-    const text = `${outage.text} for ${spanText(toMs - fromMs)}`
-    return { fromMs: Math.max(fromMs, range.fromMs), toMs: Math.min(toMs, range.toMs), text }
+    const duration = spanText(toMs - fromMs)
+    const text = `${outage.text} for ${duration}`
+    return { fromMs: Math.max(fromMs, range.fromMs), toMs: Math.min(toMs, range.toMs), text, duration }
   })
 }
 
-/** A narrower band has no room for words; the pointer and the list of events have them. */
-const leastBandShare = { phone: 0.2, wide: 0.07 }
+/** The share of the tape's width that a band needs to show all its words, or its duration. */
+const bandShares = { phone: { text: 0.6, duration: 0.2 }, wide: { text: 0.25, duration: 0.06 } }
 
 function Outages() {
-  const leastMs = spanMs.value * leastBandShare[isPhone() ? 'phone' : 'wide']
+  const needs = bandShares[isPhone() ? 'phone' : 'wide']
   return (
     <>
-      {outages().map(({ fromMs, toMs, text }, index) => (
-        <i key={index} class="outage" style={{ left: placeOf(fromMs), right: `calc(100% - ${placeOf(toMs)})` }}>
-          {toMs - fromMs >= leastMs && <span>{text}</span>}
-        </i>
-      ))}
+      {outages().map(({ fromMs, toMs, text, duration }, index) => {
+        const share = (toMs - fromMs) / spanMs.value
+        return (
+          <i key={index} class="outage" style={{ left: placeOf(fromMs), right: `calc(100% - ${placeOf(toMs)})` }}>
+            {share >= needs.duration && <span>{share >= needs.text ? text : duration}</span>}
+          </i>
+        )
+      })}
     </>
   )
 }

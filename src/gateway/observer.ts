@@ -1,5 +1,5 @@
 /**
- * Keeps the figures of the broker and its cluster for people to look at: sizes and rates of topics, the last hour, what happened.
+ * Keeps the figures of the broker and its cluster for people to look at: topics, the last hour, what happened.
  * Runs on: main. Touches: timers; boards and metrics of all threads (reads); the topic of the history.
  *
  * While nobody looks it works every 20 seconds, for the history.

@@ -19,7 +19,8 @@ describe('the totals of a cluster', () => {
     (await askBroker(await clientOf(id), 'ListTopics', everyTopic)).items.map(({ records }) => records)
   const historyOn = async (id: number) => askBroker(await clientOf(id), 'GetHistory', { sinceMs: 0 })
   const brokersOn = async (id: number) => askBroker(await clientOf(id), 'GetBrokerFigures', {})
-  const hasEvent = async (id: number, pattern: RegExp) => (await historyOn(id)).events.some(({ text }) => pattern.test(text))
+  const hasEvent = async (id: number, pattern: RegExp) =>
+    (await historyOn(id)).events.some(({ text }) => pattern.test(text))
 
   before(async () => {
     cluster = await TestCluster.start({ config: { seams: { historyIntervalMs: 500 } } })

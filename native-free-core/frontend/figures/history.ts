@@ -23,7 +23,9 @@ export interface Sample extends HistorySample {
 }
 
 export type Figure = Exclude<keyof HistorySample, 'timeMs' | 'spanMs' | 'shards'>
-export const figureNames = Object.keys(partOf(0, 0, 0, 0)).filter((name) => !['timeMs', 'spanMs', 'shards'].includes(name))
+export const figureNames = Object.keys(partOf(0, 0, 0, 0)).filter(
+  (name) => !['timeMs', 'spanMs', 'shards'].includes(name),
+)
 
 export interface Past {
   readonly samples: readonly { readonly sample: Sample; readonly traffic: Traffic }[]

@@ -121,7 +121,8 @@ export class OtherBrokers {
     } catch (error) {
       // A broker that is still starting doesn't know the subject either.
       const isUnknown = StreamBusError.from(error).message.includes(`does not answer "${subject}"`)
-      if (isUnknown && (company.reportOf(brokerId)?.release ?? releaseVersion) !== releaseVersion) return 'older release'
+      if (isUnknown && (company.reportOf(brokerId)?.release ?? releaseVersion) !== releaseVersion)
+        return 'older release'
       return company.isUp(brokerId) ? 'no answer' : 'down'
     } finally {
       this.open.set(brokerId, this.open.get(brokerId)! - 1)

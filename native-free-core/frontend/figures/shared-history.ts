@@ -28,7 +28,10 @@ export async function pastOf(others: OtherBrokers, brokerId: number, timeMs: () 
   if (past === undefined || past === null) return undefined
   const differenceMs = timeMs() - past.timeMs
   const shiftMs = Math.abs(differenceMs) < sameClockMs ? 0 : differenceMs
-  const here = <Timed extends { readonly timeMs: number }>(one: Timed): Timed => ({ ...one, timeMs: one.timeMs + shiftMs })
+  const here = <Timed extends { readonly timeMs: number }>(one: Timed): Timed => ({
+    ...one,
+    timeMs: one.timeMs + shiftMs,
+  })
   return {
     samples: past.samples.map(({ sample, traffic }) => ({ sample: here(sample), traffic })),
     events: past.events.map(here),

@@ -21,7 +21,7 @@ export interface TotalsOptions {
   readonly cluster: Pick<TopicAccess, 'brokerId' | 'image' | 'leaders'>
   readonly others: Pick<OtherBrokers, 'ask' | 'uptimeMsOf'>
   readonly topics: TopicFigures
-  /** This broker's last second. */
+  /** This broker's last few seconds. */
   readonly now: () => BrokerSample
   readonly nowMs: () => number
 }
@@ -55,7 +55,7 @@ export class Totals {
     this.options = options
   }
 
-  // ---- the last second
+  // ---- now
 
   ownNow(): BrokerNow {
     return { sample: this.options.now(), storedBytes: this.options.topics.storedBytes }
@@ -132,7 +132,9 @@ export class Totals {
   /** Call it after `keepSample`, once the other brokers have taken theirs too. */
   async addSample(): Promise<Past['samples'][number]> {
     const { cluster, others } = this.options
-    const { answers, missing, counts } = await this.askCounters((counters) => others.ask(askSample, theBroker, counters))
+    const { answers, missing, counts } = await this.askCounters((counters) =>
+      others.ask(askSample, theBroker, counters),
+    )
     const sets = cluster.image().cluster?.sets ?? []
     const isInSync = (setId: number): boolean => cluster.leaders!.of(setId).inSync.includes(cluster.brokerId)
     this.steadySets = new Set(sets.map(({ setId }) => setId).filter(isInSync))

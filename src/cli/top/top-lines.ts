@@ -241,7 +241,7 @@ export function helpLines(look: Look): string[] {
     fact('produce', 'time to answer a produce request, over the last 5 s'),
     fact('commit', 'time of one synced write to a journal, over the last 5 s'),
     text('               Curves show one value per second; for latencies, P99.'),
-    text('               In a cluster: totals of all brokers, over the last second.'),
+    text('               In a cluster: totals of all brokers, over the last 3 s.'),
     fact('main thread', 'share of time it was busy, and how late its timers fired'),
     fact('BUSY', 'share of time the shard was working'),
     fact('SETTLE LAG', 'bytes that are safe in the journal, but not in segments yet'),

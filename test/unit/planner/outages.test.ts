@@ -34,7 +34,9 @@ describe('the outages of a cluster', () => {
     run(1)
     expect(noted).to.deep.equal([])
     run(5, broken)
-    expect(events.outages(model.state.nowMs)).to.deep.equal([{ text: 'Link of brokers 0 and 2 broken', lastedMs: 4000 }])
+    expect(events.outages(model.state.nowMs)).to.deep.equal([
+      { text: 'Link of brokers 0 and 2 broken', lastedMs: 4000 },
+    ])
     run(1)
     expect(noted.map(({ text }) => text)).to.deep.equal([
       'The link between brokers 0 and 2 broke (unreachable); traffic goes through broker 1',

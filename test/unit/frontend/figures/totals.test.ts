@@ -29,7 +29,9 @@ const mayDescribe: BrokerQuestion<number, boolean[]> = {
 function firstOfFive(): OtherBrokers {
   const ids = [0, 1, 2, 3, 4]
   // Nothing is logged here, and only the brokers' numbers are read from the guard.
-  const calls: PeerCalls[] = ids.map((from) => new PeerCalls((to, text) => queueMicrotask(() => calls[to]!.receive(from, text)), {} as Log))
+  const calls: PeerCalls[] = ids.map(
+    (from) => new PeerCalls((to, text) => queueMicrotask(() => calls[to]!.receive(from, text)), {} as Log),
+  )
   const [first] = [0, 1].map((brokerId) => {
     const cluster = { brokerId, image: () => ({ brokers: ids.map((id) => ({ brokerId: id })) }) }
     const others = new OtherBrokers()
