@@ -809,6 +809,12 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       effect: 'The broker refuses every produce request until there is room again.',
       test: 'scenario/live-config.test.ts > async diskReserveBytes()',
     },
+    {
+      what: 'Hold on expiry after the time has leapt ahead',
+      setting: 'maxExpiryHoldMs',
+      effect: 'The broker believes its clock, and expires what is old by it.',
+      test: 'unit/clock/clock-file.test.ts > lasts an eighth of the leap, and a day at most',
+    },
   ],
   'Consumer groups': [
     {
