@@ -693,7 +693,7 @@ export interface BrokerFigures {
   readonly missing: string
   /** The size of all its copies, up to 20 seconds ago. -1: it is missing, or you may not describe the cluster. */
   readonly storedBytes: number
-  /** Its last second. All figures are 0 or -1 if storedBytes is -1. */
+  /** Its last seconds. All figures are 0 or -1 if storedBytes is -1. */
   readonly now: HistorySample
 }
 
@@ -2615,7 +2615,7 @@ export function readGetHistoryRequest(reader: ByteReader): GetHistoryRequest {
 export interface GetHistoryResponse {
   /** The figures cover all topics. Otherwise the rates are those of your topics, and all else is 0 or -1. */
   readonly isWhole: boolean
-  /** About the last second. */
+  /** About the last three seconds. */
   readonly now: HistorySample
   /** Ordered by time. There are none for the time when the broker was down. */
   readonly samples: readonly HistorySample[]

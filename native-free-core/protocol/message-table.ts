@@ -268,7 +268,7 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
     field('missing', 'string', 'Why the totals lack its figures: down, no answer, older release. Empty: they have them.'),
     field('storedBytes', 'i64', 'The size of all its copies, up to 20 seconds ago. -1: it is missing, or you may not '
       + 'describe the cluster.'),
-    field('now', 'HistorySample', 'Its last second. All figures are 0 or -1 if storedBytes is -1.'),
+    field('now', 'HistorySample', 'Its last seconds. All figures are 0 or -1 if storedBytes is -1.'),
   ],
   Outage: [
     field('fromMs', 'i64', 'When it began, in milliseconds since 1970.'),
@@ -812,7 +812,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     response: [
       field('isWhole', 'bool', 'The figures cover all topics. Otherwise the rates are those of your topics, and '
         + 'all else is 0 or -1.'),
-      field('now', 'HistorySample', 'About the last second.'),
+      field('now', 'HistorySample', 'About the last three seconds.'),
       field('samples', 'HistorySample[]', 'Ordered by time. There are none for the time when the broker was down.'),
       field('events', 'HistoryEvent[]', 'Ordered by time.'),
     ],

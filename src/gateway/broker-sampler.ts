@@ -41,6 +41,8 @@ interface Reading {
 
 const produceKind = requestKinds.indexOf('Produce')
 const leastSpanMs = 900
+/** Over one second, the rate of a producer that sends in bursts is off by a fifth, and disagrees with its topic's. */
+const mostSpanMs = 3500
 
 export class BrokerSampler {
   private readonly sources: SamplerSources
@@ -48,8 +50,9 @@ export class BrokerSampler {
   /** At the last sample of the history, and at the one before. */
   private sampled: Reading
   private sampledBefore: Reading
-  /** At the last look of somebody who watches. */
+  /** At the last look of somebody who watches, and at those just before it, oldest first. */
   private looked: Reading
+  private recent: Reading[] = []
   private latest: BrokerSample | undefined
   /** Of the last sample, about: the upper bound of its bucket. 0: there was none. */
   slowestCommitMs = 0
@@ -78,14 +81,17 @@ export class BrokerSampler {
     return sample
   }
 
-  /** Since the last look, if that was a second ago: however many ask, they get the same. */
+  /** The last few seconds, read once a second at most: however many ask, they get the same. */
   now(): BrokerSample {
     if (this.latest !== undefined && this.sources.nowMs() - this.looked.atMs < leastSpanMs) return this.latest
     const reading = this.read()
     // Threads publish their counts ten times a second, so a rate over a short span would be wrong.
     const sampled = reading.atMs - this.sampled.atMs < leastSpanMs ? this.sampledBefore : this.sampled
     // Nobody has watched for a while: the sample is nearer.
-    const before = this.looked.atMs < sampled.atMs ? sampled : this.looked
+    const last = this.looked.atMs < sampled.atMs ? sampled : this.looked
+    this.recent = this.recent.filter(({ atMs }) => reading.atMs - atMs < mostSpanMs)
+    const before = this.recent[0] ?? last
+    this.recent.push(reading)
     this.latest = this.between(before, reading, this.sources.gauges.recent().eventLoopDelayP99Ms)
     this.looked = reading
     return this.latest
