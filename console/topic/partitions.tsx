@@ -102,7 +102,7 @@ function Copy({ copy: { brokerId, state }, leader }: { copy: PartitionCopy; lead
   // Without a leader there is nobody to be behind.
   const text = leader < 0 && state === 'behind' ? 'waits' : `is ${state}`
   return (
-    <span class={`copy ${state === 'down' || state === 'lost' ? 'bad gone' : 'warn'}`}>
+    <span class={`copy ${state === 'down' || state === 'lost' ? 'gone' : ''} ${leader < 0 ? 'bad' : 'warn'}`}>
       {brokerId} {text}
     </span>
   )
