@@ -243,7 +243,7 @@ export function Group({ name }: { name: string }) {
               group={name}
               track={track}
               partitionCount={state.partitions.length}
-              isKnown={unreachable === 0 && error === undefined}
+              last={unreachable === 0 && error === undefined ? track.last : undefined}
             />
             <Letters group={name} topics={topics} />
             {memberCount > 0 ? <Members state={state} /> : <Nobody name={name} state={state} />}

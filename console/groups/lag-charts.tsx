@@ -100,18 +100,17 @@ interface LagChartsProps {
   readonly group: string
   readonly track: LagTrack
   readonly partitionCount: number
-  /** The track's last reading is the present lag. */
-  readonly isKnown: boolean
+  /** The present lag. Undefined: it is not known. */
+  readonly last: LagReading | undefined
 }
 
-export function LagCharts({ group, track, partitionCount, isKnown }: LagChartsProps) {
+export function LagCharts({ group, track, partitionCount, last }: LagChartsProps) {
   const kept = useAnswer((client, signal) => historyOf(client, group, signal), group, historyRefreshMs)
   const readings = joinReadings(kept.answer.value.value ?? [], track.all)
   const toMs = nowMs.value
   const seenMs = toMs - (readings[0]?.timeMs ?? toMs)
   const pastMs = pastsMs.find((ms) => ms >= seenMs) ?? pastsMs.at(-1)!
   const { trend } = track
-  const last = isKnown ? track.last : undefined
   const pastOf = (field: 'behindMs' | 'behindRecords'): Series => {
     const through = seriesThrough(readings, field, partitionCount)
     // The newest reading is a second or two old.

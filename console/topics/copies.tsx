@@ -31,7 +31,7 @@ export function worstOf(all: readonly TopicCopies[]): TopicCopies | undefined {
 }
 
 export function Copies({ of: { copies, inSync, short, leaderless } }: { of: TopicCopies }) {
-  if (leaderless > 0) return <b class="bad">{countOf(leaderless, 'partition')} without a leader</b>
+  if (leaderless > 0) return <b class="bad">no leader for {countOf(leaderless, 'partition')}</b>
   const text = `${inSync} of ${copies} ${copies === 1 ? 'copy' : 'copies'}`
   if (short === 0) return <span class="faint">{text}</span>
   return (
