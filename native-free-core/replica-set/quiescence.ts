@@ -3,7 +3,7 @@
  * Runs on: shard worker, the metadata worker. Touches: nothing.
  *
  * An idle leader adds an offer to each heartbeat. A follower that accepts stops ticking, and the leader does once all
- * have accepted. Meanwhile the peer worker's pings are the sign of life: when they stop, followers catch up on the ticks
+ * have accepted. Meanwhile the peer worker's pings are the sign of life: when they stop, followers make up the ticks
  * that they left out. Only the time to an election depends on this, never agreement. See decision 0052.
  */
 

@@ -27,13 +27,14 @@ cp --recursive "${npm_cli%/bin/*}" "$files/usr/lib/npm"
 ln -s /usr/lib/npm/bin/npm-cli.js "$files/usr/bin/npm"
 
 # The base is also each pod's sandbox, which only has to keep running.
-printf '%s\n' 'FROM scratch' 'COPY files /' 'ENV PATH=/usr/bin' 'CMD ["sleep", "infinity"]' >"$work/Containerfile"
+printf '%s\n' 'FROM scratch' 'COPY files /' 'ENV PATH=/usr/bin HOME=/builder' 'CMD ["sleep", "infinity"]' \
+  >"$work/Containerfile"
 printf '%s\n' offline=true "registry=$(npm config get registry)" >"$work/npmrc"
 printf '%s\n' layers locks >"$work/.containerignore"
 build=("${buildah[@]}" build --quiet --isolation chroot --pull-never --format docker)
 "${build[@]}" --tag localhost/node:test "$work" >/dev/null
 "${build[@]}" --tag localhost/streambus:test --build-arg NODE_IMAGE=localhost/node:test --file "$clone/Containerfile" \
-  --volume "$(npm config get cache):/root/.npm:O" --volume "$work/npmrc:/root/.npmrc:ro" "$clone" >/dev/null
+  --volume "$(npm config get cache):/builder/.npm:O" --volume "$work/npmrc:/builder/.npmrc:ro" "$clone" >/dev/null
 for image in node streambus; do
   "${buildah[@]}" push --quiet "localhost/$image:test" "docker-archive:$cache/images/$image.tar:localhost/$image:test"
 done
