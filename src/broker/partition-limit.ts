@@ -23,7 +23,7 @@ export class PartitionLimit {
   private pendingTopics = 0
   private pendingPartitions = 0
 
-  constructor(shardHeapBytes: number, shardCount: number, ...rest: [...number[], () => MetadataImage]) {
+  constructor(shardHeapBytes: number, shardCount: number, image: () => MetadataImage) {
     const byHeap = Math.floor(shardHeapBytes / fixedLimits.heapBytesPerPartition) * shardCount
     this.most = Math.min(fixedLimits.partitions, byHeap)
     this.remedy =
@@ -31,8 +31,7 @@ export class PartitionLimit {
         ? `Delete topics that you don't need, add brokers, or raise shardHeapBytes: a shard holds one partition for ` +
           `every ${fixedLimits.heapBytesPerPartition / 1024} KiB of it, up to ${fixedLimits.partitions} for the broker.`
         : "Delete topics that you don't need, or add brokers. No setting raises this limit."
-    // The image comes last.
-    this.image = rest.at(-1) as () => MetadataImage
+    this.image = image
   }
 
   /** Creates a topic. Rejects if the broker has no room, or none yet. */
