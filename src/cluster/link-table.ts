@@ -21,6 +21,10 @@ export class LinkTable {
     return this.reported.get(brokerId)?.isUp === true
   }
 
+  viaOf(brokerId: number): number | undefined {
+    return this.reported.get(brokerId)?.via
+  }
+
   brokerAt(address: string): number | undefined {
     return this.brokersByAddress.get(address)
   }

@@ -229,10 +229,17 @@ export class PeerProxy implements Peers, PeerChannels {
 
   private noteLink(link: PeerLink): void {
     const wasUp = this.table.isUp(link.brokerId)
+    if (link.isUp && link.via !== this.table.viaOf(link.brokerId)) this.logRoute(link)
     this.table.noteLink(link)
     if (link.isUp === wasUp) return
     if (!link.isUp) this.calls.lose(link.brokerId)
     for (const listener of this.listeners) listener(link)
+  }
+
+  private logRoute({ brokerId, via }: PeerLink): void {
+    const { log } = this.options
+    if (via === undefined) log.info(`cluster: the direct link to broker ${brokerId} works again`)
+    else log.warn(`cluster: the link to broker ${brokerId} is broken, so its traffic goes through broker ${via}`)
   }
 
   private async judge(id: number, peer: PeerIdentity): Promise<void> {
