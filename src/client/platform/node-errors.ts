@@ -105,7 +105,9 @@ export function nodeCauseOf(error: Error, isSecure: boolean): Cause {
   const first = error instanceof AggregateError ? ((error.errors[0] as Error | undefined) ?? error) : error
   // Errors of the system have these fields.
   const { code = '', address } = first as { code?: string; address?: string }
-  if (code === 'ECONNREFUSED' && !isLoopbackAddress(address ?? '::1')) return network('connection refused', remoteRemedy)
+  if (code === 'ECONNREFUSED' && !isLoopbackAddress(address ?? '::1')) {
+    return network('connection refused', remoteRemedy)
+  }
   const text = `${code} ${first.message}`
   const pattern = patterns.find(([expression]) => expression.test(first.message) || expression.test(text))
   const found = causes[code] ?? pattern?.[1](first) ?? network(first.message, startRemedy)
