@@ -1,0 +1,77 @@
+/**
+ * `npm run test:hosts`: a cluster and its clients on separate hosts, under the faults of real networks.
+ * Runs on: a process of its own. Touches: network namespaces, and a temporary folder that stays after a failure.
+ *
+ * It only creates each network and deletes it again, so that nothing that hangs in there can keep it from cleaning up.
+ */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { constants, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
+import { type FaultName, faults } from './faults.js'
+import { deleteAbandonedNetworks, Network, obstacle } from './network.js'
+import type { Plan } from './scenarios-main.js'
+
+// Object.keys forgets the type of the keys.
+const allFaults = Object.keys(faults) as FaultName[]
+const shortFaults: readonly FaultName[] = ['cut-from-clients', 'cut-from-peers', 'broken-link']
+const scenarios = fileURLToPath(new URL('./scenarios-main.js', import.meta.url))
+/** For each fault, beyond the time that it is held. */
+const hangsAfterMs = 180_000
+
+checkOptions(`npm run test:hosts -- [options]: three brokers and their clients in network namespaces. It needs root.
+  --only FAULT   one of ${allFaults.join(', ')}
+  --seconds N    how long each fault lasts at least (10)
+  --short        ${shortFaults.join(', ')} on one cluster; each ends as soon as all is seen.
+                 A machine that can't run it is no failure then
+  --judge-gaps   fail if one of our clients waits more than 3 s, or 1 s after a kill; for a quiet machine`)
+
+const isShort = hasFlag('--short')
+const names = isShort && !hasFlag('--only') ? shortFaults : chosenOption('--only', allFaults)
+const holdMs = 1000 * numberOption('--seconds', isShort ? 0 : 10)
+let cleanUp = (): void => {}
+
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.on(signal, () => process.exit(128 + constants.signals[signal]))
+}
+process.on('exit', () => cleanUp())
+
+/** Returns whether all of them passed. */
+async function runOnNewCluster(names: readonly FaultName[]): Promise<boolean> {
+  const network = new Network(process.pid)
+  const folder = mkdtempSync(join(tmpdir(), 'streambus-hosts-'))
+  let hasFailed = false
+  cleanUp = () => {
+    cleanUp = () => {}
+    network.delete()
+    if (!hasFailed) rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+  }
+  network.create()
+  const plan: Plan = { ownerPid: process.pid, folder, names, holdMs, judgesGaps: hasFlag('--judge-gaps') }
+  const [ip, ...args] = [...network.on('clients'), process.execPath, '--enable-source-maps', scenarios]
+  const timeout = names.length * (holdMs + hangsAfterMs)
+  const child = spawn(ip, [...args, JSON.stringify(plan)], { stdio: 'inherit', timeout, killSignal: 'SIGKILL' })
+  await once(child, 'exit')
+  hasFailed = child.exitCode !== 0
+  if (child.killed) console.error(`It did not end within ${timeout / 1000} s.`)
+  if (hasFailed) console.error(`The brokers' logs and data are in ${folder}.`)
+  cleanUp()
+  return !hasFailed
+}
+
+const reason = obstacle()
+if (reason !== undefined) {
+  console.log(`The test of hosts did not run: ${reason}.`)
+  process.exit(isShort ? 0 : 1)
+}
+deleteAbandonedNetworks()
+const failed: FaultName[] = []
+for (const group of isShort ? [names] : names.map((name) => [name])) {
+  if (!(await runOnNewCluster(group))) failed.push(...group)
+}
+const again = isShort ? '--short' : `--only ${failed[0]}`
+console.log(failed.length === 0 ? 'All passed.' : `Failed. Run it again: npm run test:hosts -- ${again}`)
+process.exitCode = failed.length === 0 ? 0 : 1
