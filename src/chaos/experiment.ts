@@ -158,7 +158,9 @@ export class Experiment {
     const { nowMs, answeredUntilMs, firstFailure, latenciesMs } = this.workload
     const { longestWaitMs } = this.options.scenario
     const gone = this.testbed.lines.find((line) => !line.isConnected && !this.hit.includes(line.brokerId))
-    if (gone !== undefined) this.stop(`broker ${gone.brokerId} went away, although it had no fault`)
+    // A broker that has lost its majority disconnects readers.
+    const isOutage = 2 * this.hit.length >= this.testbed.lines.length
+    if (gone !== undefined && !isOutage) this.stop(`broker ${gone.brokerId} went away, although it had no fault`)
     if (nowMs - answeredUntilMs > longestWaitMs) this.stop(`a record waited for more than ${timeText(longestWaitMs)}`)
     if (firstFailure !== undefined) this.stop(`a record failed: ${firstFailure}`)
     if (latenciesMs.length > mostRecords) this.stop(`the history is full at ${mostRecords} records`)
