@@ -24,6 +24,8 @@ const computing = [
   ['simulate:streams', '--canaries', '--seeds', '40'],
   ['simulate:streams', '--seeds', '5', '--seed', '1'],
   ['simulate:transactions', '--seeds', '6', '--seed', '1'],
+  ['simulate:cuts', '--canaries', '--seeds', '40'],
+  ['simulate:cuts', '--seeds', '50', '--seed', '1'],
   ['simulate:groups', '--seeds', '1000', '--seed', '1'],
   ['simulate:groups', '--kafka', '--seeds', '200', '--seed', '1'],
   ['simulate:groups', '--kafka', '--canaries', '--seeds', '60'],
