@@ -117,21 +117,29 @@ export class PartitionFolders {
    */
   deleteAgain(image: MetadataImage): void {
     for (const [folder, owner] of this.unknownTo(image)) {
-      if (image.isDeleted(owner)) this.deleted.add(folder, owner)
+      if (owner === undefined) this.removeIfBlank(folder)
+      else if (image.isDeleted(owner)) this.deleted.add(folder, owner)
     }
   }
 
-  /** Folders under names that the image has not, and whose they are. */
-  private unknownTo(image: MetadataImage): [folder: string, owner: Uuid][] {
+  /** A power cut just after its creation leaves a folder of empty files, which names no topic and holds nothing. */
+  private removeIfBlank(folder: string): void {
+    const { disk } = this
+    if (!disk.exists(`${folder}/partition.metadata`)) return
+    const isBlank = (name: string): boolean => name === 'partition.metadata' || disk.sizeOf(`${folder}/${name}`) === 0
+    if (disk.list(folder).every(isBlank)) disk.removeFolder(folder)
+  }
+
+  /** Folders under names that the image has not, and whose they are if that is known. */
+  private unknownTo(image: MetadataImage): [folder: string, owner: Uuid | undefined][] {
     const known = new Set(
       image.topics.flatMap(({ name, partitions }) => partitions.map(({ partition }) => `${name}-${partition}`)),
     )
-    const found: [string, Uuid][] = []
+    const found: [string, Uuid | undefined][] = []
     for (const name of this.disk.list(this.root)) {
       if (isDeletedFolder(name) || known.has(name)) continue
       const folder = `${this.root}/${name}`
-      const owner = this.ownerIfKnown(`${folder}/partition.metadata`)
-      if (owner !== undefined) found.push([folder, owner])
+      found.push([folder, this.ownerIfKnown(`${folder}/partition.metadata`)])
     }
     return found
   }
