@@ -1,6 +1,6 @@
 /**
- * Hosts in network namespaces: three for brokers and one for clients, on a switch of their own. Nothing leads from there
- * to the machine's network.
+ * Hosts in network namespaces: three for brokers and one for clients, on a switch of their own. Nothing leads from
+ * there to the machine's network.
  * Runs on: both processes of the test of hosts. Touches: the namespaces of its run, and their folders in /etc/netns.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
