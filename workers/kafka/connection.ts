@@ -22,6 +22,7 @@ import type { KafkaThread } from './kafka-thread.js'
 import { Login } from './login.js'
 import { RequestClock } from './request-clock.js'
 import type { Origin } from './servers.js'
+import { WrongBroker } from './wrong-broker.js'
 
 interface Pending {
   readonly isProduce: boolean
@@ -71,6 +72,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private readonly socket: Socket
   private readonly frames = new Frames()
   private readonly clock = new RequestClock()
+  private readonly wrongBroker = new WrongBroker()
   private readonly pending: Pending[] = []
   private pendingBytes = 0
   private isFlushDue = false
@@ -145,6 +147,15 @@ export class KafkaConnection implements KafkaCaller, Connection {
   lacksLeader(): void {
     if (this.broker.cluster.leaders?.minority === undefined) return
     if (performance.now() - this.openedMs > (this.movesRecords ? leaderlessWithRecordsMs : leaderlessMs)) this.close()
+  }
+
+  /** A read or write was refused because this broker doesn't lead the partition. */
+  notLeaderOf(partitionId: number): void {
+    const { broker } = this
+    const place = broker.image().partitionById(partitionId)
+    const leaderId = place && broker.leaderOf(place, this)?.nodeId
+    if (leaderId === undefined || leaderId === broker.cluster.brokerId) return
+    this.wrongBroker.refused(partitionId, leaderId, performance.now())
   }
 
   private receive(chunk: Buffer): void {
@@ -307,6 +318,9 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.traffic.refresh(nowMs)
     if (this.broker.room.isPaused(this)) this.progressMs = nowMs
     this.broker.room.largeRequests.review(this, nowMs)
+    if (this.wrongBroker.isSuspected && this.heldBytes === 0) {
+      return this.drop('protocol', "it keeps asking for another broker's partition. Does that broker's name lead here?")
+    }
     const limitMs = this.heldBytes > 0 ? this.broker.config.idleTimeoutMs : fixedLimits.kafkaIdleMs
     if (this.pending.length > 0 || nowMs - this.progressMs < limitMs) return
     if (this.heldBytes === 0) this.close()

@@ -104,6 +104,7 @@ class Production {
       answer.baseOffset = outcome.baseOffset
       answer.logStartOffset = outcome.logStartOffset
       answer.logAppendTimeMs = outcome.appendMs ?? -1
+      if (outcome.code === errorTable.NOT_LEADER_OR_FOLLOWER.code) this.caller.notLeaderOf(partition.partitionId)
       if (outcome.code !== 0) this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
       this.settleOne()
     }

@@ -72,6 +72,9 @@ class Poll {
     } finally {
       clearTimeout(timer)
     }
+    for (const { answer, partitionId } of this.wanted) {
+      if (answer.errorCode === errorTable.NOT_LEADER_OR_FOLLOWER.code) caller.notLeaderOf(partitionId)
+    }
     if (mayPause && waitMs > 0) await delay(Math.min(waitMs, noRecordsPauseMs))
     return { throttleTimeMs: 0, errorCode: 0, sessionId: 0, responses, nodeEndpoints: [] }
   }
