@@ -10,7 +10,7 @@ interface Edge extends Place {
 
 export class Paper {
   lines: Line[] = []
-  /** Lines are numbered, so that the list stays in place when older ones are added. This is the number of the first one. */
+  /** Lines are numbered, so that the list stays in place when older ones are added. This is the first number. */
   firstNumber = 0
   private memoryBytes = 0
   /** Of each partition: what is before it has no line here. */

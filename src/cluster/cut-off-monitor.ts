@@ -21,6 +21,8 @@ export class CutOffMonitor {
   private readonly options: MonitorOptions
   private readonly watch: MajorityWatch
   private timer: NodeJS.Timeout | undefined
+  /** The brokers that have reported since their link came up. */
+  private reporting: readonly number[] = []
 
   constructor(options: MonitorOptions) {
     this.options = options
@@ -61,10 +63,12 @@ export class CutOffMonitor {
     const links = peers.links()
     const linked = new Set(links.flatMap(({ brokerId, isUp }) => (isUp ? [brokerId] : [])))
     const brokers = image.brokers.map(({ brokerId }) => brokerId)
+    // Its reports may pause while its main thread is busy. Raft doesn't need that thread.
+    this.reporting = brokers.filter((id) => linked.has(id) && (control.leaders.isUp(id) || this.reporting.includes(id)))
     return {
       brokers,
       voters: voters().map((id) => (image.brokerById(brokerOfCopy(id))?.raftId === id ? brokerOfCopy(id) : -1)),
-      reached: brokers.filter((id) => id === config.brokerId || (linked.has(id) && control.leaders.isUp(id))),
+      reached: brokers.filter((id) => id === config.brokerId || this.reporting.includes(id)),
       stopped: links.flatMap(({ brokerId, fault }) => (fault === 'not running' ? [brokerId] : [])),
     }
   }

@@ -59,7 +59,7 @@ export class Health {
     this.offlineShards.add(shard)
   }
 
-  /** The other brokers of a cluster fill their disks at the same time, so the reserve is no reason to avoid this one. */
+  /** The brokers of a cluster fill their disks at the same time, so the reserve is no reason to avoid this one. */
   notReady(): StreamBusError | undefined {
     return this.catchingUp === undefined ? this.problem() : this.notServing()
   }

@@ -2,11 +2,7 @@
  * What main knows of itself: delay of its event loop, garbage collection, memory, CPU.
  * Runs on: main. Touches: its metrics.
  */
-import {
-  type EventLoopUtilization,
-  performance,
-  PerformanceObserver,
-} from 'node:perf_hooks'
+import { type EventLoopUtilization, performance, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
 import { HeapAccount, heapLookIntervalMs } from '../../native-free-core/metrics/heap-account.js'
 import { quantileLabels } from '../../native-free-core/metrics/metric-table.js'

@@ -143,7 +143,7 @@ describe('a broker without a majority', () => {
     await setReserve('0')
   })
 
-  it("stays in Kafka's Metadata while it is away, also at a broker that restarts, but not for Java's tools", async () => {
+  it("stays in Kafka's Metadata while away, also at a broker that restarts, but not for Java's tools", async () => {
     await cluster.abandon(2)
     await until("Java's tools don't see it", async () => (await listedBy(0, true)).join() === '0,1')
     expect(await listedBy(0)).to.deep.equal(ids)

@@ -78,8 +78,8 @@ export class ChannelRelay {
   }
 
   /**
-   * Moves a tunnel's channel to one of `candidates`, unless that has an older channel: main uses the oldest. `onDone` is
-   * called once or more when the tunnel can be closed.
+   * Moves a tunnel's channel to one of `candidates`, unless that has an older channel: main uses the oldest. `onDone`
+   * is called once or more when the tunnel can be closed.
    */
   move(tunnel: Connection, candidates: readonly Connection[], onDone: () => void): void {
     const channel = this.byConnection.get(tunnel)

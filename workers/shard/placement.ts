@@ -90,8 +90,8 @@ export class Placement {
    * Deletes what is gone, then takes what is new and takes over changed configurations: of the topics that changed, and
    * of those that were left over. When it isn't known what changed, of all.
    *
-   * False when there is more to delete than fits between two turns of the shard, or when a new partition has to wait for
-   * another shard's deletions. Call it again soon.
+   * False when there is more to delete than fits between two turns of the shard, or when a new partition has to wait
+   * for another shard's deletions. Call it again soon.
    * A disk that refuses takes the shard offline; it tries again at the next change.
    */
   apply(image: MetadataImage, shard: Shard, changedTopics?: readonly Uuid[]): boolean {

@@ -22,7 +22,7 @@ export class RetentionCheck {
     return this.left !== undefined
   }
 
-  /** Does the first slice. A check that is under way goes on where it is, so that the last partitions get their turn. */
+  /** Does the first slice. A check under way goes on where it is, so that the last partitions get their turn. */
   begin(nowMs: number): void {
     this.nowMs = nowMs
     this.left ??= this.shard.partitions.values()

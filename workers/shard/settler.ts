@@ -5,8 +5,8 @@
  *   idle -> writing (slices of a round, one a turn of the shard's loop) -> syncing (files and folders)
  *        -> publishing (the recovery point) -> head advances -> idle
  *
- * A round settles all entries below the commit boundary where it began, bounded by settleBytesInFlight. One with very many
- * logs goes in parts, back from syncing to writing, so that few files are open and no turn is long.
+ * A round settles all entries below the commit boundary where it began, bounded by settleBytesInFlight. One with very
+ * many logs goes in parts, back from syncing to writing, so that few files are open and no turn is long.
  */
 import { assert } from '../../native-free-core/errors/assert.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'

@@ -31,7 +31,9 @@ async function forPartition<Result>(
   try {
     return { errorCode: 0, ...(await act(partition.partitionId)) }
   } catch (error) {
-    return failureOf(error, area)
+    const failure = failureOf(error, area)
+    if (failure.errorCode === errorTable.NOT_LEADER_OR_FOLLOWER.code) call.caller.notLeaderOf(partition.partitionId)
+    return failure
   }
 }
 
