@@ -1,11 +1,13 @@
 /**
- * A new partition whose folder's name is taken by another topic.
+ * A new partition whose folder's name is taken by another topic, and folders that a power cut left of a deleted one.
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
 import { topicConfigOf } from '../../../native-free-core/config/topic-config.js'
+import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
 import { PartitionFolders } from '../../../workers/shared/partition-folders.js'
 import { ownerOfFolder } from '../../support/folder-owner.js'
+import { makeBatch } from '../../support/log-fixture.js'
 import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'
 
@@ -57,5 +59,30 @@ describe('partition folders', () => {
   it('are no free place when the disk refuses to tell', () => {
     before = (operation, at) => (operation === 'open' && at === path ? 'EIO' : undefined)
     expect(createAnew).to.throw(/EIO/)
+  })
+
+  describe('of a deleted topic, whose partition.metadata a power cut left empty', () => {
+    function recoverWithoutOwner(): void {
+      const file = disk.open(path, 'read-write')
+      disk.truncate(file, 0)
+      disk.close(file)
+      const deletedTopics = [{ topicId: oldTopic, version: 1 }]
+      const nothing = { brokers: [], topics: [], nextPartitionId: 1, nextProducerId: 0 }
+      folders.deleteAgain(new MetadataImage({ version: 1, clusterId: 'c'.repeat(32), deletedTopics, ...nothing }))
+    }
+
+    it('are removed if they hold nothing', () => {
+      recoverWithoutOwner()
+      expect(disk.list('/topics')).to.deep.equal([])
+    })
+
+    it('stay if they hold a record', () => {
+      const log = other.openOrCreate(oldTopic, 't', 0, topicConfigOf({}), undefined)
+      const batch = makeBatch({ baseOffset: 0 })
+      log.append([batch], 0)
+      log.close()
+      recoverWithoutOwner()
+      expect(disk.sizeOf(`/topics/t-0/${'0'.repeat(20)}.log`)).to.equal(batch.length)
+    })
   })
 })
