@@ -11,6 +11,8 @@ const changesPerStep = 2000
 const reviewsPerStep = 200
 
 export class BoardKeeper {
+  /** Counts the changes of partitions that have producers. Without one, no producer or transaction has appeared. */
+  changesWithProducers = 0
   private readonly board: PartitionBoard
   private readonly partitions: ReadonlyMap<number, Partition>
   private readonly shown: (Partition | undefined)[] = []
@@ -27,6 +29,7 @@ export class BoardKeeper {
   /** After each commit that the partition is part of. */
   note(partition: Partition): void {
     this.changed.add(partition)
+    if (partition.producers.producerCount > 0) this.changesWithProducers++
   }
 
   step(): void {

@@ -10,7 +10,7 @@ import { openBrokerClock } from '../shared/broker-clock.js'
 import { ClockWatch, jumpText } from './clock-watch.js'
 import { Compactor, type CompactorPort } from './compaction/compactor.js'
 import type { OpenedShard } from './open-shard.js'
-import { TransactionWaits } from './transactions.js'
+import { ProducerWatch } from './producer-watch.js'
 
 const removalIntervalMs = 1000
 /** Files of partitions that were not written for so long, or up to twice that, are closed. */
@@ -42,7 +42,7 @@ export class Chores {
   private readonly care: ThreadCare
   private readonly warn: (message: string) => void
   private readonly watch: ClockWatch
-  private readonly transactionWaits = new TransactionWaits()
+  private readonly producers: ProducerWatch
   private readonly reportedFuture = new WeakSet<object>()
   private isReserveReached = false
   private isFillingTold = false
@@ -63,6 +63,7 @@ export class Chores {
     this.care = care
     this.warn = (message) => port.say({ kind: 'log', level: 'warn', message })
     this.compactor = new Compactor(opened.shard, port)
+    this.producers = new ProducerWatch(opened.shard)
     this.compactionIntervalMs = settings.config.compactionCheckIntervalMs
     this.retentionIntervalMs = settings.config.retentionCheckIntervalMs
     this.producerIdExpirationMs = settings.config.producerIdExpirationMs
@@ -99,9 +100,7 @@ export class Chores {
     if (nowMs < this.nextRemovalMs) return
     this.nextRemovalMs = nowMs + removalIntervalMs
     this.freeDeleted(nowMs)
-    if (this.opened.shard.sets !== undefined) this.opened.shard.gate.producerLimits.recount(nowMs)
-    const { metrics, partitions } = this.opened.shard
-    metrics.transactionWait(this.transactionWaits.look(partitions.values(), nowMs))
+    this.producers.look(nowMs)
     this.tellOfReserve()
     this.tellOfFilling()
     if (shard !== 0 || nowMs < this.trimAtMs) return

@@ -60,6 +60,10 @@ export class ProducerLimits {
     return this.room > least
   }
 
+  get isFull(): boolean {
+    return this.room <= 0
+  }
+
   /** A follower learns of producers without being asked. They take room from the partitions that this shard leads. */
   recount(nowMs: number): void {
     this.makeRoom(0, nowMs)

@@ -38,6 +38,11 @@ export function producersOf({ producers }: Replica, mostProducers: number): Prod
 export class TransactionWaits {
   private stuck = new Map<Replica, { readonly offset: number; readonly sinceMs: number }>()
 
+  /** A transaction was open at the last look. */
+  get isWaiting(): boolean {
+    return this.stuck.size > 0
+  }
+
   /** Returns the longest wait. */
   look(partitions: Iterable<{ readonly replica: Replica }>, steadyMs: number): number {
     const before = this.stuck
