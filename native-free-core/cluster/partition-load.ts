@@ -1,11 +1,11 @@
 /**
  * Counts the partitions that each broker is meant to lead, and chooses where the next one fits best.
- * Runs on: the metadata worker, main. Touches: nothing.
+ * Runs on: the metadata worker, main. Touches: its cache.
  */
-import type { PartitionImage, TopicImage } from '../metadata/metadata-image.js'
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.js'
 import type { ClusterImage, PartitionMove } from './cluster-image.js'
 import { isLocalTopic } from './holding.js'
-import { cheapest, Tally } from './tally.js'
+import { Tally } from './tally.js'
 
 /** A set, or the broker that has the only copy. */
 export type Home = PartitionMove['to']
@@ -18,6 +18,41 @@ export function factorOf(cluster: ClusterImage | undefined, home: Home): number 
   return 'setId' in home ? cluster!.sets[home.setId]!.replicationFactor : 1
 }
 
+interface HomeCount {
+  readonly home: Home
+  readonly slot: number
+  count: number
+}
+
+/** The partitions of each home and slot. It follows an image by counting only the topics that have changed. */
+class HomeCounts {
+  private readonly counts = new Map<number, HomeCount>()
+  private counted: ReadonlySet<TopicImage> = new Set()
+
+  /** An image replaces a topic that changes, and its number of slots is fixed. */
+  update(topics: readonly TopicImage[], slotCount: number): Iterable<HomeCount> {
+    const current = new Set(topics)
+    for (const topic of this.counted) if (!current.has(topic)) this.add(topic, slotCount, -1)
+    for (const topic of current) if (!this.counted.has(topic)) this.add(topic, slotCount, 1)
+    this.counted = current
+    return this.counts.values()
+  }
+
+  private add(topic: TopicImage, slotCount: number, count: number): void {
+    if (isLocalTopic(topic)) return
+    for (const partition of topic.partitions) {
+      const home = partition.move?.to ?? homeOf(partition)
+      const slot = partition.partitionId % slotCount
+      const key = ('setId' in home ? 2 * home.setId : 2 * home.brokerId + 1) * slotCount + slot
+      const known = this.counts.get(key)
+      if (known === undefined) this.counts.set(key, { home, slot, count })
+      else known.count += count
+    }
+  }
+}
+
+const countsByImage = new WeakMap<MetadataImage, HomeCounts>()
+
 /** Of the partitions with one replication factor. A partition that moves counts where it is going. */
 export class PartitionLoad {
   private readonly cluster: ClusterImage
@@ -25,15 +60,21 @@ export class PartitionLoad {
   private readonly byLeaderAndSlot = new Tally()
   private readonly bySet = new Tally()
 
-  constructor(cluster: ClusterImage, topics: readonly TopicImage[], factor: number) {
+  /** `cluster` may have sets that the image doesn't have yet. */
+  static ofImage(cluster: ClusterImage, image: MetadataImage, factor: number): PartitionLoad {
+    if (!countsByImage.has(image)) countsByImage.set(image, new HomeCounts())
+    return new PartitionLoad(cluster, countsByImage.get(image)!.update(image.topics, cluster.slotCount), factor)
+  }
+
+  /** A topic that doesn't exist yet has no load. */
+  static ofTopic(cluster: ClusterImage, topic: TopicImage | undefined, factor: number): PartitionLoad {
+    const counts = topic === undefined ? [] : new HomeCounts().update([topic], cluster.slotCount)
+    return new PartitionLoad(cluster, counts, factor)
+  }
+
+  private constructor(cluster: ClusterImage, counts: Iterable<HomeCount>, factor: number) {
     this.cluster = cluster
-    for (const topic of topics) {
-      if (isLocalTopic(topic)) continue
-      for (const partition of topic.partitions) {
-        const home = partition.move?.to ?? homeOf(partition)
-        if (factorOf(cluster, home) === factor) this.add(home, partition.partitionId, 1)
-      }
-    }
+    for (const { home, slot, count } of counts) if (factorOf(cluster, home) === factor) this.add(home, slot, count)
   }
 
   add(home: Home, partitionId: number, count: number): void {
@@ -47,14 +88,31 @@ export class PartitionLoad {
     return this.byLeader.of(this.leaderOf(home))
   }
 
-  /** Spreads the topic first, then all partitions over brokers, their shards and their sets. */
+  /** Spreads the topic first, then all partitions over brokers, their shards and their sets. The first wins a tie. */
   best(homes: readonly Home[], partitionId: number, ofTopic: PartitionLoad): Home | undefined {
-    return cheapest(homes, (home) => [
-      ofTopic.ledWith(home),
-      this.ledWith(home),
-      this.byLeaderAndSlot.of(this.shardKey(home, partitionId)),
-      'setId' in home ? this.bySet.of(home.setId) : 0,
-    ])
+    let best: Home | undefined
+    let leastOfTopic = Number.POSITIVE_INFINITY
+    for (const home of homes) {
+      const led = ofTopic.ledWith(home)
+      if (led > leastOfTopic || (led === leastOfTopic && this.compare(home, best!, partitionId) >= 0)) continue
+      best = home
+      leastOfTopic = led
+    }
+    return best
+  }
+
+  /** Negative if `home` has less load than `other`. */
+  private compare(home: Home, other: Home, partitionId: number): number {
+    const { byLeaderAndSlot } = this
+    return (
+      this.ledWith(home) - this.ledWith(other) ||
+      byLeaderAndSlot.of(this.shardKey(home, partitionId)) - byLeaderAndSlot.of(this.shardKey(other, partitionId)) ||
+      this.inSet(home) - this.inSet(other)
+    )
+  }
+
+  private inSet(home: Home): number {
+    return 'setId' in home ? this.bySet.of(home.setId) : 0
   }
 
   private leaderOf(home: Home): number {

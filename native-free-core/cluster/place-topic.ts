@@ -60,8 +60,8 @@ function placeEvenly(
     cluster = withSetsOfKind(cluster, kind, image.brokers, downBrokers)
     setsBySlot.set(kind.slot, preferWorking(setsOfKind(cluster, kind), downBrokers))
   }
-  const load = new PartitionLoad(cluster, image.topics, replicationFactor)
-  const ofTopic = new PartitionLoad(cluster, topic === undefined ? [] : [topic], replicationFactor)
+  const load = PartitionLoad.ofImage(cluster, image, replicationFactor)
+  const ofTopic = PartitionLoad.ofTopic(cluster, topic, replicationFactor)
   const partitions = ids.map((partitionId, partition) => {
     const home = load.best(setsBySlot.get(partitionId % slotCount) ?? brokers, partitionId, ofTopic)!
     for (const counted of [load, ofTopic]) counted.add(home, partitionId, 1)
@@ -76,9 +76,12 @@ export function partitionAt(
   { partition, partitionId }: Pick<PartitionImage, 'partition' | 'partitionId'>,
   leaderEpoch: number,
 ): PartitionImage {
-  const row = { partition, partitionId, leaderEpoch }
-  if ('setId' in home) return { ...row, leader: -1, replicas: [], isr: [], setId: home.setId }
-  return { ...row, leader: home.brokerId, replicas: [home.brokerId], isr: [home.brokerId] }
+  // Rows that begin with a spread are several times slower to read in Node.js 20.
+  if ('setId' in home) {
+    return { partition, partitionId, leaderEpoch, leader: -1, replicas: [], isr: [], setId: home.setId }
+  }
+  const leader = home.brokerId
+  return { partition, partitionId, leaderEpoch, leader, replicas: [leader], isr: [leader] }
 }
 
 function preferWorking(sets: readonly SetImage[], down: readonly number[]): Home[] {

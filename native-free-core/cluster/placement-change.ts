@@ -13,8 +13,11 @@ export type PlacementChange = Pick<MetadataChange, 'cluster' | 'moved'>
 
 /** Every partition but those that each broker has for itself. */
 export function placesOf(image: MetadataImage): PartitionPlace[] {
-  const shared = image.topics.filter((topic) => !isLocalTopic(topic))
-  return shared.flatMap((topic) => topic.partitions.map((partition) => ({ topic, partition })))
+  const places: PartitionPlace[] = []
+  for (const topic of image.topics) {
+    if (!isLocalTopic(topic)) for (const partition of topic.partitions) places.push({ topic, partition })
+  }
+  return places
 }
 
 export function brokersAt({ sets }: ClusterImage, home: Home): number[] {

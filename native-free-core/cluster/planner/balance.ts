@@ -2,7 +2,7 @@
  * What an even spread is: of copies over racks and brokers, of leaders, and of partitions.
  * Runs on: main. Touches: nothing. It reads the image alone, so a preview can use it, too.
  */
-import type { BrokerImage, MetadataImage } from '../../metadata/metadata-image.js'
+import type { BrokerImage, MetadataImage, TopicImage } from '../../metadata/metadata-image.js'
 import { Census } from '../census.js'
 import { brokerOfCopy, type ClusterImage, type SetImage } from '../cluster-image.js'
 import { isLocalTopic } from '../holding.js'
@@ -109,35 +109,41 @@ export function* balancingMoves(image: MetadataImage): Generator<NewMove> {
   for (const factor of factors) yield* balancingMovesOf(image, factor)
 }
 
+function leastLoadedOf(homes: readonly Home[], load: PartitionLoad): Home[] {
+  const least = Math.min(...homes.map((home) => load.ledWith(home)))
+  return homes.filter((home) => load.ledWith(home) === least)
+}
+
 function* balancingMovesOf(image: MetadataImage, factor: number): Generator<NewMove> {
   const cluster = image.cluster!
-  const load = new PartitionLoad(cluster, image.topics, factor)
-  const topics = image.topics
-    .filter((topic) => !isLocalTopic(topic) && (topic.wantedFactor ?? factor) === factor)
-    .map((topic) => ({ topic, ofTopic: new PartitionLoad(cluster, [topic], factor) }))
+  const load = PartitionLoad.ofImage(cluster, image, factor)
+  const topics = image.topics.filter((topic) => !isLocalTopic(topic) && (topic.wantedFactor ?? factor) === factor)
+  const topicLoads = new Map<TopicImage, PartitionLoad>()
+  // By slot. Only a move changes them.
+  const leastLoaded = new Map<number, Home[]>()
   const moved = new Set<number>()
   // First the moves that also spread their own topic, then those that leave it as even as it was, then any.
   for (const leastGain of [2, 1, Number.NEGATIVE_INFINITY]) {
-    for (const { topic, ofTopic } of topics) {
+    for (const topic of topics) {
       for (const partition of topic.partitions) {
         const { partitionId, move, isLost } = partition
         if ((partition.assigned ?? partition.wanted) !== undefined) continue
         const from = homeOf(partition)
         if (move !== undefined || isLost === true || moved.has(partitionId) || factorOf(cluster, from) !== factor)
           continue
-        const homes = homesFor(image, partitionId, factor)
-        const least = Math.min(...homes.map((home) => load.ledWith(home)))
-        if (load.ledWith(from) - least < 2) continue
-        const to = load.best(
-          homes.filter((home) => load.ledWith(home) === least),
-          partitionId,
-          ofTopic,
-        )!
+        const slot = partitionId % cluster.slotCount
+        if (!leastLoaded.has(slot)) leastLoaded.set(slot, leastLoadedOf(homesFor(image, partitionId, factor), load))
+        const homes = leastLoaded.get(slot)!
+        if (homes.length === 0 || load.ledWith(from) - load.ledWith(homes[0]!) < 2) continue
+        if (!topicLoads.has(topic)) topicLoads.set(topic, PartitionLoad.ofTopic(cluster, topic, factor))
+        const ofTopic = topicLoads.get(topic)!
+        const to = load.best(homes, partitionId, ofTopic)!
         if (ofTopic.ledWith(from) - ofTopic.ledWith(to) < leastGain) continue
         for (const counted of [load, ofTopic]) {
           counted.add(from, partitionId, -1)
           counted.add(to, partitionId, 1)
         }
+        leastLoaded.clear()
         moved.add(partitionId)
         yield { do: 'move', partitionId, to }
       }

@@ -123,8 +123,8 @@ export class MovePlan {
       const kind = factor * cluster.slotCount + (partitionId % cluster.slotCount)
       const homes = (homesByKind[kind] ??= homesFor(image, partitionId, factor).filter((home) => this.canTake(home)))
       if (homes.length === 0 || !this.canGive(homeOf(partition))) continue
-      if (!loads.has(factor)) loads.set(factor, new PartitionLoad(cluster, image.topics, factor))
-      if (!loads.has(topic)) loads.set(topic, new PartitionLoad(cluster, [topic], factor))
+      if (!loads.has(factor)) loads.set(factor, PartitionLoad.ofImage(cluster, image, factor))
+      if (!loads.has(topic)) loads.set(topic, PartitionLoad.ofTopic(cluster, topic, factor))
       const to = loads.get(factor)!.best(homes, partitionId, loads.get(topic)!)!
       for (const key of [factor, topic]) loads.get(key)!.add(to, partitionId, 1)
       yield { do: 'move', partitionId, to }
