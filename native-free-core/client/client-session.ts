@@ -129,7 +129,10 @@ export class ClientSession {
     this.state = 'connecting'
   }
 
-  /** The connection is open; Hello, and Authenticate where there is a token, are the first frame to be sent. */
+  /**
+   * The connection is open; Hello, and Authenticate where there is a token, are the first frame to be sent. Call it for
+   * each of several that race: all get the same correlation ids, so the answers of any one of them fit.
+   */
   opened(nowMs: number, token?: string): void {
     this.state = 'greeting'
     this.lastHeardAtMs = nowMs
@@ -137,6 +140,8 @@ export class ClientSession {
     this.hasToken = token !== undefined
     this.farewell = undefined
     this.output.reset()
+    this.pending.clear()
+    this.nextCorrelationId = 1
     const writer = this.begin(Api.Hello, { succeeded: (body) => this.greeted(body), failed: () => {} }, nowMs)
     writeHelloRequest(writer, { protocolVersion, clientName: this.options.clientName })
     this.end()

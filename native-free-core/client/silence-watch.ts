@@ -8,7 +8,8 @@
  *
  * Anything that comes from the broker leads back to quiet. Time alone proves nothing: the network may be slow, or the
  * client itself may have been stopped. So each step also takes some round trips to another broker, the witness. A ping
- * waits behind a large frame, so the last test is a new connection, the probe.
+ * waits behind a large frame, so the last test is a new connection, the probe. It is skipped only for a broker that
+ * has sent nothing since another broker lost it.
  */
 
 /** What the client waits for. A reader that has got no record for a long time waits for `rare records`. */
@@ -49,6 +50,8 @@ export class SilenceWatch {
   private readonly roundTrips = new Map<number | string, number>()
   private excuseMs = 0
   private wasAccused = false
+  /** It has answered while accused. So the accusation means a broken link, and doesn't explain a later silence. */
+  private isRefuted = false
 
   constructor(nowMs: number) {
     this.sinceMs = nowMs
@@ -61,6 +64,7 @@ export class SilenceWatch {
   step(nowMs: number, { hasHeard, expects, isAccused }: SignsOfLife): 'ping' | 'probe' | undefined {
     const isNewlyAccused = isAccused && !this.wasAccused
     this.wasAccused = isAccused
+    this.isRefuted = isAccused && (hasHeard || this.isRefuted)
     if (hasHeard || (this.state === 'quiet' && expects === 'nothing')) {
       this.enter('quiet', nowMs)
       this.excuseMs = 0
@@ -72,7 +76,8 @@ export class SilenceWatch {
       return 'ping'
     }
     if (this.state === 'unreachable' || !this.hasLasted(beforeProbe, nowMs)) return undefined
-    if (isAccused || (this.state === 'probing' && this.hasLasted(forProbe, nowMs))) this.enter('unreachable', nowMs)
+    const hasProbeFailed = this.state === 'probing' && this.hasLasted(forProbe, nowMs)
+    if (hasProbeFailed || (isAccused && !this.isRefuted)) this.enter('unreachable', nowMs)
     if (this.state !== 'pinged') return undefined
     this.enter('preparing', nowMs)
     return 'probe'

@@ -83,7 +83,7 @@ export interface CallOptions {
 }
 
 const tickIntervalMs = 100
-/** After this time without an open socket, the next server is tried as well. */
+/** After this time without an answer to Hello, the next server is tried as well. */
 const nextServerAfterMs = 750
 
 /** The broker did nothing, so any request may be sent again. */
@@ -128,7 +128,7 @@ export class Connection {
   private readonly waiters = new Set<Waiter>()
   readonly servers: ServerList
   private refusal: StreamBusError | undefined
-  /** Several only while they race to open. */
+  /** Several only while they race for the first answer. */
   private links: Link[] = []
   private raceTimer: ReturnType<typeof setTimeout> | undefined
   private timer: ReturnType<typeof setInterval> | undefined
@@ -324,11 +324,13 @@ export class Connection {
     if (this.links.some(({ address }) => address === servers.current)) return
     const link: Link = new Link(servers.current, this.#options, {
       opened: (token) => {
-        this.dropLinks(link)
         this.session.opened(Date.now(), token)
-        this.flush()
+        link.send(this.session.takeFrame()!)
       },
-      received: (frame) => this.received(frame),
+      received: (frame) => {
+        if (!this.isReady) this.dropLinks(link)
+        this.received(frame)
+      },
       ended: (error) => {
         if (this.links.length === 1) return this.drop(error)
         this.links = this.links.filter((other) => other !== link)

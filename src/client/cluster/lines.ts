@@ -55,6 +55,13 @@ export class Lines {
     return this.spares.filter((spare) => fitnessOf(spare, this.views) >= Fitness.behind)
   }
 
+  /** The broker's advertised address, provided that such an address has worked for this client. */
+  directUrl(brokerId: number): string | undefined {
+    const { advertised, views } = this
+    const isUsable = views.some((view) => view.connection.address.url === advertised.get(view.brokerId))
+    return isUsable ? advertised.get(brokerId) : undefined
+  }
+
   /** Names the brokers that this client can't reach, although it is connected to them. */
   setSilent(brokerIds: readonly number[]): void {
     if (brokerIds.join() === this.silentIds.join()) return

@@ -1,6 +1,6 @@
 /**
  * Finds the connected brokers that this client can't reach. It sends the pings and probes that `SilenceWatch` asks for.
- * Runs on: main thread of clients, browsers. Touches: the client's connections, and one more for each probe.
+ * Runs on: main thread of clients, browsers. Touches: the client's connections, and up to two more for each probe.
  */
 import { accuserCount } from '../../../native-free-core/client/broker-choice.js'
 import { type Expectation, rareAfterMs, SilenceWatch } from '../../../native-free-core/client/silence-watch.js'
@@ -114,22 +114,26 @@ export class Liveness {
     const { watch } = watched
     watched.probe = new AbortController()
     const { signal } = watched.probe
-    const { url } = connection.address
-    let isExcused = true
     // Without a token the broker can't be tested, and no other could be used.
     const credentials = await this.home.credentials().catch(() => undefined)
     if (signal.aborted) return
-    if (credentials !== undefined) {
-      watch.probeBegan(Date.now())
+    if (credentials === undefined) return watch.probeSucceeded(Date.now())
+    watch.probeBegan(Date.now())
+    // The address in use may be a load balancer's, and the advertised one may be closed to this client.
+    const bestUrl = this.lines.directUrl(brokerId) ?? connection.address.url
+    const tryAt = async (url: string): Promise<void> => {
+      // Another broker's answer says nothing against this one, so only a better address can overrule it.
+      let isExcused = url === bestUrl
       try {
         const probe = await this.home.openAnother(url, signal, credentials)
-        isExcused = probe.hello!.brokerId === brokerId
+        isExcused ||= probe.hello!.brokerId === brokerId
         probe.close()
       } catch (error) {
-        isExcused = StreamBusError.is(error) && error.name === 'TOO_MANY_CONNECTIONS'
+        isExcused &&= StreamBusError.is(error) && error.name === 'TOO_MANY_CONNECTIONS'
       }
+      if (isExcused && !signal.aborted) watch.probeSucceeded(Date.now())
     }
-    if (isExcused && !signal.aborted) watch.probeSucceeded(Date.now())
+    for (const url of new Set([bestUrl, connection.address.url])) void tryAt(url)
   }
 
   private forget(brokerId: number): void {

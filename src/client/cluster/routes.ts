@@ -35,8 +35,10 @@ export class Routes {
   private readonly lines: Lines
   private readonly locations: Locations
   private readonly routes = new WeakMap<Slot, Route>()
-  /** A connection's `frameCount` when a producer that is not idempotent last had batches for it. */
-  private readonly unsafeAt = new WeakMap<Connection, number>()
+  /** Of producers that are not idempotent, while they may have batches in flight. */
+  private readonly unsafeSlots = new Set<Slot>()
+  /** The home's `frameCount` at the last batch with acks 0. No answer shows when those have arrived. */
+  private unansweredAt = -1
   private readonly rerouted = new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'the way to the leader has changed')
   /** By set id. */
   private leads: (Lead | undefined)[] = []
@@ -63,17 +65,15 @@ export class Routes {
 
   /** Undefined: the slot must wait for the answers to its batches in flight. */
   choose(slot: Slot, options: SenderOptions, nowMs: number): Connection | undefined {
-    const chosen = this.connectionOf(slot, options, nowMs)
-    if (!options.isIdempotent && !slot.producer.isIdle) {
-      const used = chosen ?? slot.connection
-      this.unsafeAt.set(used, used.frameCount)
-    }
-    return chosen
+    if (!options.isIdempotent) this.unsafeSlots.add(slot)
+    if (options.acks === 0 && !slot.producer.isIdle) this.unansweredAt = this.home.frameCount
+    return this.connectionOf(slot, options, nowMs)
   }
 
   /** Batches without sequence numbers may be on their way over it. They could still arrive after it is given up. */
   hasUnsafeBatches(connection: Connection): boolean {
-    return this.unsafeAt.get(connection) === connection.frameCount
+    for (const slot of this.unsafeSlots) if (slot.connection === connection && slot.producer.isSending) return true
+    return connection === this.home && this.unansweredAt === connection.frameCount
   }
 
   private connectionOf(slot: Slot, { acks, isIdempotent }: SenderOptions, nowMs: number): Connection | undefined {
@@ -122,5 +122,6 @@ export class Routes {
 
   expire(nowMs: number): void {
     this.locations.expire(nowMs)
+    for (const slot of this.unsafeSlots) if (!slot.producer.isSending) this.unsafeSlots.delete(slot)
   }
 }

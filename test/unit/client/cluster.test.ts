@@ -3,6 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { type AddressInfo, connect as connectTcp, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { setTimeout as pass } from 'node:timers/promises'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import { Api, type LeadersPush } from '../../../native-free-core/protocol/codecs.generated.js'
@@ -209,6 +211,81 @@ describe('client in a cluster', () => {
     brokers[1].releaseAnswers()
     await acknowledged
     expect(brokers[0].values('t')).to.deep.equal(sent)
+  })
+
+  it('knows that a batch without sequence numbers is in flight until its answer, whatever else arrives', async () => {
+    await open(0)
+    const plain = client.producer({ idempotent: false })
+    await send(plain)
+    // From outside, the guard shows only as seconds without a move.
+    const home = client.connection
+    brokers[0].holdAnswers()
+    const acknowledged = send(plain)
+    await until(() => countOf(0, Api.Produce) === 2)
+    home.frameCount++
+    const wasUnsafe = home.cluster!.routes.hasUnsafeBatches(home)
+    brokers[0].releaseAnswers()
+    await acknowledged
+    expect([wasUnsafe, home.cluster!.routes.hasUnsafeBatches(home)]).to.deep.equal([true, false])
+  })
+
+  describe('behind a load balancer that leads to broker 0 once, and then to broker 1', () => {
+    let server: string
+    let dialCount: number
+    const balancer = createServer((socket) => {
+      const upstream = connectTcp(brokers[dialCount++ === 0 ? 0 : 1].port, '127.0.0.1')
+      // Either end may break the connection off.
+      pipeline(socket, upstream, socket, () => {})
+    })
+
+    beforeEach(async () => {
+      dialCount = 0
+      await new Promise<void>((resolve) => balancer.listen(0, '127.0.0.1', resolve))
+      // Only a pipe's address is a string.
+      server = `127.0.0.1:${(balancer.address() as AddressInfo).port}`
+      announce([0, 1, 2], 0, 1)
+    })
+
+    afterEach(() => void balancer.close())
+
+    for (const discover of [true, false]) {
+      it(`stays with a broker that reads slowly, with discover: ${discover}`, async () => {
+        client = await connect({ servers: [server, brokers[2].address], discover })
+        brokers[0].pauseAll()
+        const listed = client.admin().listTopics()
+        await until(() => dialCount === 3 || client.server !== server)
+        brokers[0].resumeAll()
+        await listed
+        expect(client.server).to.equal(server)
+      })
+    }
+
+    it('leaves a broker that is silent at its advertised address, too', async () => {
+      client = await connect({ server, requestTimeoutMs: 600_000 })
+      brokers[0].holdAnswers()
+      await client.admin().listTopics({ signal: AbortSignal.timeout(20_000) })
+      expect(client.server).to.be.oneOf([brokers[1].address, brokers[2].address])
+    })
+  })
+
+  it('connects while its first server accepts the socket and never answers Hello', async () => {
+    brokers[0].holdAnswers()
+    client = await connect({
+      servers: [brokers[0].address, brokers[1].address],
+      connectTimeoutMs: 600_000,
+      signal: AbortSignal.timeout(5000),
+    })
+    expect(client.server).to.equal(brokers[1].address)
+  })
+
+  it('lets a slow answer to Hello win after it has greeted the next server', async () => {
+    for (const broker of brokers) broker.holdAnswers()
+    const connecting = connect({ servers: [brokers[0].address, brokers[1].address], token: 'mine' })
+    await until(() => countOf(1, Api.Authenticate) === 1)
+    brokers[0].releaseAnswers()
+    client = await connecting
+    await client.admin().listTopics()
+    expect([client.server, brokers[0].connectionCount]).to.deep.equal([brokers[0].address, 1])
   })
 
   it('connects while its first server is a black hole', async () => {

@@ -8,6 +8,8 @@ import { type Expectation, SilenceWatch } from '../../../native-free-core/client
 interface Network {
   readonly expects?: Expectation
   readonly isAccused?: boolean
+  /** It falls silent only after the first step. */
+  readonly isHeardAtFirst?: boolean
   /** Each is infinite if no answer ever comes. */
   readonly pingMs?: number
   readonly witnessMs?: number
@@ -21,10 +23,10 @@ const never = Number.POSITIVE_INFINITY
 /** Plays one minute. */
 function play(network: Network): { verdictMs: number; pings: number; probes: number; witnessPings: number } {
   const { expects = 'an answer', isAccused = false, pingMs = never, witnessMs = 1, probeMs = never } = network
-  const { tokenMs = 0, tickMs = 100 } = network
+  const { tokenMs = 0, tickMs = 100, isHeardAtFirst = false } = network
   const watch = new SilenceWatch(0)
   const outcome = { verdictMs: never, pings: 0, probes: 0, witnessPings: 0 }
-  const dueMs = { ping: never, witness: never, token: never, probe: never }
+  const dueMs = { ping: isHeardAtFirst ? 0 : never, witness: never, token: never, probe: never }
   for (let nowMs = 0; nowMs < 60_000; nowMs += tickMs) {
     const takeIfDue = (what: keyof typeof dueMs): boolean => nowMs >= dueMs[what] && (dueMs[what] = never) > 0
     if (takeIfDue('witness')) watch.witnessAnswered(1)
@@ -61,9 +63,16 @@ describe('the watch on a silent broker', () => {
     expect(play({ expects: 'nothing', isAccused: true })).to.include({ verdictMs: 300, probes: 0 })
   })
 
+  it('gives up a broker that has answered despite an accusation when the probe fails, too', () => {
+    const { verdictMs, probes } = play({ isAccused: true, isHeardAtFirst: true })
+    expect(probes).to.equal(1)
+    expect(verdictMs).to.be.at.most(1800)
+  })
+
   const harmless: Record<string, Network> = {
     'no other broker answers either': { witnessMs: never },
     'a large frame holds up the ping': { probeMs: 5 },
+    'a large frame follows a broken link between brokers': { isAccused: true, isHeardAtFirst: true, probeMs: 5 },
     'a large frame fills a slow link': { witnessMs: 2000, probeMs: 6 * 2000 },
     'the token takes long': { tokenMs: 5000, probeMs: 5 },
     'the timers of a hidden tab are slow': { tickMs: 10_000, pingMs: 1 },
