@@ -18,8 +18,8 @@ export const toleranceMs = 10_000
 export const longestTrustedLeapMs = 3_600_000
 
 /** Main writes the first three, and the metadata worker the others. NaN: there is none. */
-const Slot = { agreed: 0, vouched: 1, maxHoldMs: 2, trusted: 3, holdEnd: 4, heldSinceMs: 5 } as const
-const slotCount = 6
+const Slot = { agreed: 0, vouched: 1, maxHoldMs: 2, trusted: 3, holdEnd: 4 } as const
+const slotCount = 5
 
 export function createClockMemory(): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(8 * slotCount + 4)
@@ -99,11 +99,6 @@ export class BrokerClock {
     return Math.max(0, this.slots[Slot.holdEnd]! - this.machine.steadyMs())
   }
 
-  /** Since this time, the clock has run without a leap, although expiry is on hold. NaN: it is not on hold. */
-  get heldSinceMs(): number {
-    return this.slots[Slot.heldSinceMs]!
-  }
-
   /** On main. */
   setVerdict({ isConfirmed, agreedOffsetMs, vouchedOffsetMs }: Verdict): void {
     if (!isConfirmed) Atomics.store(this.unconfirmed, 0, 1)
@@ -120,13 +115,12 @@ export class BrokerClock {
   /** On the metadata worker. */
   trust(timeMs: number): void {
     this.slots[Slot.trusted] = timeMs - this.machine.steadyMs()
-    this.slots[Slot.holdEnd] = this.slots[Slot.heldSinceMs] = Number.NaN
+    this.slots[Slot.holdEnd] = Number.NaN
   }
 
   /** On the metadata worker. */
-  hold(sinceMs: number, leftMs: number): void {
+  hold(leftMs: number): void {
     this.slots[Slot.holdEnd] = this.machine.steadyMs() + leftMs
-    this.slots[Slot.heldSinceMs] = sinceMs
   }
 
   private aheadOfAgreed(wallMs: number): number {

@@ -37,6 +37,18 @@ export function noAgreementProblem(brokerId: number, aheadMs: ReadonlyMap<number
   return { severity: 'warning', what, remedy: `Find the machine whose time is wrong. ${setClock}` }
 }
 
+/** `unheard`: the brokers whose time it doesn't know. */
+export function unconfirmedProblem(brokerId: number, brokerCount: number, unheard: readonly number[]): ClusterProblem {
+  const names = unheard.map((id) => `broker ${id}`).join(', ')
+  const what =
+    `Broker ${brokerId} expires nothing until more than half of the cluster's ${brokerCount} brokers agree on the ` +
+    `time, so its disk can fill.${names === '' ? '' : ` No answer from: ${names}.`}`
+  const remedy =
+    'Start the brokers that are down, and check the links and clocks of the others. ' +
+    'For a broker that is gone for good, run: streambus cluster drain ID, then streambus cluster remove ID'
+  return { severity: 'warning', what, remedy }
+}
+
 /** Undefined: expiry is not on hold. */
 export function holdProblem(brokerId: number, clock: BrokerClock): ClusterProblem | undefined {
   const { leapMs, holdLeftMs } = clock

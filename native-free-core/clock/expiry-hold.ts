@@ -12,12 +12,15 @@ import { type BrokerClock, longestTrustedLeapMs, toleranceMs } from './broker-cl
 /** What outlives a restart. */
 export interface ClockMark {
   readonly trustedMs: number
-  /** The leap that began the hold, and how long the broker has run since. Both are 0 without a hold. */
+  /** The sum of the stops and jumps since the trusted time. This and the next two are 0 without a hold. */
   readonly leapMs: number
+  /** The largest single one of them. */
+  readonly largestLeapMs: number
+  /** How long the broker has run since the hold began, or started over. */
   readonly heldMs: number
 }
 
-const markShape = objectOf({ trustedMs: isCount, leapMs: isCount, heldMs: isCount })
+const markShape = objectOf({ trustedMs: isCount, leapMs: isCount, largestLeapMs: isCount, heldMs: isCount })
 
 export function isClockMark(value: unknown): value is ClockMark {
   return markShape(value)
@@ -28,16 +31,16 @@ const heldShare = 1 / 8
 
 export class ExpiryHold {
   private readonly clock: BrokerClock
-  private firstLeapMs: number
+  private leapMs: number
+  private largestLeapMs: number
   private heldMs: number
-  private lastLeapMs = 0
-  private sinceMs = Number.NaN
   private steppedMs: number
 
   /** Without a mark, the data folder is new. */
   constructor(clock: BrokerClock, mark: ClockMark | undefined) {
     this.clock = clock
-    this.firstLeapMs = mark?.leapMs ?? 0
+    this.leapMs = mark?.leapMs ?? 0
+    this.largestLeapMs = mark?.largestLeapMs ?? 0
     this.heldMs = mark?.heldMs ?? 0
     this.steppedMs = clock.machine.steadyMs()
     if (mark !== undefined) clock.trust(mark.trustedMs)
@@ -47,7 +50,13 @@ export class ExpiryHold {
   get mark(): ClockMark | undefined {
     const trustedMs = Math.max(0, Math.round(this.clock.trustedMs))
     if (Number.isNaN(trustedMs)) return undefined
-    return { trustedMs, leapMs: Math.round(this.firstLeapMs), heldMs: Math.round(this.heldMs) }
+    const { round } = Math
+    return {
+      trustedMs,
+      leapMs: round(this.leapMs),
+      largestLeapMs: round(this.largestLeapMs),
+      heldMs: round(this.heldMs),
+    }
   }
 
   /** Call it about once a second. Returns what is worth a line in the log. */
@@ -68,20 +77,21 @@ export class ExpiryHold {
     }
     const isVouchedFor = timeMs - clock.vouchedMs <= longestTrustedLeapMs
     if (!(leapMs > longestTrustedLeapMs) || isVouchedFor) return this.accept(timeMs)
-    const isNew = Math.abs(leapMs - this.lastLeapMs) > toleranceMs
-    // Each stop adds to the leap. Only one that doubles it starts over, so that a hold ends on a laptop too.
-    if (leapMs > 2 * this.firstLeapMs) [this.firstLeapMs, this.heldMs] = [leapMs, 0]
-    else if (!isNew) this.heldMs += elapsedMs
-    const leftMs = Math.min(clock.maxHoldMs, this.firstLeapMs * heldShare) - this.heldMs
+    const addedMs = leapMs - this.leapMs
+    // Stops add up to the leap. Only a single far larger one starts over, so that a hold ends on a laptop too.
+    this.heldMs = addedMs > 2 * this.largestLeapMs ? 0 : this.heldMs + elapsedMs
+    this.largestLeapMs = Math.max(this.largestLeapMs, addedMs)
+    const leftMs = Math.min(clock.maxHoldMs, this.largestLeapMs * heldShare) - this.heldMs
     if (leftMs <= 0) return this.accept(timeMs)
-    if (isNew) [this.lastLeapMs, this.sinceMs] = [leapMs, timeMs]
-    clock.hold(this.sinceMs, leftMs)
+    const isNew = Math.abs(addedMs) > toleranceMs || Number.isNaN(clock.holdLeftMs)
+    this.leapMs = leapMs
+    clock.hold(leftMs)
     return isNew ? 'began' : undefined
   }
 
   private accept(timeMs: number): 'ended' | undefined {
-    const wasHolding = this.lastLeapMs > 0
-    this.firstLeapMs = this.lastLeapMs = this.heldMs = 0
+    const wasHolding = this.leapMs > 0
+    this.leapMs = this.largestLeapMs = this.heldMs = 0
     this.clock.trust(timeMs)
     return wasHolding ? 'ended' : undefined
   }

@@ -38,8 +38,8 @@ export interface MachineContext {
   readonly nowMs: number
   /** What has expired is judged by this. Minus infinity while the clock can't be trusted. */
   readonly trustedMs: number
-  /** In place of `trustedMs`, for a stream with a TTL that was last written at that time. */
-  trustedMsForTtl?(writtenMs: number): number
+  /** False while the broker holds expiry. A stream that is due then looks expired, but its data stays. */
+  readonly mayExpire: boolean
   /** No machine on any broker gets the same one. */
   newId(): number
 }
@@ -123,24 +123,33 @@ export class StreamMachine implements StreamHolder {
     try {
       this.expire(hot)
       if (command.kind === 'fenceFork') this.reserved.delete(command.forkId)
-      if (hot.stream !== undefined) return this.apply(hot, hot.stream, command)
+      const stream = hot.stream && this.seenBy(command, hot.stream)
+      if (stream !== undefined) return this.apply(hot, stream, command)
       return command.kind === 'create' ? this.create(hot, command) : missing
     } finally {
       this.keep(hot)
     }
   }
 
-  /** Expiry is written down before anyone sees it, so a leader with another clock can't bring the stream back. */
+  /** Outside a hold, expiry is written before anyone sees it, so a leader with another clock can't undo it. */
   private expire(hot: HotStream): void {
     const { stream, usedMs } = hot
-    const { context } = this
-    if (stream?.state.life !== 'live') return
-    const { state } = stream
-    const dueMs = expiryMs(state, usedMs)
-    if (dueMs > context.nowMs) return
-    const forTtl = state.ttlSeconds === undefined ? undefined : context.trustedMsForTtl?.(state.writtenMs)
-    if (dueMs > (forTtl ?? context.trustedMs)) return
+    if (stream === undefined || !this.isDue(stream.state, usedMs) || !this.context.mayExpire) return
     this.write(hot, rules.afterDelete(stream), 'expiry')
+  }
+
+  /** Without `usedMs`, the answer rests on the stored state alone, so it survives an eviction or a change of leader. */
+  private isDue(state: StreamState, usedMs?: number): boolean {
+    const dueMs = expiryMs(state, usedMs)
+    return state.life === 'live' && dueMs <= this.context.nowMs && dueMs <= this.context.trustedMs
+  }
+
+  /** During a hold, clients see a due stream as expired. The upkeep of forks sees it as stored, and so keeps it. */
+  private seenBy({ kind }: commands.KeyCommand, stream: Stream): Stream | undefined {
+    if (!this.isDue(stream.state) || kind === 'fenceFork' || kind === 'uncountFork' || kind === 'oldestFork') {
+      return stream
+    }
+    return stream.forks.length > 0 ? rules.afterDelete(stream) : undefined
   }
 
   private apply(hot: HotStream, stream: Stream, command: commands.KeyCommand): Outcome {
@@ -177,12 +186,15 @@ export class StreamMachine implements StreamHolder {
 
   private create(hot: HotStream, command: commands.OwnedCreate): Outcome {
     const { contentType, messages, fork, grant, owner } = command
-    const { logEndOffset, partitionId, config } = this.log
-    if (this.census.countOf(owner) >= config.maxStreamsPerPrincipal) {
+    const { partitionId, config } = this.log
+    const replaced = hot.stream
+    if (this.census.countOf(owner) - Number(replaced?.state.owner === owner) >= config.maxStreamsPerPrincipal) {
       const what = `this token has reached max.streams.per.principal (${config.maxStreamsPerPrincipal}) in a partition`
       throw new StreamBusError('TOO_MANY_STREAMS', what)
     }
     if (fork !== undefined && (grant === undefined || !this.reserved.has(grant.forkId))) return this.reserve()
+    if (replaced !== undefined) this.write(hot, rules.afterDelete(replaced), 'expiry')
+    const { logEndOffset } = this.log
     const first: StreamState = {
       life: 'live',
       generation: grant?.generation ?? (partitionId % generationRanges) * generationsPerPartition + logEndOffset + 1,
@@ -241,7 +253,9 @@ export class StreamMachine implements StreamHolder {
     const key = encodeUtf8(hot.key)
     checkMessages(key, messages, config.maxMessageBytes)
     const lastOffset = baseOffset + Math.max(0, messages.length - 1)
-    const state = { ...changed.state, lastOffset, writtenMs: this.context.nowMs }
+    // A stream that is due may lose a fork during a hold, which must not renew it.
+    const writtenMs = this.isDue(changed.state) ? changed.state.writtenMs : this.context.nowMs
+    const state = { ...changed.state, lastOffset, writtenMs }
     const next = { state, producers: changed.producers, forks: changed.forks }
     const header = hot.headerFor(next)
     const batch = writeStreamBatch(builder, key, messages, header)

@@ -6,7 +6,12 @@
  */
 import { type BrokerClock, toleranceMs } from '../../native-free-core/clock/broker-clock.js'
 import { ClockComparison, compareIntervalMs, isClockAnswer } from '../../native-free-core/clock/clock-comparison.js'
-import { disagreeing, noAgreementProblem, wrongClockProblem } from '../../native-free-core/clock/clock-problems.js'
+import {
+  disagreeing,
+  noAgreementProblem,
+  unconfirmedProblem,
+  wrongClockProblem,
+} from '../../native-free-core/clock/clock-problems.js'
 import type { ClusterProblem } from '../../native-free-core/cluster/cluster-document.js'
 import type { Peers } from '../../native-free-core/cluster/peers.js'
 import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
@@ -26,6 +31,8 @@ const subject = 'clock'
 /** How releases before 0.11 refuse the question. */
 const unknownSubject = `does not answer "${subject}"`
 const retryMs = 500
+/** The brokers of a cluster may take this long to start before the wait for a majority is a problem. */
+const quietWaitMs = 60_000
 
 export class ClockExchange {
   readonly comparison: ClockComparison
@@ -34,9 +41,13 @@ export class ClockExchange {
   /** The brokers whose clocks the log has named. */
   private readonly named = new Set<number>()
   private hasLoggedNoAgreement = false
+  private hasLoggedUnconfirmed = false
+  /** When the time was last confirmed, or the broker started, by the steady clock. */
+  private confirmedMs: number
 
   constructor(options: ClockExchangeOptions) {
     this.options = options
+    this.confirmedMs = options.clock.machine.steadyMs()
     this.comparison = new ClockComparison(options.brokerId, options.clock)
     options.peers.handle(subject, () => this.comparison.answer())
     options.peers.onLink(({ brokerId, isUp }) => {
@@ -60,8 +71,8 @@ export class ClockExchange {
 
   problems(): ClusterProblem[] {
     const wrong = disagreeing(this.comparison.aheadOfMajority())
-    const noAgreement = this.noAgreement()
-    if (noAgreement !== undefined) return [noAgreement]
+    const noMajority = this.noAgreement() ?? this.unconfirmed()
+    if (noMajority !== undefined) return [noMajority]
     return Array.from(wrong, ([brokerId, aheadMs]) => wrongClockProblem(brokerId, aheadMs))
   }
 
@@ -69,6 +80,13 @@ export class ClockExchange {
     if (this.options.clock.isConfirmed) return undefined
     const others = disagreeing(this.comparison.aheadOfOwn())
     return others.size === 0 ? undefined : noAgreementProblem(this.options.brokerId, others)
+  }
+
+  private unconfirmed(): ClusterProblem | undefined {
+    const { brokerId: own, clock, brokerIds } = this.options
+    if (clock.isConfirmed || clock.machine.steadyMs() - this.confirmedMs < quietWaitMs) return undefined
+    const unheard = brokerIds().filter((id) => id !== own && !this.comparison.hasHeard(id))
+    return unconfirmedProblem(own, brokerIds().length, unheard)
   }
 
   private async ask(brokerId: number, nowMs: number): Promise<void> {
@@ -84,7 +102,7 @@ export class ClockExchange {
   }
 
   private decide(): void {
-    const { brokerId: own, log, brokerIds, isUp } = this.options
+    const { brokerId: own, clock, log, brokerIds, isUp } = this.options
     this.comparison.decide(brokerIds())
     const warn = ({ what, remedy }: ClusterProblem): void => log.warn(`cluster: ${what} ${remedy}`)
     for (const [brokerId, aheadMs] of this.comparison.aheadOfMajority()) {
@@ -96,6 +114,16 @@ export class ClockExchange {
       if (Math.abs(aheadMs) < toleranceMs / 2 && this.named.delete(brokerId)) {
         log.info(`cluster: the clock of broker ${brokerId} agrees with the majority's again`)
       }
+    }
+    if (clock.isConfirmed) {
+      if (this.hasLoggedUnconfirmed) log.info('cluster: a majority of the brokers agrees on the time')
+      this.hasLoggedUnconfirmed = false
+      this.confirmedMs = clock.machine.steadyMs()
+    }
+    const unconfirmed = this.hasLoggedUnconfirmed ? undefined : this.unconfirmed()
+    if (unconfirmed !== undefined) {
+      this.hasLoggedUnconfirmed = true
+      warn(unconfirmed)
     }
     const noAgreement = this.hasLoggedNoAgreement ? undefined : this.noAgreement()
     if (noAgreement === undefined) return

@@ -144,16 +144,18 @@ describe('a broker whose clock is set', () => {
     expect((await client.admin().clusterStatus())['clockProblems']).to.deep.equal([])
   })
 
-  it('ahead between two runs keeps the streams of before, and still ends a TTL that began since', async () => {
+  it('ahead between two runs hides the streams that are due, and has them again once it is right', async () => {
     const ask = async (method: string, name: string, headers = {}) =>
       (await fetch(`http://${broker.server}/v1/stream/drafts/${name}`, { method, headers })).status
+    const hour = { 'stream-ttl': '3600' }
     await client.admin().createTopic({ name: 'drafts', partitions: 1, configs: { kind: 'streams' } })
-    expect(await ask('PUT', 'before', { 'stream-ttl': '3600' })).to.equal(201)
-    const tomorrow = { 'stream-expires-at': new Date(Date.now() + dayMs).toISOString() }
+    expect([await ask('PUT', 'kept', hour), await ask('PUT', 'replaced', hour)]).to.deep.equal([201, 201])
     await restart(8 * dayMs)
-    expect(await ask('PUT', 'dated', tomorrow)).to.equal(201)
-    expect(await ask('PUT', 'since', { 'stream-ttl': '1' })).to.equal(201)
-    await until(async () => (await ask('HEAD', 'since')) === 404)
-    expect([await ask('HEAD', 'before'), await ask('HEAD', 'dated')]).to.deep.equal([200, 200])
+    expect([await ask('GET', 'kept'), await ask('PUT', 'replaced', hour)]).to.deep.equal([404, 201])
+    const soon = { 'stream-expires-at': new Date(Date.now() + 8 * dayMs + 200).toISOString() }
+    expect(await ask('PUT', 'dated', soon)).to.equal(201)
+    await until(async () => (await ask('HEAD', 'dated')) === 404)
+    await restart(0)
+    expect(await ask('GET', 'kept')).to.equal(200)
   })
 })

@@ -87,5 +87,5 @@ function parseMark(text: string | undefined): ClockMark | undefined {
 function lastWriteOf({ disk, dataFolder }: ClockFileOptions): ClockMark | undefined {
   const journals = `${dataFolder}/journals`
   const times = disk.list(journals).map((name) => disk.timesOf(`${journals}/${name}`).modifiedMs)
-  return times.length === 0 ? undefined : { trustedMs: Math.max(...times), leapMs: 0, heldMs: 0 }
+  return times.length === 0 ? undefined : { trustedMs: Math.max(...times), leapMs: 0, largestLeapMs: 0, heldMs: 0 }
 }

@@ -38,14 +38,12 @@ export class StreamHosts implements HostContext {
   }
 
   get trustedMs(): number {
-    const watchedMs = this.watchedMs()
-    return this.clock?.forExpiry(watchedMs) ?? watchedMs
+    const { nowMs, steadyMs } = this.shard.commit
+    return this.watchClock().trustedMs(nowMs, steadyMs)
   }
 
-  /** A TTL that began during a hold has run by one clock, so it ends on time whether or not that clock is right. */
-  trustedMsForTtl(writtenMs: number): number {
-    const { clock } = this
-    return clock !== undefined && writtenMs >= clock.heldSinceMs && clock.isAgreed ? this.watchedMs() : this.trustedMs
+  get mayExpire(): boolean {
+    return this.clock?.mayExpire ?? true
   }
 
   /** 47 random bits, always packed to the same length. */
@@ -86,11 +84,6 @@ export class StreamHosts implements HostContext {
   close(partition: Partition): void {
     this.hosts.get(partition)?.machine.close()
     this.hosts.delete(partition)
-  }
-
-  private watchedMs(): number {
-    const { nowMs, steadyMs } = this.shard.commit
-    return this.watchClock().trustedMs(nowMs, steadyMs)
   }
 
   private watchClock(): ClockWatch {

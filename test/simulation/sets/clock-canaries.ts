@@ -25,7 +25,7 @@ const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
   'leap-is-trusted': () => patchGetter(BrokerClock.prototype, 'leapMs', () => 0),
   'restart-ends-the-hold': () =>
     patchGetter(ExpiryHold.prototype, 'mark', function (this: ExpiryHold) {
-      return { trustedMs: this['clock'].timeMs(), leapMs: 0, heldMs: 0 }
+      return { trustedMs: this['clock'].timeMs(), leapMs: 0, largestLeapMs: 0, heldMs: 0 }
     }),
   'new-disk-trusts-the-leap': () => patchGetter(BrokerClock.prototype, 'vouchedMs', () => Number.NaN),
   'expiry-never-resumes': around(BrokerClock, 'forExpiry', () => Number.NEGATIVE_INFINITY),

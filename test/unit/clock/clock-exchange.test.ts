@@ -135,6 +135,22 @@ describe('the comparison of clocks', () => {
     expect(stage.lines[1]).to.contain('broker 2 agrees')
   })
 
+  it('reports after a minute that too few brokers have answered, until enough do', async () => {
+    const stage = new Stage(0, right, 'down', 'down')
+    await stage.compare()
+    await stage.compare()
+    expect([stage.problems, stage.lines]).to.deep.equal(['', []])
+    await stage.compare()
+    await stage.compare()
+    expect(stage.problems).to.match(/^Broker 0 expires nothing.*4 brokers.*No answer from: broker 2, broker 3\.$/)
+    expect(stage.lines).to.have.length(1)
+    expect(stage.lines[0]).to.contain('streambus cluster remove')
+    stage.others = [right, right, 'down']
+    await stage.compare()
+    expect(stage.problems).to.equal('')
+    expect(stage.lines.slice(1).join()).to.contain('a majority of the brokers agrees on the time')
+  })
+
   it('names both sides where there is no majority', async () => {
     const stage = new Stage(0, ahead)
     await stage.compare()

@@ -59,6 +59,20 @@ describe('the hold on expiry', () => {
     expect(days).to.deep.equal([false, false, false, true])
   })
 
+  it('ends for a broker that runs briefly each day, although its stops add up', () => {
+    start(0).runFor(0)
+    // Each stop takes 23.5 hours, and an eighth of that is a little less than six runs.
+    const days = Array.from({ length: 6 }, (_, day) => start((day + 1) * dayMs - hourMs / 2).runFor(hourMs / 2))
+    expect(days).to.deep.equal([false, false, false, false, false, true])
+  })
+
+  it('measures a new stop against the largest so far', () => {
+    start(0).runFor(0)
+    start(8 * dayMs).runFor(8 * hourMs)
+    start(23 * dayMs).runFor(8 * hourMs)
+    expect(start(50 * dayMs).runFor(8 * hourMs)).to.equal(true)
+  })
+
   it('starts over when the time leaps much further', () => {
     start(0).runFor(0)
     start(8 * dayMs).runFor(23 * hourMs)
@@ -105,7 +119,7 @@ describe('the hold on expiry', () => {
   })
 
   it('reads and writes the file of release 0.11', () => {
-    const stored = '{"trustedMs":1700000000000,"leapMs":691200000,"heldMs":82800000}\n'
+    const stored = '{"trustedMs":1700000000000,"leapMs":691200000,"largestLeapMs":691200000,"heldMs":82800000}\n'
     writeFileSync(`${dataFolder}/broker.clock`, stored)
     const { clock, runFor } = start(8 * dayMs)
     runFor(0)

@@ -34,6 +34,7 @@ export class MachineFixture {
   })
   machine: StreamMachine
   nowMs = 1_000_000
+  mayExpire = true
   /** Nothing at or above it is agreed. */
   agreesBelow = Number.POSITIVE_INFINITY
   writtenBytes = 0

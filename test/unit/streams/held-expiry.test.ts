@@ -1,0 +1,96 @@
+/**
+ * Streams that are due while the broker holds expiry: clients find them expired, and their data stays.
+ * Runs on: the test process.
+ */
+import { expect } from 'chai'
+import { MachineFixture } from './machine-fixture.js'
+
+const ttl = { ttlSeconds: 10 }
+const nightMs = 12 * 3_600_000
+
+describe('a stream that is due while expiry is on hold', () => {
+  let streams: MachineFixture
+
+  beforeEach(async () => {
+    streams = new MachineFixture()
+    await streams.create('a', ttl)
+    await streams.write('a')
+  })
+
+  function restart(leapMs: number): void {
+    streams.changeLeader()
+    streams.nowMs += leapMs
+    streams.mayExpire = leapMs < 0
+  }
+
+  it('is missing, is neither renewed nor swept, and is back once the clock is right', async () => {
+    const { logEndOffset } = streams
+    restart(nightMs)
+    const read = await streams.ask('a', { kind: 'head', touches: true })
+    expect([read, await streams.write('a'), await streams.delete('a')]).to.deep.equal(['missing', 'missing', 'missing'])
+    await streams.sweep()
+    expect([streams.logEndOffset, streams.machine.census.deadBelow]).to.deep.equal([logEndOffset, 0])
+    restart(-nightMs)
+    expect(await streams.stateOf('a')).to.include({ life: 'live', position: 2 })
+  })
+
+  it('is swept when the hold ends', async () => {
+    restart(nightMs)
+    await streams.sweep()
+    streams.mayExpire = true
+    await streams.sweep()
+    expect(streams.machine.census.total).to.equal(0)
+  })
+
+  it('stays missing under the next leader', async () => {
+    streams.mayExpire = false
+    for (const [laterMs, outcome] of [
+      [10_999, 'found'],
+      [1, 'missing'],
+    ] as const) {
+      streams.nowMs += laterMs
+      expect(await streams.head('a')).to.equal(outcome)
+    }
+    streams.changeLeader()
+    expect(await streams.head('a')).to.equal('missing')
+  })
+
+  it("is replaced by a create, also at its owner's limit", async () => {
+    streams.config.maxStreamsPerPrincipal = 1
+    restart(nightMs)
+    await streams.sweep()
+    expect(await streams.create('a', ttl)).to.equal('created')
+    expect([(await streams.stateOf('a')).position, streams.machine.census.total]).to.deep.equal([0, 1])
+  })
+
+  it('is not replaced by a fork whose source is missing, and cannot be forked', async () => {
+    const { firstOffset, position } = await streams.stateOf('a')
+    const fork = { key: 'a', firstOffset, position }
+    restart(nightMs)
+    expect(await streams.create('b', { fork })).to.equal('sourceMissing')
+    expect(await streams.create('a', { fork: { ...fork, key: 'none' } })).to.equal('sourceMissing')
+    restart(-nightMs)
+    expect(await streams.head('a')).to.equal('found')
+  })
+
+  it('serves its forks as a deleted source does, and is not renewed when one goes', async () => {
+    await streams.fork('a', 'b')
+    restart(nightMs)
+    expect([await streams.head('a'), await streams.create('a', ttl)]).to.deep.equal(['deleted', 'conflict'])
+    await streams.delete('b')
+    streams.changeLeader()
+    expect(await streams.head('a')).to.equal('missing')
+    restart(-nightMs)
+    expect(await streams.head('a')).to.equal('found')
+  })
+
+  it('keeps the deleted source that it was forked from, until it is replaced', async () => {
+    await streams.fork('a', 'b', ttl)
+    await streams.delete('a')
+    restart(nightMs)
+    await streams.sweep()
+    expect([await streams.head('a'), await streams.head('b')]).to.deep.equal(['deleted', 'missing'])
+    await streams.create('b')
+    expect(await streams.head('a')).to.equal('missing')
+  })
+})
