@@ -22,7 +22,7 @@ export function checkFolderOwner(folder: string, known: BrokerMeta, { brokerId, 
   throw new StreamBusError(
     'DATA_FOLDER_UNUSABLE',
     `the data folder ${folder} belongs to broker ${known.brokerId}; this broker's brokerId is ${brokerId}`,
-    { remedy: `Set brokerId: ${known.brokerId}, or give this broker its own dataFolder, new or empty.` },
+    { remedy: `If this is broker ${known.brokerId}, set that brokerId. If not, give it a new or empty dataFolder.` },
   )
 }
 

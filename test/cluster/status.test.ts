@@ -3,6 +3,8 @@
  * Runs on: the test process with three brokers in it.
  */
 import { expect } from 'chai'
+import { freePort } from '../../src/bench/free-port.js'
+import { addressChecks } from '../../src/cli/doctor/address-check.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 
@@ -27,6 +29,17 @@ describe('cluster status', () => {
     const first = cluster.start(0)
     await until('it says so', async () => (await status()).includes('waiting for its cluster'))
     await Promise.all([first, cluster.start(1), cluster.start(2)])
+  })
+
+  it("is joined by doctor, which tries each broker's address", async () => {
+    await cluster.ready()
+    const { stdout } = await runCli(['doctor', '--server', cluster.url(0)])
+    expect(stdout).to.match(/ok +addresses +3 of 3 let this machine in/)
+    const [first, second] = cluster.broker(0).member!.control.document().brokers
+    const findings = await addressChecks([first!, { ...second!, port: await freePort() }], {
+      servers: [cluster.url(0)],
+    })
+    expect(findings.map(({ status, found }) => `${status} ${found.slice(0, 9)}`)).to.deep.equal(['warn broker 1:'])
   })
 
   it('tells of the death of the broker that it asks', async () => {

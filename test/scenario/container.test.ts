@@ -27,7 +27,7 @@ describe('the container image', () => {
     const tool = (await import(`${root}/tools/simulate-container.mjs`)) as Simulation
     const { refused, unhealthy, broker, healthy, stopped } = await tool.simulate({ isLinked: true })
     expect(refused.exitCode).to.equal(2)
-    expect(refused.output).to.contain('error: host is 0.0.0.0')
+    expect(refused.output).to.contain('error: host is ::')
     for (const name of ['TLS_CERTIFICATE_FILE', 'TLS_KEY_FILE', 'TOKENS_FILE', 'ALLOW_INSECURE=true']) {
       expect(refused.output).to.contain(`STREAMBUS_${name}`)
     }

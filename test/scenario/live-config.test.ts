@@ -251,6 +251,7 @@ describe('a key that needs no restart', function () {
     maxConnectionsPerPrincipal: 'test/unit/gateway/connection-limits.test.ts',
     maxConnectionsPerAddress: 'test/unit/gateway/connection-limits.test.ts',
     shutdownTimeoutMs: 'test/scenario/systemd.test.ts',
+    maxExpiryHoldMs: 'test/scenario/clock.test.ts',
     replaceAfterMs: 'test/cluster/repair.test.ts',
     compactionCheckIntervalMs: 'test/scenario/compaction.test.ts',
     compactionBytesPerSecond: 'test/scenario/compaction.test.ts',

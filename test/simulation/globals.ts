@@ -19,6 +19,7 @@ import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import perfHooks from 'node:perf_hooks'
 import v8 from 'node:v8'
+import { LoopDelay } from '../../src/gateway/loop-delay.js'
 import type { SimTimer, World } from './world.js'
 
 let active: World | undefined
@@ -191,8 +192,8 @@ function installModules(): void {
   forbid(crypto, 'randomUUID', 'randomInt', 'randomFillSync', 'randomFill')
   stub(v8, 'GCProfiler', { start: () => undefined, stop: () => undefined })
   stub(perfHooks, 'PerformanceObserver', { observe: () => undefined, disconnect: () => undefined })
-  const histogram = { enable: () => true, disable: () => true, reset: () => undefined, percentile: () => 0 }
-  put(perfHooks, 'monitorEventLoopDelay', () => histogram)
+  put(perfHooks, 'createHistogram', () => ({ reset: () => undefined, percentile: () => 0 }))
+  for (const name of ['enable', 'disable']) put(LoopDelay.prototype, name, () => undefined)
   syncBuiltinESMExports()
 }
 

@@ -53,6 +53,8 @@ export interface KafkaCaller extends GroupAsker {
   onGroupChanged: (() => void) | undefined
   /** The answer will name no leader or coordinator. A broker that is cut off may close the connection instead. */
   lacksLeader(): void
+  /** A request was refused because this broker doesn't lead the partition, or the group whose state is in it. */
+  notLeaderOf(partitionId: number): void
 }
 
 export interface KafkaNode {

@@ -149,7 +149,6 @@ export class KafkaConnection implements KafkaCaller, Connection {
     if (performance.now() - this.openedMs > (this.movesRecords ? leaderlessWithRecordsMs : leaderlessMs)) this.close()
   }
 
-  /** A read or write was refused because this broker doesn't lead the partition. */
   notLeaderOf(partitionId: number): void {
     const { broker } = this
     const place = broker.image().partitionById(partitionId)

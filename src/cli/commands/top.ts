@@ -53,7 +53,9 @@ async function showLive(invocation: Invocation, intervalMs: number): Promise<voi
     },
   })
   const screen = new TopScreen({
-    server: client.server,
+    get server() {
+      return client.server
+    },
     colours: coloursFor(process.stdout),
     withBlocks: drawsBlocks(),
   })

@@ -2,6 +2,7 @@
  * The listener, its port, and the broker that answers there, if one does.
  * Runs on: main. Touches: the client.
  */
+import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
 import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
 import { damagedPartitionOf, deleteDamagedCommand } from '../../../native-free-core/coordinator/damaged-groups.js'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
@@ -36,6 +37,7 @@ export interface Answer {
   /** Undefined: the broker is too old to have any, or the token may not ask. */
   readonly transactions?: TransactionList | undefined
   readonly cluster?: ClusterSummary | undefined
+  readonly brokers?: ClusterDocument['brokers'] | undefined
   /** The free space at which it stops writes. */
   readonly stopBytes?: number | undefined
 }
@@ -56,6 +58,8 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
       uncertaintyMs,
       clockProblems: status['clockProblems'],
       cluster: clusterSummaryOf(status),
+      // The status is JSON, whose fields docs/protocol.md lists.
+      brokers: (status['cluster'] as ClusterDocument | undefined)?.brokers,
       stopBytes: typeof diskReserveBytes === 'number' && diskReserveBytes > 0 ? diskReserveBytes : undefined,
       transactions: await transactionsOf(client),
       groups: await client

@@ -9,6 +9,7 @@ import { isCertifiedFor } from '../../broker/tls-files.js'
 import type { ConnectOptions } from '../../client/index.js'
 import { defaultServer, parseServerAddress } from '../../client/server-address.js'
 import { printable } from '../terminal/text-width.js'
+import { addressChecks } from './address-check.js'
 import { type Answer, askBroker, brokerCheck } from './broker-checks.js'
 import { type Finding, ok, warn } from './finding.js'
 import { probeListener } from './listener-probe.js'
@@ -43,14 +44,17 @@ async function askChosen(
   rehearsal: Rehearsal,
   target: ConnectOptions,
 ): Promise<FoundBroker> {
-  const [server = defaultServer] = target.servers ?? []
+  const { servers = [] } = target
+  const isOwn = (one: string): boolean => one.replace(/^\w+:\/\/|:\d+$/g, '') === config.advertisedHost
+  const server = servers.find(isOwn) ?? servers[0] ?? defaultServer
   if (server === defaultServer) return askOwn(probes, config, rehearsal, target)
   const answer = await answerOf({ ...target, servers: [server] }, probes)
   const isUntrusted = answer instanceof StreamBusError && answer.name === 'TLS_HANDSHAKE_FAILED'
   if (isUntrusted && target.tls?.ca === undefined && (await showsOwnCertificate(server, rehearsal))) {
     return { ...(await askOwn(probes, config, rehearsal, target)), server }
   }
-  return judged(answer, server, true)
+  const found = judged(answer, server, true)
+  return { ...found, findings: [...found.findings, ...(await addressChecks(found.answer?.brokers ?? [], target))] }
 }
 
 async function showsOwnCertificate(server: string, { certificate, running }: Rehearsal): Promise<boolean> {

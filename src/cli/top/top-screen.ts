@@ -27,6 +27,7 @@ import {
 } from './top-lines.js'
 
 export interface ScreenOptions {
+  /** It changes when the client moves to another broker. */
   readonly server: string
   readonly colours: Colours
   readonly withBlocks: boolean

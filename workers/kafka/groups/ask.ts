@@ -5,6 +5,7 @@
 import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
 import { ByteWriter } from '../../../native-free-core/bytes/byte-writer.js'
 import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
+import { groupPartitionOf } from '../../../native-free-core/coordinator/group-partition.js'
 import {
   type Answered,
   type Asked,
@@ -85,7 +86,13 @@ export class Coordinator {
     }
     const asking = guard.groups.ask(caller, message.api, this.group, writer.written())
     guard.context.router.flushShards()
-    const answer = await asking
+    const answer = await asking.catch(async (error: unknown) => {
+      if (StreamBusError.is(error) && error.name === 'NOT_COORDINATOR') {
+        const { partitions } = await guard.groups.stateTopic()
+        caller.notLeaderOf(partitions[groupPartitionOf(this.group, partitions.length)]!.partitionId)
+      }
+      throw error
+    })
     this.answeredBytes += answer.length
     return message.response.read(new ByteReader(answer))
   }

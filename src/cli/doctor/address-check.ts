@@ -1,0 +1,40 @@
+/**
+ * Tries each broker of a cluster at the address that it gives to clients. The cluster can't know whether they get in.
+ * Runs on: main. Touches: a connection to each running broker.
+ */
+import type { BrokerStatus } from '../../../native-free-core/cluster/cluster-document.js'
+import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { advertisedAddress } from '../../client/cluster/advertised-address.js'
+import { connect, type ConnectOptions } from '../../client/index.js'
+import { parseServerAddress } from '../../client/server-address.js'
+import { printable } from '../terminal/text-width.js'
+import { type Finding, ok, warn } from './finding.js'
+
+const connectTimeoutMs = 3000
+const remedy =
+  'Clients here can use that broker only through another one. Check its port, its certificate, its advertisedHost, ' +
+  'and that all brokers have the same tokens file.'
+
+/** `target`: how another broker of the cluster was reached. */
+export async function addressChecks(brokers: readonly BrokerStatus[], target: ConnectOptions): Promise<Finding[]> {
+  if (brokers.length === 0) return []
+  const given = (target.servers ?? []).map((server) => parseServerAddress(server, target.tls !== undefined))
+  const running = brokers.filter(({ state }) => state !== 'down')
+  const tries = running.flatMap((broker) => {
+    const address = advertisedAddress(broker, given)
+    return address === undefined ? [] : [problemAt(broker.brokerId, address.text, target)]
+  })
+  if (tries.length === 0) return []
+  const problems = (await Promise.all(tries)).filter((finding) => finding !== undefined)
+  return problems.length > 0 ? problems : [ok('addresses', `${tries.length} of ${tries.length} let this machine in`)]
+}
+
+async function problemAt(brokerId: number, server: string, target: ConnectOptions): Promise<Finding | undefined> {
+  try {
+    const client = await connect({ ...target, servers: [server], discover: false, connectTimeoutMs })
+    await client.close()
+    return undefined
+  } catch (error) {
+    return warn('addresses', `broker ${brokerId}: ${printable(StreamBusError.from(error).message)}`, remedy)
+  }
+}
