@@ -9,17 +9,15 @@ import type { Segment } from './segment.js'
 import type { SegmentedLogConfig } from './segmented-log.js'
 import type { SegmentList } from './segment-list.js'
 
-// All logs of a thread share these: an append ends before the next begins.
-const batchCursor = new RecordBatchView()
-/** A run is written while `batchCursor` stands on the batch behind it. */
-const runCursor = new RecordBatchView()
-/** All of the memory in which the last view lay. */
-let memory: Uint8Array = new Uint8Array(0)
-
 export class LogWriter {
   config: SegmentedLogConfig
   private readonly segments: SegmentList
   private readonly producers: LogProducers
+  private readonly cursor = new RecordBatchView()
+  /** A run is written while `cursor` stands on the batch behind it. */
+  private readonly runCursor = new RecordBatchView()
+  /** All of the memory in which the last view lay. */
+  private memory: Uint8Array = new Uint8Array(0)
 
   constructor(segments: SegmentList, producers: LogProducers, config: SegmentedLogConfig) {
     this.segments = segments
@@ -50,7 +48,7 @@ export class LogWriter {
   }
 
   private nextBatch(view: Uint8Array, at: number, run: Run): RecordBatchView {
-    const batch = this.moveTo(batchCursor, view, at)
+    const batch = this.moveTo(this.cursor, view, at)
     // The shard validated it before it went into the journal: anything else is a mistake of ours.
     const problem = checkBatchHeader(batch.view, batch.position, view.length - at)
     assert(problem === 'ok', 'what is appended is no record batch')
@@ -64,8 +62,8 @@ export class LogWriter {
    * has one DataView: one for each view would be a fifth of what a batch leaves to be collected.
    */
   private moveTo(cursor: RecordBatchView, view: Uint8Array, at: number): RecordBatchView {
-    if (memory.buffer !== view.buffer) memory = new Uint8Array(view.buffer)
-    return cursor.over(memory, view.byteOffset + at)
+    if (this.memory.buffer !== view.buffer) this.memory = new Uint8Array(view.buffer)
+    return cursor.over(this.memory, view.byteOffset + at)
   }
 
   private mustRoll(batch: RecordBatchView, run: Run, nowMs: number): boolean {
@@ -92,7 +90,7 @@ export class LogWriter {
     let isNewEpoch = false
     for (const view of run.views) {
       for (let at = 0; at < view.length; ) {
-        const batch = this.moveTo(runCursor, view, at)
+        const batch = this.moveTo(this.runCursor, view, at)
         const size = batchSizeBytes(batch.view, batch.position)
         active.note(batch.lastOffset, size, batch.maxTimestamp, this.config.indexIntervalBytes)
         if (this.producers.note(batch)) isNewEpoch = true
