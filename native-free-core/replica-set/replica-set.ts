@@ -66,6 +66,8 @@ export interface ReplicaSetOptions extends SetNodeOptions {
 const claimAfterMs = 5000
 /** A copy that waits for its journal or its metadata shows signs of life for this long. */
 const keepAliveMs = 1000
+/** An entry of this size has no room for a batch, whose header alone takes 61 bytes. */
+const recordlessBytes = 60
 
 export class ReplicaSet {
   readonly log: SetLog
@@ -330,8 +332,8 @@ export class ReplicaSet {
   }
 
   private step(from: number, parcel: RaftParcel, nowMs: number): void {
-    // A new leader's empty entry takes no room. Without it, a cluster with full disks would have no leaders.
-    if (!this.options.around.mayStore && parcel.bodies.some(({ length }) => length > 0)) return
+    // A new leader's first entries hold no records. Without them, a cluster with full disks would have no leaders.
+    if (!this.options.around.mayStore && parcel.bodies.some(({ length }) => length > recordlessBytes)) return
     const facts = this.node.unpack(parcel)
     if (facts === undefined) return
     // A follower that woke for another's vote would forget for how long its leader has been silent.

@@ -154,7 +154,9 @@ export class ClusterMember {
 
   /** Once it has caught up, the broker is ready whenever it has a majority, however far it falls behind. */
   notReady(): StreamBusError | undefined {
-    if (this.noteProgress()) return this.monitor?.problem()
+    // It can't catch up before somebody has freed space, and for that they need a broker that is in service.
+    const isFull = this.renewal.isRegistered && this.control.ownShards().some(({ trouble }) => trouble === 'disk full')
+    if (this.noteProgress() || isFull) return this.monitor?.problem()
     const what = this.renewal.isRegistered ? 'its copies to catch up' : 'a majority of its cluster'
     return new StreamBusError('STARTING', `the broker is waiting for ${what}`, {
       remedy: 'Run `streambus cluster status` to see what is missing.',
