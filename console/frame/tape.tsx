@@ -200,7 +200,7 @@ function Clock() {
   )
 }
 
-/** Who is missing from the totals of the moment that the page shows. Empty: nobody. */
+/** The brokers that are missing from the totals on the page. Empty: none. */
 function missingText(): string {
   if (cursorMs.value > 0) {
     const slot = Math.floor(cursorMs.value / slotMs)

@@ -20,7 +20,7 @@ export interface GroupsLook extends GroupRows {
 }
 
 export const lookEveryMs = 5000
-/** A look that is older no longer supports an all-clear. */
+/** An all-clear needs a check of the groups that is newer than this. */
 const staleMs = 10_000 + lookEveryMs
 /** More than the time between two commits of a group that keeps up. */
 const trailingMs = 30_000

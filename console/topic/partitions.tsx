@@ -99,7 +99,7 @@ function Copy({ copy: { brokerId, state }, leader }: { copy: PartitionCopy; lead
       </span>
     )
   }
-  // Without a leader there is nobody to be behind.
+  // A copy can only be behind if there is a leader.
   const text = leader < 0 && state === 'behind' ? 'waits' : `is ${state}`
   return (
     <span class={`copy ${state === 'down' || state === 'lost' ? 'gone' : ''} ${leader < 0 ? 'bad' : 'warn'}`}>

@@ -46,7 +46,7 @@ const tabs: readonly Tab[] = [
 function Facts({ summaries, copies }: { summaries: readonly TopicSummary[]; copies: readonly TopicCopies[] }) {
   if (summaries.length === 0) return null
   const worst = worstOf(copies)
-  // Nobody knows the figures of partitions without a leader.
+  // The figures of partitions without a leader are unknown.
   const isUnknown = summaries.every(({ name, partitions }) =>
     copies.some((one) => one.name === name && one.leaderless === partitions),
   )

@@ -10,7 +10,7 @@ namespace=$1
 token_file=$2
 kube() { kubectl --namespace "$namespace" "$@"; }
 
-# Runs in a pod, and asks its broker on loopback, where nobody can stand between. Prints what to wait for, or "calm".
+# Runs in a pod, and asks its broker on loopback, so the certificate needs no check. Prints what to wait for, or "calm".
 ask_broker='
 const token = require("fs").readFileSync(0, "utf8").trim()
 const options = { headers: { authorization: `Bearer ${token}` }, rejectUnauthorized: false }
@@ -49,7 +49,7 @@ while :; do
   outdated=$(echo "$pods" | grep -v ",$revision," || true)
   unready=$(echo "$pods" | grep -v ',True,$' | cut -d, -f1 | xargs)
 
-  # It serves nobody, so nothing is lost by replacing it. That is how a wrong image is corrected.
+  # A pod that isn't ready gets no traffic, so it is safe to replace. That is how a wrong image is corrected.
   broken=$(echo "$outdated" | grep -E ',(False)?,$' | head -n 1 | cut -d, -f1)
   if [ -n "$broken" ] && [ "$broken" = "$unready" ]; then
     echo "replacing $broken, which is not ready"
