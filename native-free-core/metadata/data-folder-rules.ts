@@ -22,7 +22,11 @@ export function checkFolderOwner(folder: string, known: BrokerMeta, { brokerId, 
   throw new StreamBusError(
     'DATA_FOLDER_UNUSABLE',
     `the data folder ${folder} belongs to broker ${known.brokerId}; this broker's brokerId is ${brokerId}`,
-    { remedy: `If this is broker ${known.brokerId}, set that brokerId. If not, give it a new or empty dataFolder.` },
+    {
+      remedy:
+        `If this is broker ${known.brokerId}, set brokerId: ${known.brokerId}. ` +
+        'If not, give it its own dataFolder, new or empty.',
+    },
   )
 }
 
