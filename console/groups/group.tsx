@@ -103,6 +103,7 @@ function Members({ state: { description, partitions } }: { state: GroupState }) 
       <h2>Who reads what</h2>
       <Table
         label="Members"
+        look="members"
         columns={[
           ['Member'],
           ['Partitions, by time behind', 'grow'],

@@ -232,6 +232,26 @@ describe('the console', function () {
     }
   })
 
+  it("fits a group's members on a phone, whatever their names", async () => {
+    const topic = 'warehouse.europe.shipments.confirmed.and.not.yet.delivered'
+    const clientName = 'shipping-service-7d9f8b6c54-x2x9q.production.svc.cluster.local'
+    const reader = await connect({ server: `127.0.0.1:${room.broker.port}`, clientName })
+    await room.client.admin().createTopic({ name: topic, partitions: 12 })
+    const consumer = reader.consumer({ topic, group: 'long-names' })
+    const running = consumer.run({ eachRecord: () => {} })
+    try {
+      await room.open('/groups/long-names', room.broker.port, { viewport: { width: 390, height: 800 } })
+      await room.page.locator('.cells', { hasText: topic }).waitFor()
+      await room.expectToFit('a group')
+    } finally {
+      await consumer.close()
+      await running
+      await reader.close()
+    }
+    await room.client.admin().deleteGroup('long-names')
+    await room.client.admin().deleteTopic(topic)
+  })
+
   it('names a record that has stopped a partition of a group, and the command that skips it', async () => {
     await room.client.admin().createTopic({ name: 'stuck', partitions: 1 })
     await room.client.producer().sendBatch(['a', 'b'].map((value) => ({ topic: 'stuck', value })))
