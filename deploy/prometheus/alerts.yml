@@ -67,7 +67,9 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: One in a hundred synced writes of shard {{ $labels.shard }} takes {{ $value }} s.
+          summary: >-
+            One in a hundred synced writes of shard {{ $labels.shard }} on {{ $labels.instance }}
+            takes {{ $value | humanizeDuration }}.
           action: Acknowledgements wait for it. Look what else uses the disk; the start screen tells its usual time.
 
       - alert: StreamBusEventLoopDelay
@@ -75,7 +77,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: Everything on {{ $labels.instance }} waits {{ $value }} s for the front end's event loop.
+          summary: Everything on {{ $labels.instance }} waits {{ $value | humanizeDuration }} for the event loop.
           action: The machine has fewer free cores than threads, or one connection sends too much.
 
       - alert: StreamBusWaitingRequests
@@ -111,7 +113,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} refuses {{ $value }} authentications a second ({{ $labels.reason }})."
+          summary: >-
+            {{ $labels.instance }} refuses {{ $value | printf "%.1f" }} authentications a second ({{ $labels.reason }}).
           action: A client has an old token, or somebody tries. The log has their addresses.
 
       - alert: StreamBusConnectionsRefused
@@ -179,7 +182,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} brokers can't reach broker {{ $labels.broker }}."
+          summary: "{{ $value }} of the other brokers can't reach broker {{ $labels.broker }}."
           action: Start it, or check the network to its peerPort. Stop no other broker meanwhile.
 
       - alert: StreamBusLinkBroken
@@ -187,7 +190,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} pairs of running brokers can't talk to each other directly."
+          summary: "Some running brokers can't talk to each other directly (broken links: {{ $value }})."
           action: streambus cluster status names each link and the port to check. Stop no broker meanwhile.
 
       - alert: StreamBusCopiesBehind
