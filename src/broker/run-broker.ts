@@ -95,7 +95,10 @@ async function explained(
     throw await explainTakenPort(error, config, command)
   }
   const beside = `${command} --port ${config.port + 1} --data-folder data-2`
-  const remedy = `Stop it, or start a second broker beside it: ${beside}`
+  const remedy =
+    config.clusterPeers.length > 0
+      ? 'Stop it first. Another broker of the cluster needs its own brokerId, ports and dataFolder.'
+      : `Stop it, or start a second broker beside it: ${beside}`
   throw new StreamBusError(error.name, `${error.message} (${error.name})`, { cause: error, remedy })
 }
 

@@ -3,6 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { Api } from '../../native-free-core/protocol/codecs.generated.js'
+import { Poller } from '../../src/cli/top/poller.js'
 import { type Client, connect } from '../../src/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { askBroker } from '../support/console-client.js'
@@ -53,6 +55,32 @@ describe('the totals of a cluster', () => {
     expect(await hasEvent(2, /^Topic copied was created/)).to.equal(true)
   })
 
+  it('are not asked of an older release by top, because it would close the connection', async () => {
+    const client = await connect({ server: cluster.url(0), discover: false })
+    const asked = new Set<number>()
+    const request = client.connection.request.bind(client.connection)
+    client.connection.request = (call, options) => {
+      asked.add(call.api)
+      return request(call, options)
+    }
+    const pretend = (value: string) => Object.defineProperty(client, 'brokerVersion', { value, configurable: true })
+    const poller = new Poller(client)
+    try {
+      pretend('0.4.2')
+      await poller.poll()
+      expect(asked).not.to.include(Api.GroupLags)
+      pretend('0.10.0')
+      expect((await poller.poll()).cluster!.totals).to.equal(undefined)
+      expect(asked).not.to.include(Api.GetBrokerFigures)
+      for (const release of ['0.11.0-rc.1', '1.0.0']) {
+        pretend(release)
+        expect((await poller.poll()).cluster!.totals!.brokers, release).to.have.length(3)
+      }
+    } finally {
+      await client.close()
+    }
+  })
+
   it('name a broker that is down, and keep its outage on every broker after its return', async () => {
     await clients.pop()!.close()
     await cluster.abandon(2)
@@ -66,6 +94,22 @@ describe('the totals of a cluster', () => {
       expect(await hasEvent(id, /^Broker 2 went down/)).to.equal(true)
       const { outages } = await brokersOn(id)
       expect(outages.some(({ text, fromMs, toMs }) => text === 'Broker 2 down' && toMs > fromMs)).to.equal(true)
+    }
+  })
+})
+
+describe('the size of what a broker stores', () => {
+  it('is known before the first sample of the history', async () => {
+    const cluster = await TestCluster.start({ config: { seams: { historyIntervalMs: 3_600_000 } } })
+    const client = await connect({ server: cluster.url(0), discover: false })
+    try {
+      await client.admin().createTopic({ name: 'sized', partitions: 1 })
+      await client.producer().send({ topic: 'sized', value: 'x' })
+      const brokers = async () => (await askBroker(client, 'GetBrokerFigures', {})).brokers
+      await until('all have a size', async () => (await brokers()).every(({ storedBytes }) => storedBytes > 0), 15_000)
+    } finally {
+      await client.close()
+      await cluster.close()
     }
   })
 })

@@ -58,6 +58,8 @@ export class Totals {
   // ---- now
 
   ownNow(): BrokerNow {
+    // The next answer has the new size. With many partitions, this one must not wait for it.
+    void this.options.topics.refresh()
     return { sample: this.options.now(), storedBytes: this.options.topics.storedBytes }
   }
 

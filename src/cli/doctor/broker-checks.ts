@@ -9,6 +9,7 @@ import { StreamBusError } from '../../../native-free-core/errors/streambus-error
 import { spanInWords } from '../../../native-free-core/text/quantities-in-words.js'
 import { releaseVersion } from '../../../native-free-core/version.js'
 import { type Client, connect, type ConnectOptions, type TransactionList } from '../../client/index.js'
+import { isOlderThan } from '../broker-release.js'
 import { type ClusterSummary, clusterSummaryOf } from '../cluster-summary.js'
 import { commandLineRemedyOf } from '../command-line-remedies.js'
 import { quoted } from '../command-line.js'
@@ -76,7 +77,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
 }
 
 async function transactionsOf(client: Client): Promise<TransactionList | undefined> {
-  if (/^0\.[0-8]\./.test(client.brokerVersion) && client.brokerVersion !== releaseVersion) return undefined
+  if (isOlderThan(client, '0.9')) return undefined
   return client
     .admin()
     .listTransactions()

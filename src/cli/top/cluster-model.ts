@@ -6,6 +6,7 @@ import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
 import type { Client } from '../../client/index.js'
+import { isOlderThan } from '../broker-release.js'
 import { type BrokerView, History } from './broker-model.js'
 
 export interface ClusterTotals extends Pick<BrokerView, 'in' | 'out' | 'produce' | 'commit'> {
@@ -28,13 +29,11 @@ export const known = (value: number): number => (value < 0 ? Number.NaN : value)
 export class ClusterModel {
   private readonly histories = { in: new History(), out: new History(), produce: new History(), commit: new History() }
   private rememberedMs = Number.NEGATIVE_INFINITY
-  private hasTotals = true
 
   /** Throws what may pass, such as a lost connection. */
   async poll(client: Client, document: ClusterDocument, signal: AbortSignal | undefined): Promise<ClusterView> {
-    if (!this.hasTotals) return { document, totals: undefined }
+    if (isOlderThan(client, '0.11')) return { document, totals: undefined }
     const { connection } = client
-    const isRepeatable = true
     try {
       const [{ brokers }, { now }] = await Promise.all([
         connection.request(
@@ -42,7 +41,8 @@ export class ClusterModel {
             api: codecs.Api.GetBrokerFigures,
             write: () => {},
             read: codecs.readGetBrokerFiguresResponse,
-            isRepeatable,
+            // After a lost connection, the next broker may be an older one.
+            isRepeatable: false,
           },
           { signal },
         ),
@@ -51,7 +51,7 @@ export class ClusterModel {
             api: codecs.Api.GetHistory,
             write: (writer) => codecs.writeGetHistoryRequest(writer, { sinceMs: Number.MAX_SAFE_INTEGER }),
             read: codecs.readGetHistoryResponse,
-            isRepeatable,
+            isRepeatable: true,
           },
           { signal },
         ),
@@ -59,7 +59,6 @@ export class ClusterModel {
       return { document, totals: { ...this.totalsOf(now), brokers } }
     } catch (error) {
       if (signal?.aborted || StreamBusError.from(error).retriable) throw error
-      this.hasTotals = false
       return { document, totals: undefined }
     }
   }

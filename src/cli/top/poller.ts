@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
 import type { GroupLagSummary } from '../../../native-free-core/protocol/codecs.generated.js'
 import type { CallOptions, Client } from '../../client/index.js'
+import { isOlderThan } from '../broker-release.js'
 import { worstGroups } from '../groups/group-requests.js'
 import { BrokerModel, type BrokerView } from './broker-model.js'
 import { ClusterModel, type ClusterView } from './cluster-model.js'
@@ -41,7 +42,7 @@ export class Poller {
   private topicsAskedMs = Number.NEGATIVE_INFINITY
   private namesAskedMs = Number.NEGATIVE_INFINITY
   private groups: readonly GroupLagSummary[] = []
-  /** Older brokers have none, and not everybody may see them. */
+  /** Not everybody may see them. */
   private hasGroups = true
 
   constructor(client: Client) {
@@ -94,7 +95,7 @@ export class Poller {
 
   /** Never rejects: what ails the connection shows at the other questions. */
   private async pollGroups(signal: AbortSignal | undefined): Promise<void> {
-    if (!this.hasGroups) return
+    if (!this.hasGroups || isOlderThan(this.client, '0.6')) return
     try {
       const worst = await worstGroups(this.client, { prefix: '', limit: mostGroups }, this.patience(signal))
       this.groups = worst.filter(({ lagMs }) => lagMs >= keepsUpMs)

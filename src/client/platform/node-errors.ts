@@ -27,7 +27,7 @@ const untrusted = tls('its certificate is signed by an authority that is not tru
 const selfSigned = tls('its certificate is self-signed and not trusted here', trustRemedy)
 const cutShort = network(
   'the connection was reset',
-  "Check that this is a broker's port, not its kafkaPort, and look at its log. If it has TLS, write wss://HOST:PORT.",
+  "Use the broker's port, not its kafkaPort or peerPort, and look at its log. If it has TLS, write wss://HOST:PORT.",
 )
 const cutShortWithTls = network(
   'the connection was reset',
