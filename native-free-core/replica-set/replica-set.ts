@@ -11,7 +11,7 @@ import type { CopyReport } from '../cluster/shard-report.js'
 import { errorTable } from '../errors/error-table.js'
 import { MessageType } from '../metadata/raft/raft-types.js'
 import { CatchUp } from './catch-up.js'
-import { inSyncMs } from './followers.js'
+import { InSyncLease } from './in-sync-lease.js'
 import { LeaderDuties } from './leader-duties.js'
 import { Leadership } from './leadership.js'
 import type {
@@ -20,14 +20,13 @@ import type {
   PeerMessage,
   PullAnswer,
   PullRequest,
-  Quiesce,
   RaftParcel,
   Standing,
 } from './peer-message.js'
-import { leaseMsOf } from './quiescence.js'
 import type { RaftRound } from './raft-round.js'
 import type { PlacedEntry, SetLog } from './set-log.js'
 import { heartbeatTicks, SetNode, type SetNodeOptions, tickMs } from './set-node.js'
+import { type QuietCopy, SetQuiescence } from './set-quiescence.js'
 import { SetTicker } from './set-ticker.js'
 
 /** What a set needs of its partitions. */
@@ -88,17 +87,12 @@ export class ReplicaSet {
   /** In the open commit. */
   private pulled: PlacedEntry | undefined
   private readonly ticker = new SetTicker()
-  /** What it went quiet with. A change ends that. */
-  private quietWish: Standing['wish'] = 'accepts'
-  private hasNewPlan = false
-  /** Ticks that a quiet copy has left out since the last sign of life. 0: nobody is silent. */
-  private missedTicks = 0
+  private readonly inSync = new InSyncLease()
+  private readonly quiet: SetQuiescence
   private tickCount = 0
   private nextKeepAliveMs = 0
   private downBroker = -1
   private elections = 0
-  private inSyncSinceMs = 0
-  private inSyncUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(options: ReplicaSetOptions) {
     this.options = options
@@ -106,11 +100,21 @@ export class ReplicaSet {
     this.partitions = options.partitions
     this.plan = options.plan
     this.node = new SetNode(options)
+    const copy: QuietCopy = {
+      node: this.node,
+      ticker: this.ticker,
+      inSync: this.inSync,
+      duties: () => this.duties,
+      isCatchingUp: () => this.catchUp !== undefined,
+      wish: (nowMs) => this.wish(nowMs),
+      standing: (nowMs) => this.standing(nowMs),
+    }
+    this.quiet = new SetQuiescence(copy, options)
   }
 
   follow(plan: SetImage): void {
     this.plan = plan
-    this.hasNewPlan = true
+    this.quiet.planChanged()
   }
 
   /** 0: this copy doesn't lead. */
@@ -121,7 +125,7 @@ export class ReplicaSet {
   /** A round that is left over waits for the settler or for metadata, and both wake the shard. */
   get hasWork(): boolean {
     if (this.round !== undefined) return false
-    if (this.node.hasNews || this.inbox.length > 0 || this.hasNewPlan) return true
+    if (this.node.hasNews || this.inbox.length > 0 || this.quiet.hasNewPlan) return true
     return this.leadership?.hasProposal === true && !this.duties!.isHandingOver
   }
 
@@ -158,10 +162,7 @@ export class ReplicaSet {
 
   /** No sign of life has come from that broker, or from one of its shards. */
   brokerSilent(brokerId: number, silentMs: number): void {
-    if (!this.ticker.quiescence.isQuiet) return
-    const watched = this.duties?.others ?? [this.node.leader]
-    if (!watched.some((raftId) => brokerOfCopy(raftId) === brokerId)) return
-    this.missedTicks = Math.ceil(Math.min(silentMs, this.options.electionTimeoutMs) / tickMs)
+    this.quiet.brokerSilent(brokerId, silentMs)
   }
 
   beforeWrite(nowMs: number): void {
@@ -208,7 +209,7 @@ export class ReplicaSet {
     const { records } = this.partitions
     const lead = this.duties?.report(records, nowMs)
     const isInSync =
-      lead !== undefined || (leader >= 0 && nowMs < this.inSyncUntilMs && node.members.voters.includes(raftId))
+      lead !== undefined || (leader >= 0 && this.inSync.holds(nowMs) && node.members.voters.includes(raftId))
     return {
       setId: this.plan.setId,
       raftId,
@@ -234,7 +235,7 @@ export class ReplicaSet {
 
   private beginRound(nowMs: number): RaftRound | undefined {
     const { node, log, leadership } = this
-    this.reviewQuiet(nowMs)
+    this.quiet.review(this.downBroker >= 0, nowMs)
     const isTickDue = nowMs >= this.ticker.dueMs
     if (isTickDue) node.compact(log.forgetOverwritten())
     const { leader, heartbeatCount } = node
@@ -244,9 +245,9 @@ export class ReplicaSet {
     if (nowMs >= this.ticker.dueMs) for (let left = this.ticker.take(nowMs); left > 0; left--) this.tick(nowMs)
     const round = node.beginRound()
     if (node.leader !== leader) this.changeCount++
-    if (node.leader !== leader || round?.changesLog === true) this.wake(0, nowMs)
+    if (node.leader !== leader || round?.changesLog === true) this.quiet.wake(0, nowMs)
     if (node.leadingTerm !== leadership?.term) this.resign(errorTable.NOT_LEADER_OR_FOLLOWER.code)
-    if (node.heartbeatCount !== heartbeatCount || (isTickDue && this.plan.members.length === 1)) this.offerQuiet(nowMs)
+    if (node.heartbeatCount !== heartbeatCount || (isTickDue && this.plan.members.length === 1)) this.quiet.offer(nowMs)
     // Pulled changes fit the partitions as they are now, so no entry may be applied in the same turn.
     if (round?.changesLog !== true) this.pull(nowMs)
     return round
@@ -295,7 +296,7 @@ export class ReplicaSet {
     const { plan, log } = this
     const isLeaving = plan.members.some(({ raftId, state }) => raftId === log.raftId && state === 'leaving')
     if (isLeaving || !this.options.around.mayLead) return 'declines'
-    const isSteady = nowMs < this.inSyncUntilMs && nowMs - this.inSyncSinceMs >= claimAfterMs
+    const isSteady = this.inSync.hasHeldFor(claimAfterMs, nowMs)
     const isPreferred = plan.preferredLeader === brokerOfCopy(log.raftId)
     return isPreferred && (isSteady || this.leadership !== undefined) ? 'claims' : 'accepts'
   }
@@ -313,9 +314,9 @@ export class ReplicaSet {
         return
       }
       case 'quiesce':
-        return this.takeQuiesce(from, content, nowMs)
+        return this.quiet.receive(from, content, nowMs)
       case 'standing':
-        if (this.duties !== undefined && this.ticker.quiescence.isQuiet) this.wake(heartbeatTicks, nowMs)
+        if (this.duties !== undefined && this.ticker.quiescence.isQuiet) this.quiet.wake(heartbeatTicks, nowMs)
         this.duties?.followers.note(from, content, this.standing(nowMs), nowMs)
         if (this.duties?.followers.isInSync(from, nowMs) === true) send(from, { kind: 'inSync' })
         return
@@ -323,11 +324,8 @@ export class ReplicaSet {
         // The shard takes these itself.
         return
       case 'inSync':
-        if (nowMs >= this.inSyncUntilMs) {
-          this.inSyncSinceMs = nowMs
-          this.changeCount++
-        }
-        this.inSyncUntilMs = Math.max(this.inSyncUntilMs, nowMs + inSyncMs)
+        if (!this.inSync.holds(nowMs)) this.changeCount++
+        this.inSync.renew(nowMs)
     }
   }
 
@@ -337,80 +335,16 @@ export class ReplicaSet {
     const facts = this.node.unpack(parcel)
     if (facts === undefined) return
     // A follower that woke for another's vote would forget for how long its leader has been silent.
-    if (from === this.node.leader) this.wake(0, nowMs)
+    if (from === this.node.leader) this.quiet.wake(0, nowMs)
     else if (this.isQuiet && this.duties !== undefined && facts.type !== MessageType.heartbeatReply) {
-      this.wake(heartbeatTicks, nowMs)
+      this.quiet.wake(heartbeatTicks, nowMs)
     }
-    if (nowMs >= this.inSyncUntilMs) for (const body of parcel.bodies) this.caughtUpBytes += body.length
+    if (!this.inSync.holds(nowMs)) for (const body of parcel.bodies) this.caughtUpBytes += body.length
     const isBehind = facts.type === MessageType.snapshot && facts.snapshotIndex > this.log.appliedIndex
     if (!isBehind) return this.node.step(parcel.bytes)
     const snapshot = { from, index: facts.snapshotIndex, message: parcel.bytes.slice() }
     if (this.catchUp === undefined) this.catchUp = new CatchUp(snapshot, nowMs)
     else this.catchUp.offer(snapshot, nowMs)
-  }
-
-  // ---- going quiet
-
-  private reviewQuiet(nowMs: number): void {
-    const { ticker, missedTicks, hasNewPlan } = this
-    this.missedTicks = 0
-    this.hasNewPlan = false
-    if (hasNewPlan) ticker.worked(nowMs)
-    if (!ticker.quiescence.isQuiet) return
-    if (missedTicks === 0 && !hasNewPlan && nowMs < ticker.dueMs && this.wish(nowMs) === this.quietWish) return
-    // Enough for a leader's heartbeat or a follower's standing, which wake the others.
-    const ticks = Math.max(heartbeatTicks, this.duties === undefined ? missedTicks : 0)
-    // After a leader's end the voters take turns, which are counted in ticks.
-    this.wake(this.downBroker >= 0 ? 1 : ticks, nowMs, missedTicks * tickMs)
-  }
-
-  private wake(ticks: number, nowMs: number, silentMs = 0): void {
-    if (!this.ticker.quiescence.end()) return
-    this.ticker.resume(ticks, nowMs)
-    this.duties?.followers.limitTo(nowMs - silentMs)
-    this.inSyncUntilMs = Math.min(this.inSyncUntilMs, nowMs - silentMs + inSyncMs)
-  }
-
-  private isIdle(nowMs: number): boolean {
-    const { log } = this
-    if (!this.ticker.isIdle(nowMs) || log.appliedIndex < log.lastIndex) return false
-    return this.duties?.isDone(this.wish(nowMs), nowMs) ?? (nowMs < this.inSyncUntilMs && this.catchUp === undefined)
-  }
-
-  private offerQuiet(nowMs: number): void {
-    const { quiescence } = this.ticker
-    this.wake(0, nowMs)
-    if (this.duties === undefined || !this.isIdle(nowMs)) return
-    const { others } = this.duties
-    quiescence.offer(others)
-    for (const raftId of others) this.options.send(raftId, { ...this.standing(nowMs), kind: 'quiesce' })
-    if (quiescence.isQuiet) this.goQuiet(nowMs)
-  }
-
-  private takeQuiesce(from: number, theirs: Quiesce, nowMs: number): void {
-    const { quiescence } = this.ticker
-    const own = this.standing(nowMs)
-    this.duties?.followers.note(from, theirs, own, nowMs)
-    if (theirs.appliedIndex !== own.appliedIndex || !this.isIdle(nowMs)) return
-    if (this.duties !== undefined) {
-      if (quiescence.acceptedBy(from)) this.goQuiet(nowMs)
-    } else if (from === this.node.leader) {
-      quiescence.accept()
-      this.options.send(from, { ...own, kind: 'quiesce' })
-      this.goQuiet(nowMs)
-    }
-  }
-
-  private goQuiet(nowMs: number): void {
-    const { ticker, duties } = this
-    this.quietWish = this.wish(nowMs)
-    if (duties === undefined) {
-      ticker.dueMs = nowMs + leaseMsOf(this.options.electionTimeoutMs)
-      this.inSyncUntilMs = ticker.dueMs
-    } else {
-      ticker.pauseAsLeader(nowMs)
-      duties.followers.extendTo(ticker.dueMs)
-    }
   }
 
   // ---- applying
