@@ -192,6 +192,8 @@ export const fixedLimits = {
   kafkaRequestElements: 65_536,
   /** In one commit: offsets for a partition that it has named already. */
   kafkaRepeatedOffsets: 1000,
+  /** Members whose last commit is remembered to have come through one connection. */
+  kafkaMembersPerConnection: 16,
   /** As in Kafka. The Java client closes its idle connections a minute earlier. */
   kafkaIdleMs: 600_000,
   kafkaStuckSeconds: 30,

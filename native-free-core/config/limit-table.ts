@@ -305,6 +305,12 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       effect: 'The broker closes the connection.',
       test: 'cluster/kafka-endurance.test.ts > later idle ones',
     },
+    {
+      what: 'Members on one connection that are guarded against late commits',
+      limit: count(fixedLimits.kafkaMembersPerConnection),
+      effect: 'The one that committed least recently is not guarded until its next commit.',
+      test: 'unit/kafka/commit-connections.test.ts > most recent members only',
+    },
   ],
   'Requests and answers': [
     {

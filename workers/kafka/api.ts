@@ -55,6 +55,8 @@ export interface KafkaCaller extends GroupAsker {
   lacksLeader(): void
   /** A request was refused because this broker doesn't lead the partition, or the group whose state is in it. */
   notLeaderOf(partitionId: number): void
+  /** A member is about to commit. The connection that it has given up, if any, is closed. */
+  commitsAs(group: string, memberId: string): void
 }
 
 export interface KafkaNode {

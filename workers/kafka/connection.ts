@@ -64,8 +64,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
   /** When a request last began to arrive on an idle connection, or was answered. */
   progressMs = performance.now()
   readonly traffic = new ConnectionTraffic(this.progressMs)
+  readonly openedMs = this.progressMs
   private readonly connectionId = (lastConnectionId = (lastConnectionId + 1) >>> 0)
-  private readonly openedMs = this.progressMs
   private clientId = ''
   private lastRequest = ''
   private readonly broker: KafkaThread
@@ -155,6 +155,10 @@ export class KafkaConnection implements KafkaCaller, Connection {
     const leaderId = place && broker.leaderOf(place, this)?.nodeId
     if (leaderId === undefined || leaderId === broker.cluster.brokerId) return
     this.wrongBroker.refused(partitionId, leaderId, performance.now())
+  }
+
+  commitsAs(group: string, memberId: string): void {
+    this.broker.commitConnections.commits(this, group, memberId)
   }
 
   private receive(chunk: Buffer): void {
@@ -354,6 +358,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.account()
     this.broker.room.delete(this)
     this.broker.connections.delete(this)
+    this.broker.commitConnections.delete(this)
     this.onAbort?.()
   }
 }

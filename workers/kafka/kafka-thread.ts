@@ -26,6 +26,7 @@ import { isPowerOfTwo } from '../../native-free-core/metrics/repeats.js'
 import { eventLoop } from '../shared/event-loop.js'
 import type { KafkaBroker, KafkaCaller, KafkaNode } from './api.js'
 import { ClusterMirror } from './cluster-mirror.js'
+import { CommitConnections } from './commit-connections.js'
 import { KafkaConnection } from './connection.js'
 import { Credentials } from './credentials.js'
 import { PartitionWatch } from './fetching/partition-watch.js'
@@ -55,6 +56,7 @@ export class KafkaThread implements KafkaBroker {
   readonly credentials: Credentials
   readonly failures: AuthenticationFailures
   readonly connections: Connections<KafkaConnection>
+  readonly commitConnections = new CommitConnections()
   readonly room: Room
   readonly watch: PartitionWatch
   readonly turns = new Turns(eventLoop)

@@ -4,6 +4,7 @@
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
 import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
 import {
@@ -78,6 +79,37 @@ describe("Kafka's APIs of groups", () => {
     topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))
   const described = async (client: KafkaClient, group: string, version = 6) =>
     (await client.ask('DescribeGroups', { groups: [group] }, version)).groups[0]!
+
+  it('lose no commit to an older one that arrives late, on a connection that the member has given up', async () => {
+    const groupId = 'shop-late'
+    const abandoned = await loggedIn('app')
+    const { memberId, generationId } = await abandoned.ask('JoinGroup', joinOf(groupId))
+    await abandoned.ask('SyncGroup', { groupId, memberId, generationId, assignments: [{ memberId, assignment }] })
+    const commit = (client: KafkaClient, committedOffset: number) => {
+      const topic = topicOf('orders')
+      topic.partitions[0]!.committedOffset = committedOffset
+      return client.ask('OffsetCommit', { groupId, memberId, generationIdOrMemberEpoch: generationId, topics: [topic] })
+    }
+    const committed = async () => {
+      const { groups } = await admin.ask('OffsetFetch', {
+        groups: [{ groupId, memberId, memberEpoch: -1, topics: null }],
+      })
+      return groups[0]!.topics[0]!.partitions[0]!.committedOffset
+    }
+    await commit(abandoned, 55)
+    // The listener's thread has its own clock.
+    await delay(600)
+    const current = await loggedIn('app')
+    await commit(current, 338)
+    await commit(abandoned, 58).catch(() => {})
+    expect(await committed()).to.equal(338)
+    await abandoned.closed
+    await commit(current, 7)
+    expect(await committed(), 'a member may still go back').to.equal(7)
+    await current.ask('LeaveGroup', { groupId, memberId }, 0)
+    await admin.ask('DeleteGroups', { groupsNames: [groupId] })
+    current.close()
+  })
 
   it("serve a member's life in every version", async () => {
     for (let version = 0; version <= 10; version++) {

@@ -124,6 +124,7 @@ export const offsetCommit: KafkaApi<messages.OffsetCommitRequest, messages.Offse
     const instanceId = request.groupInstanceId ?? ''
     const retentionMs = Math.min(request.retentionTimeMs, longestRetentionMs)
     const coordinator = new Coordinator(call, group)
+    call.caller.commitsAs(group, memberId)
     const { topics, slices } = plan(call, group, request.topics, commitSliceBytes)
     for (let slice = slices.shift(); slice !== undefined; slice = slices.shift()) {
       const asked = { instanceId, commit: { group, memberId, memberEpoch, offsets: offsetsOf(slice) } }

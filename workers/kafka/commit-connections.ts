@@ -1,0 +1,57 @@
+/**
+ * Closes the connection that a group's member has given up, once the member commits on a new one.
+ * Runs on: Kafka worker. Touches: connections, to close them.
+ *
+ * After a network fault, TCP still delivers what a client sent before it gave up, up to minutes later. Kafka's commits
+ * have no sequence number, so such a late commit would replace newer ones that were acknowledged.
+ */
+import { createHash } from 'node:crypto'
+import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
+
+export interface CommitConnection {
+  readonly principal: { readonly name: string }
+  readonly openedMs: number
+  /** When a request last began to arrive, or was answered. */
+  readonly progressMs: number
+  readonly isKeptWaiting: boolean
+  close(): void
+}
+
+/** A client with a pool opens another connection while it waits for an answer, which may just have been sent. */
+const answerTravelMs = 500
+
+export class CommitConnections {
+  private readonly byMember = new Map<string, CommitConnection>()
+  /** The least recent first. */
+  private readonly membersOf = new Map<CommitConnection, Set<string>>()
+
+  /** Call it before the commit is stored. */
+  commits(connection: CommitConnection, group: string, memberId: string): void {
+    // Consumers that assign their own partitions can't be told apart.
+    if (memberId === '') return
+    // A digest, because the client chooses the length of these names.
+    const names = JSON.stringify([connection.principal.name, group, memberId])
+    const member = createHash('sha256').update(names).digest('base64')
+    const previous = this.byMember.get(member)
+    if (previous !== undefined) this.membersOf.get(previous)!.delete(member)
+    this.remember(connection, member)
+    if (previous === undefined || previous.isKeptWaiting) return
+    if (previous.progressMs + answerTravelMs < connection.openedMs) previous.close()
+  }
+
+  /** The connection has ended. */
+  delete(connection: CommitConnection): void {
+    for (const member of this.membersOf.get(connection) ?? []) this.byMember.delete(member)
+    this.membersOf.delete(connection)
+  }
+
+  private remember(connection: CommitConnection, member: string): void {
+    const members = this.membersOf.get(connection) ?? new Set()
+    this.membersOf.set(connection, members.add(member))
+    this.byMember.set(member, connection)
+    if (members.size <= fixedLimits.kafkaMembersPerConnection) return
+    const [oldest] = members
+    members.delete(oldest!)
+    this.byMember.delete(oldest!)
+  }
+}
