@@ -27,7 +27,7 @@ export class SetQuiescence {
   /** The wish that it went quiet with. Another one wakes it. */
   private quietWish: Standing['wish'] = 'accepts'
   private isPlanNew = false
-  /** Ticks that a quiet copy has left out since the last sign of life. 0: nobody is silent. */
+  /** Ticks that this copy has skipped since a peer stopped answering pings. It is 0 while all peers answer. */
   private missedTicks = 0
 
   constructor(copy: QuietCopy, options: SetNodeOptions) {

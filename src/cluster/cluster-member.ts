@@ -154,7 +154,7 @@ export class ClusterMember {
 
   /** Once it has caught up, the broker is ready whenever it has a majority, however far it falls behind. */
   notReady(): StreamBusError | undefined {
-    // It can't catch up before somebody has freed space, and for that they need a broker that is in service.
+    // A full broker can't catch up until an operator frees space, and the operator needs a ready broker to do that.
     const isFull = this.renewal.isRegistered && this.control.ownShards().some(({ trouble }) => trouble === 'disk full')
     if (this.noteProgress() || isFull) return this.monitor?.problem()
     const what = this.renewal.isRegistered ? 'its copies to catch up' : 'a majority of its cluster'

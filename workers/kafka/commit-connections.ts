@@ -27,7 +27,7 @@ export class CommitConnections {
 
   /** Call it before the commit is stored. */
   commits(connection: CommitConnection, group: string, memberId: string): void {
-    // Consumers that assign their own partitions can't be told apart.
+    // Consumers that assign their own partitions have no member id, so nothing identifies them.
     if (memberId === '') return
     // A digest, because the client chooses the length of these names.
     const names = JSON.stringify([connection.principal.name, group, memberId])

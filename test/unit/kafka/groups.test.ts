@@ -101,9 +101,10 @@ describe("Kafka's APIs of groups", () => {
     await delay(600)
     const current = await loggedIn('app')
     await commit(current, 338)
-    await commit(abandoned, 58).catch(() => {})
+    const [late] = await Promise.allSettled([commit(abandoned, 58)])
     expect(await committed()).to.equal(338)
-    await abandoned.closed
+    expect(late.status).to.equal('rejected')
+    expect(abandoned.socket.destroyed).to.equal(true)
     await commit(current, 7)
     expect(await committed(), 'a member may still go back').to.equal(7)
     await current.ask('LeaveGroup', { groupId, memberId }, 0)
