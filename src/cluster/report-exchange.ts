@@ -49,7 +49,10 @@ export class ReportExchange {
     this.tickedMs = this.startedMs
     this.pulled = { atMs: this.startedMs, bytes: 0, perSecond: 0 }
     options.peers.handle(subject, (message, from) => {
-      if (isBrokerReport(message) && from !== options.brokerId) options.onNews(this.keep(from, message))
+      if (!isBrokerReport(message) || from === options.brokerId) return
+      // A broker that is starting drops the report that greets its link. Its own first report shows that it listens.
+      if (this.sightings.get(from)?.report === undefined) options.peers.send(from, subject, this.ownReport())
+      options.onNews(this.keep(from, message))
     })
     options.peers.onLink(({ brokerId, isUp }) => {
       this.hasOwnNews = true

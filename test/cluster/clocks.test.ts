@@ -70,13 +70,14 @@ describe('a broker whose clock disagrees with the majority', () => {
     await producer.close()
   }
 
+  const status = async () => (await client.admin().clusterStatus())['cluster'] as ClusterDocument
+
   async function restartWith(shiftMs: number): Promise<ClusterDocument> {
     await start(0, shiftMs)
-    const read = async () => (await client.admin().clusterStatus())['cluster'] as ClusterDocument
-    const isNamed = async () => Math.abs(((await read()).brokers[0]!.clockAheadMs ?? 0) - shiftMs) < 5000
+    const isNamed = async () => Math.abs(((await status()).brokers[0]!.clockAheadMs ?? 0) - shiftMs) < 5000
     await until('the status names broker 0', isNamed)
     await until('broker 0 knows it too', () => brokers[0]!.complaint.includes('The clock of broker 0 is 8 days'))
-    return read()
+    return status()
   }
 
   before(async () => {
@@ -84,6 +85,8 @@ describe('a broker whose clock disagrees with the majority', () => {
     while (ports.length < ids.length) ports.push({ port: await freePort(), peerPort: await freePort() })
     await Promise.all(ids.map((id) => start(id, 0)))
     client = await connect({ server: brokers[1]!.server, token: valid.token })
+    // A ready broker needs only a majority, and places no partition on a broker that it doesn't reach.
+    await until('broker 1 reaches all', async () => (await status()).brokers.every(({ state }) => state === 'up'))
     const topics = {
       young: {},
       old: { 'retention.ms': String(dayMs) },

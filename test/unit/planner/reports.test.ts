@@ -85,6 +85,29 @@ describe('the reports of brokers', () => {
     expect(isUp()).to.equal(false)
   })
 
+  it('reach a broker at once that was still starting when its link came up', () => {
+    const handlers = new Map<number, Parameters<Peers['handle']>[1]>()
+    const inFlight: (() => unknown)[] = []
+    const start = (brokerId: number) => {
+      const peers: Peers = {
+        links: () => [{ brokerId: 1 - brokerId, isUp: true, roundTripMs: 1 }],
+        onLink: () => {},
+        send: (to, _subject, report) => inFlight.push(() => handlers.get(to)?.(report, brokerId)),
+        ask: async () => {},
+        handle: (_subject, handler) => handlers.set(brokerId, handler),
+      }
+      const options = { brokerId, storageId: '', shardCount: 1, peers, nowMs: () => 0, onNews: () => {} }
+      const exchange = new ReportExchange(options)
+      exchange.takeReport(reportOf(brokerId).shards[0]!)
+      for (let step = 0; step < 10; step++) inFlight.shift()?.()
+      expect(inFlight, 'the brokers stop answering each other').to.deep.equal([])
+      return exchange
+    }
+    const [early, late] = [start(0), start(1)]
+    expect(early.reports.get(1)?.report?.shards).to.have.length(1)
+    expect(late.reports.get(0)?.report?.shards).to.have.length(1)
+  })
+
   it('make one broker that is down a warning, and two a critical problem', () => {
     expect(model.document.problems).to.deep.equal([])
     model.down.add(1)
