@@ -5,8 +5,25 @@
 const folders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples']
 const forConsole = '^(native-free-core|src/client|console)/|^node_modules/(fflate|preact|@preact|uplot)/'
 
+/** Lowest first. */
+const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinators', 'client', 'frontend']
+const srcLayers = ['terminal', 'client', 'broker', 'tools', 'cli']
+
+/** One rule for each layer: it imports no layer above it, not even a type. */
+function layerRules(folder, layers) {
+  return layers.slice(0, -1).map((layer, index) => ({
+    name: `${layer}-imports-point-down`,
+    comment: `The layers of ${folder}, lowest first: ${layers.join(', ')}. Move what both need to the lower one.`,
+    severity: 'error',
+    from: { path: `^${folder}/${layer}/` },
+    to: { path: `^${folder}/(${layers.slice(index + 1).join('|')})/` },
+  }))
+}
+
 module.exports = {
   forbidden: [
+    ...layerRules('native-free-core', coreLayers),
+    ...layerRules('src', srcLayers),
     {
       name: 'core-is-alone',
       comment: 'The core runs in every thread and in browsers: it imports nothing but itself.',
@@ -47,14 +64,14 @@ module.exports = {
       comment: 'A shard is called; what its requests and replies look like is known where they are read and written.',
       severity: 'error',
       from: { path: '^workers/shard/', pathNot: '/(shard-adapter|reply-port)\\.ts$' },
-      to: { path: '^native-free-core/mailbox/shard-frames\\.ts$' },
+      to: { path: '^native-free-core/threads/mailbox/shard-frames\\.ts$' },
     },
     {
       name: 'one-plotter',
-      comment: 'Benchmarks choose what to show; src/bench/plot draws it.',
+      comment: 'Benchmarks choose what to show; src/tools/plot draws it.',
       severity: 'error',
       from: { path: '^bench/' },
-      to: { path: '^src/bench/(plot/markup\\.ts$|slo/html/)' },
+      to: { path: '^src/tools/bench/(plot/markup\\.ts$|slo/html/)' },
     },
     {
       name: 'engine-without-tests',

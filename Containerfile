@@ -3,7 +3,7 @@
 #   docker build -f Containerfile -t streambus .
 #
 # It listens on all addresses of the container and brings neither certificates nor tokens, so it ends at once and says
-# what to pass; docs/operations.md shows it, docker-compose.yml is an example for one machine.
+# what to pass; docs/operating/operations.md shows it, docker-compose.yml is an example for one machine.
 ARG NODE_IMAGE=docker.io/library/node:24-bookworm-slim
 
 FROM ${NODE_IMAGE} AS build

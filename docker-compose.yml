@@ -3,7 +3,7 @@
 #   docker compose up streambus    one broker on its own, at 127.0.0.1:9400
 #
 # There are no TLS and no tokens, so the ports are published on loopback only. Before you publish them further, pass a
-# certificate, tokens and a secret of your own (docs/operations.md).
+# certificate, tokens and a secret of your own (docs/operating/operations.md).
 
 x-broker: &broker
   build:

@@ -1,4 +1,4 @@
-# The configuration that `npm start` runs with. Every key, its unit, range and default: docs/configuration.md.
+# The configuration that `npm start` runs with. Every key, its unit, range and default: docs/reference/configuration.md.
 # Each key can be given in the environment too: dataFolder as STREAMBUS_DATA_FOLDER.
 
 dataFolder: ./data

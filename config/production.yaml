@@ -1,4 +1,4 @@
-# A start for a machine that serves others: docs/security.md makes the certificate and the tokens that it asks for.
+# A start for a machine that serves others: docs/operating/security.md makes the certificate and the tokens that it asks for.
 
 dataFolder: /var/lib/streambus
 logLevel: info

@@ -5,10 +5,10 @@
 import type { Broker, BrokerOptions } from './broker/start-broker.js'
 
 export * from './client/index.js'
-export type { BrokerConfig } from '../native-free-core/config/broker-config.js'
-export type { RecoveryReport } from '../native-free-core/mailbox/control.js'
-export type { AuditEntry } from '../native-free-core/frontend/audit.js'
-export type { Log } from './broker/log-sink.js'
+export type { BrokerConfig } from '#core/base/config/broker-config.js'
+export type { RecoveryReport } from '#core/threads/mailbox/control.js'
+export type { AuditEntry } from '#core/frontend/auth/audit.js'
+export type { Log } from './broker/process/log-sink.js'
 export type { Broker, BrokerFacts, BrokerOptions } from './broker/start-broker.js'
 
 /**

@@ -41,7 +41,7 @@ const bundles = {
   'workers/peer': 'workers/peer/main.ts',
   'workers/metadata': 'workers/metadata/main.ts',
   'workers/jobs': 'workers/jobs/main.ts',
-  'workers/load': 'src/bench/thread/main.ts',
+  'workers/load': 'src/tools/bench/thread/main.ts',
 }
 
 /** Leaves every package apart where it is, except those that are bundled. */
@@ -50,7 +50,7 @@ const packagesApart = {
   setup(setup) {
     // Its code for Node.js calls require(), which there is not in a bundle of modules.
     setup.onResolve({ filter: /^yaml$/ }, () => ({ path: join(root, 'node_modules/yaml/browser/index.js') }))
-    setup.onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
+    setup.onResolve({ filter: /^[^./#]/ }, ({ path, kind }) => {
       const isApart = kind !== 'entry-point' && !bundledPackages.some((name) => `${path}/`.startsWith(`${name}/`))
       return isApart ? { path, external: true } : undefined
     })
@@ -212,9 +212,9 @@ const consoleStyle = {
   sourcemap: false,
 }
 
-const transpiledFolders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples']
+const transpiledFolders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples', 'tools/docs']
 
-const raftWasm = 'native-free-core/metadata/raft/raft.wasm.br'
+const raftWasm = 'native-free-core/cluster/metadata/raft/raft.wasm.br'
 
 const common = {
   absWorkingDir: root,

@@ -12,43 +12,48 @@ import { renderBatchesJson, renderFramesJson } from './docs/protocol-examples.mj
 import { renderErrors, renderErrorsJson, renderMessages, renderMessagesJson } from './docs/protocol-pages.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
-const errorTables = ['errors/client-actions', 'protocol/message-table', 'protocol/close-codes']
+const errorTables = ['base/errors/client-actions', 'wire/protocol/message-table', 'wire/protocol/close-codes']
 
 /** Each page, the module of its table (below native-free-core), and how it is made from it. */
 export const pages = {
-  'docs/errors.md': { table: 'errors/error-table', also: errorTables, render: renderErrors },
-  'docs/configuration.md': {
-    table: 'config/broker-config',
-    also: ['config/topic-config', 'config/kafka-topic-settings', 'config/config-row'],
+  'docs/reference/errors.md': { table: 'base/errors/error-table', also: errorTables, render: renderErrors },
+  'docs/reference/configuration.md': {
+    table: 'base/config/broker-config',
+    also: ['base/config/topic-config', 'base/config/kafka-topic-settings', 'base/config/config-row'],
     render: renderConfiguration,
   },
-  'docs/kafka-apis.md': { table: '../workers/kafka/api-table', render: renderKafkaApis },
-  'docs/limits.md': {
-    table: 'config/limit-table',
-    also: ['config/broker-config', 'config/topic-config', 'config/config-row'],
+  'docs/reference/kafka-apis.md': { table: '../workers/kafka/api-table', render: renderKafkaApis },
+  'docs/reference/limits.md': {
+    table: '../tools/docs/limit-table',
+    also: ['base/config/broker-config', 'base/config/topic-config', 'base/config/config-row'],
     render: renderLimits,
   },
-  'docs/http-reference.md': {
-    table: 'http/route-table',
-    also: ['http/openapi', 'errors/error-table'],
+  'docs/reference/http-reference.md': {
+    table: 'frontend/http/route-table',
+    also: ['frontend/http/openapi', 'base/errors/error-table'],
     render: renderHttpReference,
   },
-  'docs/metrics.md': { table: 'metrics/metric-table', render: renderMetrics },
-  'docs/protocol-messages.md': { table: 'protocol/message-table', render: renderMessages },
-  'docs/protocol/messages.json': { table: 'protocol/message-table', render: renderMessagesJson },
+  'docs/reference/metrics.md': { table: 'threads/metrics/metric-table', render: renderMetrics },
+  'docs/reference/protocol-messages.md': { table: 'wire/protocol/message-table', render: renderMessages },
+  'docs/protocol/messages.json': { table: 'wire/protocol/message-table', render: renderMessagesJson },
   'docs/protocol/frames.json': {
-    table: 'protocol/example-messages',
-    also: ['protocol/codecs.generated', 'protocol/frame', 'protocol/message-table', 'errors/error-table'],
+    table: 'wire/protocol/example-messages',
+    also: [
+      'wire/protocol/codecs.generated',
+      'wire/protocol/frame',
+      'wire/protocol/message-table',
+      'base/errors/error-table',
+    ],
     render: renderFramesJson,
   },
-  'docs/protocol/batches.json': { table: 'log/record-batch', render: renderBatchesJson },
-  'docs/protocol/errors.json': { table: 'errors/error-table', also: errorTables, render: renderErrorsJson },
-  'docs/bench-profile.md': {
-    table: '../src/bench/slo/profile-table',
-    also: ['../src/bench/slo/profile-values'],
+  'docs/protocol/batches.json': { table: 'storage/log/record-batch', render: renderBatchesJson },
+  'docs/protocol/errors.json': { table: 'base/errors/error-table', also: errorTables, render: renderErrorsJson },
+  'docs/reference/bench-profile.md': {
+    table: '../src/tools/bench/slo/profile-table',
+    also: ['../src/tools/bench/slo/profile-values'],
     render: renderProfile,
   },
-  'bench/profiles/profile.schema.json': { table: '../src/bench/slo/profile-schema', render: renderProfileSchema },
+  'bench/profiles/profile.schema.json': { table: '../src/tools/bench/slo/profile-schema', render: renderProfileSchema },
 }
 
 const sourceOf = (table) => `${posix.join('native-free-core', table)}.ts`
@@ -257,7 +262,7 @@ function renderProfile({ loadRows, profileRows, profileParts, timingRows, plainF
 }
 
 function renderProfileSchema({ profileSchema }) {
-  const note = 'Written by npm run docs from src/bench/slo/profile-table.ts. Change the table, not this file.'
+  const note = 'Written by npm run docs from src/tools/bench/slo/profile-table.ts. Change the table, not this file.'
   return `${JSON.stringify({ $comment: note, ...profileSchema() }, undefined, 2)}\n`
 }
 

@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LatencyResult } from '../../src/bench/run-result.js'
+import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import { fetchNats, type NatsPrograms, rateIn, version } from '../compare/nats.js'
 import { pause, runTool } from '../compare/processes.js'
 import { type Probe, ServerProcess } from '../compare/server-process.js'

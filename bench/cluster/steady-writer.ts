@@ -2,7 +2,7 @@
  * Writes 2,000 records a second to all partitions in turn, and notes the longest wait for an acknowledgement.
  * Runs on: main. Touches: a producer, a timer.
  */
-import type { Client, Producer } from '../../src/client/index.js'
+import type { Client, Producer } from '#src/client/index.js'
 
 const stepMs = 5
 const recordsPerStep = 10

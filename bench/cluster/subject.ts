@@ -2,8 +2,8 @@
  * What the benchmark asks of a cluster of three nodes, which keeps three copies of records of 100 bytes.
  * Runs on: main. Touches: nothing.
  */
-import { freePort } from '../../src/bench/free-port.js'
-import type { LatencyResult } from '../../src/bench/run-result.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import type { ServerProcess } from '../compare/server-process.js'
 
 /** Of one run, by names that hold their units. */

@@ -2,7 +2,7 @@
  * The results as a Markdown table: medians, with the lowest, the highest and the number of runs.
  * Runs on: main. Touches: nothing.
  */
-import { median } from '../../src/bench/statistics.js'
+import { median } from '#src/tools/bench/statistics.js'
 import type { Figures } from './subject.js'
 
 export interface Run {

@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
-import { cpuMsOf } from '../../src/bench/process-cpu.js'
+import { cpuMsOf } from '#src/tools/bench/process-cpu.js'
 
 const running = new Set<ChildProcess>()
 /** After SIGTERM; then the process is killed. */

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: one file.
  */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
-import type { LatencyResult, RunResult } from '../../src/bench/run-result.js'
+import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import type { RowId, SubjectId } from './rows.js'
 
 export const resultsVersion = 1

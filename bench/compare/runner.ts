@@ -2,8 +2,8 @@
  * Measures every row with every subject, round after round, in turn, and keeps each run as soon as it is there.
  * Runs on: main. Touches: the subjects, the results file.
  */
-import { calibrationMs } from '../../src/bench/environment.js'
-import type { RunResult } from '../../src/bench/run-result.js'
+import { calibrationMs } from '#src/tools/bench/environment.js'
+import type { RunResult } from '#src/tools/bench/run-result.js'
 import { runTool } from './processes.js'
 import { rateOf } from './rate-of.js'
 import { type Results, type Sample, figuresOf, withoutBulk, writeResults } from './results.js'

@@ -4,7 +4,7 @@
  */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
 import { connect } from 'node:net'
-import { largestResidentMiBOf, residentMiBOf } from '../../src/bench/process-cpu.js'
+import { largestResidentMiBOf, residentMiBOf } from '#src/tools/bench/process-cpu.js'
 import { cpuSecondsOf, end, isRunning, pause, Said, start } from './processes.js'
 
 const startLimitMs = 60_000

@@ -5,7 +5,7 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LatencyResult, RunResult } from '../../src/bench/run-result.js'
+import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import { forgetLargest, pause } from './processes.js'
 import type { SubjectDescription } from './results.js'
 import type { ServerProcess } from './server-process.js'

@@ -4,11 +4,11 @@
  * Runs on: main. Touches: processes, a client connection, a data folder.
  */
 import { join } from 'node:path'
-import { releaseVersion } from '../../native-free-core/version.js'
-import { brokerConfigOf, memoryBoundBytes } from '../../native-free-core/config/broker-config.js'
-import { type Admin, type Client, connect } from '../../src/client/index.js'
-import type { RunResult } from '../../src/bench/run-result.js'
-import { freePort } from '../../src/bench/free-port.js'
+import { releaseVersion } from '#core/version.js'
+import { brokerConfigOf, memoryBoundBytes } from '#core/base/config/broker-config.js'
+import { type Admin, type Client, connect } from '#src/client/index.js'
+import type { RunResult } from '#src/tools/bench/run-result.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { runTool } from './processes.js'
 import { CrashedFolder } from './crashed-folder.js'
 import type { ProduceLoad } from './rows.js'
@@ -154,7 +154,7 @@ export class StreamBus extends ServerSubject {
     return this.figures(request, await this.crashed.measureStart())
   }
 
-  /** The formula of docs/operations.md, on top of what the broker takes that nobody has used yet. */
+  /** The formula of docs/operating/operations.md, on top of what the broker takes that nobody has used yet. */
   private moreShards(request: Request, shards: number): Promise<RunResult> {
     const shape = ['--partitions', 64, '--seconds', shardsSeconds, '--batch-bytes', 65_536, '--no-verify']
     const connections = 1

@@ -2,8 +2,8 @@
  * What the runner asks of everything that it measures, and what all of them share.
  * Runs on: main. Touches: nothing but the clock.
  */
-import { environmentOf } from '../../src/bench/environment.js'
-import { type LatencyResult, type Load, type RunResult, runResultVersion } from '../../src/bench/run-result.js'
+import { environmentOf } from '#src/tools/bench/environment.js'
+import { type LatencyResult, type Load, type RunResult, runResultVersion } from '#src/tools/bench/run-result.js'
 import type { LoadSpec, Row } from './rows.js'
 import type { SubjectDescription } from './results.js'
 

@@ -2,7 +2,7 @@
  * Collects what the rounds of a measurement found, and prints each figure's median with its lowest and highest value.
  * Runs on: the measuring process. Touches: standard output.
  */
-import { spreadOf } from '../../src/bench/statistics.js'
+import { spreadOf } from '#src/tools/bench/statistics.js'
 
 const rounded = (value: number) => Number(value.toPrecision(3))
 

@@ -5,10 +5,10 @@
  */
 import { parseArgs } from 'node:util'
 import type { Page } from 'playwright-core'
-import { type Client, connect } from '../../src/index.js'
+import { type Client, connect } from '#src/index.js'
 import { launchChromium } from '../../test/browser/chromium.js'
 import { cpuSecondsOf, pause } from '../compare/processes.js'
-import { latencyOf } from '../../src/bench/statistics.js'
+import { latencyOf } from '#src/tools/bench/statistics.js'
 import { Figures } from './figures.js'
 import { orderOf, Stage, whenShown } from './stage.js'
 

@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Client, connect } from '../../src/index.js'
+import { type Client, connect } from '#src/index.js'
 import { BrokerProcess } from '../../test/chaos/broker-process.js'
 
 export class Stage {

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
-import type { Client } from '../../src/index.js'
+import type { Client } from '#src/index.js'
 import { launchChromium } from '../../test/browser/chromium.js'
 import { pause } from '../compare/processes.js'
 import { orderOf, Stage } from './stage.js'

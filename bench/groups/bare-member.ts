@@ -3,9 +3,9 @@
  * Runs on: main. Touches: a connection.
  */
 import { randomUUID } from 'node:crypto'
-import { Api, type GroupPartition, readGroupChangedPush } from '../../native-free-core/protocol/codecs.generated.js'
-import type { Connection } from '../../src/client/connection.js'
-import { commitOffsets, heartbeat, joinGroup, leaveGroup, syncGroup } from '../../src/client/processing/group-calls.js'
+import { Api, type GroupPartition, readGroupChangedPush } from '#core/wire/protocol/codecs.generated.js'
+import type { Connection } from '#src/client/connection.js'
+import { commitOffsets, heartbeat, joinGroup, leaveGroup, syncGroup } from '#src/client/processing/group-calls.js'
 
 /** The defaults of the client. */
 const settings = {

@@ -2,9 +2,9 @@
  * Commits one offset at a time from eight groups, each on its own connection: at a fixed rate, then flat out.
  * Runs on: main. Touches: the stage.
  */
-import type { LatencyResult } from '../../src/bench/run-result.js'
+import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import { pause } from '../compare/processes.js'
-import { latencyOf } from '../../src/bench/statistics.js'
+import { latencyOf } from '#src/tools/bench/statistics.js'
 import { BareMember } from './bare-member.js'
 import type { Figures, Round } from './figures.js'
 import type { Part } from './stage.js'

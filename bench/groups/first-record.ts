@@ -3,7 +3,7 @@
  * Runs on: main. Touches: a client connection.
  */
 import { fileURLToPath } from 'node:url'
-import type * as api from '../../src/client/index.js'
+import type * as api from '#src/client/index.js'
 
 // The bundle that users get: the client loads its code for groups on first use, and that time counts.
 const { connect } = (await import(new URL('../../../dist/index.js', import.meta.url).href)) as typeof api

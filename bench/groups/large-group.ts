@@ -2,10 +2,10 @@
  * A group of 1,000 members on 10,000 partitions: all join, one leaves, one joins, while a producer sends beside them.
  * Runs on: main. Touches: the stage.
  */
-import type { LatencyResult } from '../../src/bench/run-result.js'
-import type { Producer } from '../../src/client/index.js'
+import type { LatencyResult } from '#src/tools/bench/run-result.js'
+import type { Producer } from '#src/client/index.js'
 import { pause } from '../compare/processes.js'
-import { latencyOf } from '../../src/bench/statistics.js'
+import { latencyOf } from '#src/tools/bench/statistics.js'
 import { BareMember } from './bare-member.js'
 import type { Part } from './stage.js'
 

@@ -2,7 +2,7 @@
  * Reads one partition through a group and without one. The handlers only count, so the group's cost shows in full.
  * Runs on: main. Touches: the stage.
  */
-import type { Client } from '../../src/client/index.js'
+import type { Client } from '#src/client/index.js'
 import type { Kafka } from '../compare/kafka.js'
 import type { Round } from './figures.js'
 import type { Part } from './stage.js'

@@ -2,7 +2,7 @@
  * Kills a broker that has 1,000 groups with 100 offsets each, starts it again, and fetches and checks every offset.
  * Runs on: main. Touches: the stage.
  */
-import { commitOffsets, fetchOffsets } from '../../src/client/processing/group-calls.js'
+import { commitOffsets, fetchOffsets } from '#src/client/processing/group-calls.js'
 import type { Kafka } from '../compare/kafka.js'
 import type { Figures, Round } from './figures.js'
 import type { Part, Stage } from './stage.js'

@@ -5,7 +5,7 @@
  */
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { connect, startBroker, StreamBusError } from '../../src/index.js'
+import { connect, startBroker, StreamBusError } from '#src/index.js'
 
 const keyCount = Number(process.argv[2] ?? 1_000_000)
 const requestCount = Math.min(5000, keyCount)

@@ -5,7 +5,7 @@
  * Runs on: a process of its own, with workers and a sink beside it.
  */
 import type { Limit } from '../compare/rows.js'
-import type { LatencyResult } from '../../src/bench/run-result.js'
+import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import { measureMemoryCopy } from './memory-copy.js'
 import { measureJournal, measurePacedJournal, measureSyncedWrite } from './raw-journal.js'
 import { measureSink } from './sink.js'

@@ -5,10 +5,10 @@
  */
 import { closeSync, constants, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { pageAlignedMemory } from '../../native-free-core/bytes/page-aligned-memory.js'
+import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 import { BackgroundSync } from './background-sync.js'
 import type { LimitAnswer } from './main.js'
-import { latencyOf } from '../../src/bench/statistics.js'
+import { latencyOf } from '#src/tools/bench/statistics.js'
 
 /** The broker's defaults for one shard: its journal, when it settles, how much at a time, how much in one turn. */
 const ringBytes = 64 << 20

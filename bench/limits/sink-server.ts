@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import type { TemplatedApp } from 'uWebSockets.js'
 import { WebSocketServer } from 'ws'
-import { uwsBinaryPath } from '../../src/gateway/uws-transport.js'
+import { uwsBinaryPath } from '#src/broker/gateway/uws-transport.js'
 
 const answer = new Uint8Array(40)
 const maxFrameBytes = 64 << 20

@@ -5,9 +5,9 @@
  */
 import { once } from 'node:events'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
-import { createDoorbell, Doorbell } from '../../native-free-core/ring/doorbell.js'
+import { createDoorbell, Doorbell } from '#core/threads/ring/doorbell.js'
 import type { LimitAnswer } from './main.js'
-import { latencyOf } from '../../src/bench/statistics.js'
+import { latencyOf } from '#src/tools/bench/statistics.js'
 
 interface Shared {
   readonly words: SharedArrayBuffer

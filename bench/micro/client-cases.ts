@@ -3,26 +3,26 @@
  * delivered bytes to key and value.
  * Runs on: a process of its own.
  */
-import { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import type { ResponseHandler } from '../../native-free-core/client/client-session.js'
-import { assignBatch } from '../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import type { ResponseHandler } from '#core/client/client-session.js'
+import { assignBatch } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import {
   Api,
   writeInitProducerIdResponse,
   writeMetadataResponse,
   writeProduceResponse,
   writeSubscribeResponse,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { Client } from '../../src/client/client.js'
-import { decompressWith } from '../../src/client/compression.js'
-import type { Call, Connection, DeliveryHandler } from '../../src/client/connection.js'
-import { ConsumedBatch } from '../../src/client/consumed-batch.js'
-import { Consumer } from '../../src/client/consumer.js'
-import { nodePlatform } from '../../src/client/platform/node-platform.js'
-import { Producer } from '../../src/client/producer.js'
-import { Topics } from '../../src/client/topics.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { Client } from '#src/client/client.js'
+import { decompressWith } from '#src/client/compression.js'
+import type { Call, Connection, DeliveryHandler } from '#src/client/connection.js'
+import { ConsumedBatch } from '#src/client/consumed-batch.js'
+import { Consumer } from '#src/client/consumer.js'
+import { nodePlatform } from '#src/client/platform/node-platform.js'
+import { Producer } from '#src/client/producer.js'
+import { Topics } from '#src/client/topics.js'
 import type { MicroCase } from './micro-case.js'
 
 const recordCount = 100_000

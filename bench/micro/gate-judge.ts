@@ -2,7 +2,7 @@
  * Decides whether a case became slower, by timing it in turns with the same case of an earlier version.
  * Runs on: the gate's process. Touches: nothing.
  */
-import { median } from '../../src/bench/statistics.js'
+import { median } from '#src/tools/bench/statistics.js'
 import type { Timer } from './timer.js'
 
 export interface Comparison {

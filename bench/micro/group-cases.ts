@@ -3,10 +3,10 @@
  * for 1,000 members and 10,000 partitions.
  * Runs on: the process that measures.
  */
-import { brokerConfigOf } from '../../native-free-core/config/broker-config.js'
-import { SharedRoom } from '../../native-free-core/coordinator/shared-room.js'
-import { GroupCoordinator } from '../../native-free-core/group/group-coordinator.js'
-import { Api } from '../../native-free-core/protocol/codecs.generated.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { encodeRequest, FakeTopics, type GroupApi, joinOf, type RequestOf } from '../../test/support/group-fixture.js'
 import type { MicroCase } from './micro-case.js'
 

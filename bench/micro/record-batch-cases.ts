@@ -2,11 +2,11 @@
  * Record batches: append, finish, validate, CRC, walk.
  * Runs on: a process of its own.
  */
-import { crc32c, crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { batchHeaderBytes, RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { RecordCheck } from '../../native-free-core/log/record-check.js'
-import { installNativeCrc32c } from '../../workers/shared/native-crc32c.js'
+import { crc32c, crc32cOf } from '#core/storage/log/crc32c.js'
+import { batchHeaderBytes, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { RecordCheck } from '#core/storage/log/record-check.js'
+import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import type { MicroCase } from './micro-case.js'
 
 const recordCount = 2000

@@ -2,7 +2,7 @@
  * What a shard does for each batch: from its request ring over the commit to the acknowledgement, settling included.
  * Runs on: the process that measures, a shard inline on a disk in memory.
  */
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { OneTopic } from '../../test/support/one-topic.js'
 import type { MicroCase } from './micro-case.js'
 

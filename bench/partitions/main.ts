@@ -7,11 +7,11 @@ import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import type { ClusterDocument, SetStatus } from '../../native-free-core/cluster/cluster-document.js'
-import { cpuMsOf, residentMiBOf, threadCpuMs } from '../../src/bench/process-cpu.js'
-import { type Client, connect } from '../../src/client/index.js'
-import type { LocalBroker } from '../../src/cluster/local/local-broker.js'
-import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
+import type { ClusterDocument, SetStatus } from '#core/cluster/status/cluster-document.js'
+import { cpuMsOf, residentMiBOf, threadCpuMs } from '#src/tools/bench/process-cpu.js'
+import { type Client, connect } from '#src/client/index.js'
+import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -3,11 +3,11 @@
  * around the model of its tests. It prints sizes, rounds and CPU time; no record is copied.
  * Runs on: a process of its own. Touches: nothing.
  */
-import { Census } from '../../native-free-core/cluster/census.js'
-import { holdingOf } from '../../native-free-core/cluster/holding.js'
-import { plan } from '../../native-free-core/cluster/planner/plan.js'
-import { shareOf } from '../../native-free-core/cluster/status/shares.js'
-import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import { Census } from '#core/cluster/placement/census.js'
+import { holdingOf } from '#core/cluster/placement/holding.js'
+import { plan } from '#core/cluster/planner/plan.js'
+import { shareOf } from '#core/cluster/status/shares.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { ModelCluster, replaceAfterMs } from '../../test/unit/planner/model-cluster.js'
 
 const brokerCount = Number(process.argv[2] ?? 100)

@@ -2,8 +2,8 @@
  * The table of `npm run bench:against`: the figures of two brokers, and whether they differ by more than their noise.
  * Runs on: main, and tests. Touches: nothing.
  */
-import { changeOf } from '../../src/bench/judge.js'
-import { ratio, spreadOf } from '../../src/bench/statistics.js'
+import { changeOf } from '#src/tools/bench/judge.js'
+import { ratio, spreadOf } from '#src/tools/bench/statistics.js'
 import type { Figures } from '../compare/results.js'
 import { figureName } from './objectives.js'
 import { spreadText, unitOf } from './row-figures.js'

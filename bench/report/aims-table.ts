@@ -2,8 +2,8 @@
  * A benchmark's figures beside its aims, as a table.
  * Runs on: main. Touches: nothing.
  */
-import { type Bound, isHeld } from '../../src/bench/bound.js'
-import { spreadOf } from '../../src/bench/statistics.js'
+import { type Bound, isHeld } from '#src/tools/bench/bound.js'
+import { spreadOf } from '#src/tools/bench/statistics.js'
 
 export interface Row {
   readonly title: string

@@ -2,8 +2,8 @@
  * Chooses the rows and figures that the images of docs/performance.md show.
  * Runs on: main, and tests. Touches: nothing.
  */
-import { barPlot, type Kind, type Line } from '../../src/bench/plot/bar-plot.js'
-import { linearAxis, logAxis, maxOf } from '../../src/bench/plot/scale.js'
+import { barPlot, type Kind, type Line } from '#src/tools/plot/bar-plot.js'
+import { linearAxis, logAxis, maxOf } from '#src/tools/plot/scale.js'
 import type { Results } from '../compare/results.js'
 import { type RowId, type SubjectId, subjectIds } from '../compare/rows.js'
 import { subjectNames } from './objectives.js'

@@ -2,9 +2,9 @@
  * The objectives of the rows: which values the judge gets, and its verdicts in words.
  * Runs on: main, and tests. Touches: nothing.
  */
-import type { Bound } from '../../src/bench/bound.js'
-import { isRateKept, judgeValues, type Ruling } from '../../src/bench/judge.js'
-import { median, type Spread, spreadOf } from '../../src/bench/statistics.js'
+import type { Bound } from '#src/tools/bench/bound.js'
+import { isRateKept, judgeValues, type Ruling } from '#src/tools/bench/judge.js'
+import { median, type Spread, spreadOf } from '#src/tools/bench/statistics.js'
 import type { Figures, Results } from '../compare/results.js'
 import { type Objective, type Row, rows, type SubjectId } from '../compare/rows.js'
 import { digits, roundsOf, unitOf, withUnit } from './row-figures.js'

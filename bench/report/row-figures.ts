@@ -2,7 +2,7 @@
  * The figures of a row over its rounds, and how figures are written.
  * Runs on: main, and tests. Touches: nothing.
  */
-import { type Spread, spreadOf } from '../../src/bench/statistics.js'
+import { type Spread, spreadOf } from '#src/tools/bench/statistics.js'
 import { type Figures, figuresOf, type Results } from '../compare/results.js'
 import type { RowId, SubjectId } from '../compare/rows.js'
 

@@ -2,8 +2,8 @@
  * Tables in Markdown of what was measured.
  * Runs on: main, and tests. Touches: nothing.
  */
-import { stageLabels } from '../../native-free-core/metrics/metric-table.js'
-import { type Spread, spreadOf } from '../../src/bench/statistics.js'
+import { stageLabels } from '#core/threads/metrics/metric-table.js'
+import { type Spread, spreadOf } from '#src/tools/bench/statistics.js'
 import type { Results } from '../compare/results.js'
 import { type Group, type Row, type RowId, rows, rawJournalRow, type SubjectId, subjectIds } from '../compare/rows.js'
 import { figureName, judge, type Judgement, judgeWs, subjectNames } from './objectives.js'

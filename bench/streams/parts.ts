@@ -2,7 +2,7 @@
  * What the benchmark of streams measures on one server: appends, live readers, cold streams.
  * Runs on: main. Touches: connections to the server.
  */
-import { latencyOf } from '../../src/bench/statistics.js'
+import { latencyOf } from '#src/tools/bench/statistics.js'
 import { pause } from '../compare/processes.js'
 import type { ServerProcess } from '../compare/server-process.js'
 import { Line, spread } from './line.js'

@@ -2,8 +2,8 @@
  * The two loads of `bench:transactions`, with Kafka's Java client and with ours.
  * Runs on: main. Touches: the JVM that drives Kafka's client, a connection for each of our producers.
  */
-import { latencyOf } from '../../src/bench/statistics.js'
-import { connect } from '../../src/client/index.js'
+import { latencyOf } from '#src/tools/bench/statistics.js'
+import { connect } from '#src/client/index.js'
 import type { Kafka } from '../compare/kafka.js'
 
 export interface Subject {

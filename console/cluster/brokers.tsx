@@ -2,7 +2,7 @@
  * The brokers of the cluster, each with a link to its own console, and the links between them that are broken.
  * Runs on: browsers. Touches: nothing.
  */
-import type { BrokerStatus, ClusterDocument } from '../../native-free-core/cluster/cluster-document.js'
+import type { BrokerStatus, ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { Table } from '../parts/table.js'
 import { addressOf, consoleOf } from '../store/cluster.js'
 import { exactText, latencyText, none, sizeText, spanText } from '../words.js'

@@ -2,7 +2,7 @@
  * The Cluster page: a verdict, problems with their remedies, brokers, leaders, moves, and what happened.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ClusterDocument, ClusterProblem } from '../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'
 import { offlineSinceMs } from '../frame/session.js'
 import { Command } from '../parts/button.js'
 import { Answered, Fact, Notice, Title } from '../parts/notice.js'
@@ -113,7 +113,7 @@ function Alone({ uptimeMs }: Status) {
       <Title text="This broker runs on its own" facts={`up for ${spanText(uptimeMs)}`} />
       <Notice title="Each record has one copy" text={text}>
         <Command text="streambus cluster local --port 9500" />
-        <p>This broker can also become the first of three, and keep its records: see docs/cluster.md.</p>
+        <p>This broker can also become the first of three, and keep its records: see docs/operating/cluster.md.</p>
       </Notice>
     </>
   )

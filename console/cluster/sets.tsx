@@ -2,7 +2,7 @@
  * Who leads what: a row for each replica set, a column for each broker.
  * Runs on: browsers. Touches: nothing.
  */
-import type { ClusterDocument, SetStatus } from '../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument, SetStatus } from '#core/cluster/status/cluster-document.js'
 import { Table } from '../parts/table.js'
 import { countOf, exactText, none, spanText } from '../words.js'
 

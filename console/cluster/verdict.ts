@@ -2,7 +2,7 @@
  * How the cluster is, as a sentence.
  * Runs on: browsers. Touches: nothing.
  */
-import type { ClusterDocument } from '../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { countOf, numberWord } from '../words.js'
 
 export interface ClusterVerdict {

@@ -5,14 +5,10 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
-import { connectionName } from '../../native-free-core/frontend/figures/connection-name.js'
-import type {
-  DescribeConnectionResponse,
-  FoundConnection,
-  SeenFrame,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
-import type { Client } from '../../src/client/exports.js'
+import { connectionName } from '#core/frontend/figures/connection-name.js'
+import type { DescribeConnectionResponse, FoundConnection, SeenFrame } from '#core/wire/protocol/codecs.generated.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import type { Client } from '#src/client/exports.js'
 import { hrefOf } from '../frame/address.js'
 import { isStill, nowMs } from '../frame/clock.js'
 import { client, isInCluster, me } from '../frame/session.js'

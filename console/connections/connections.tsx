@@ -3,9 +3,9 @@
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentChildren } from 'preact'
-import { connectionName } from '../../native-free-core/frontend/figures/connection-name.js'
-import type { FindConnectionsResponse, FoundConnection } from '../../native-free-core/protocol/codecs.generated.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import { connectionName } from '#core/frontend/figures/connection-name.js'
+import type { FindConnectionsResponse, FoundConnection } from '#core/wire/protocol/codecs.generated.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 import { address, hrefOf, keep, replace } from '../frame/address.js'
 import { isInCluster } from '../frame/session.js'
 import { Button } from '../parts/button.js'

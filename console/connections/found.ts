@@ -2,8 +2,8 @@
  * The connections that the brokers find, and what they are called.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { connectionName } from '../../native-free-core/frontend/figures/connection-name.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { connectionName } from '#core/frontend/figures/connection-name.js'
 import {
   Api,
   type ConnectionSummary,
@@ -12,9 +12,9 @@ import {
   type FoundConnection,
   readFindConnectionsResponse,
   writeFindConnectionsRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
-import type { Client } from '../../src/client/exports.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import type { Client } from '#src/client/exports.js'
 import { isInCluster } from '../frame/session.js'
 import { ask } from '../store/broker.js'
 

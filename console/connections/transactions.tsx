@@ -3,21 +3,21 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useRef } from 'preact/hooks'
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import {
   Api,
   readListTransactionsResponse,
   writeListTransactionsRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 import {
   longWaitMs,
   type TransactionList,
   type TransactionPartition,
   type UnfinishedTransaction,
-} from '../../native-free-core/transaction/transaction-list.js'
-import type { Client } from '../../src/client/exports.js'
+} from '#core/coordinators/transaction/transaction-list.js'
+import type { Client } from '#src/client/exports.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { me } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'

@@ -4,7 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
 import { listGroups, listTopics } from '../store/broker.js'
 import { useAnswer } from '../store/answer.js'
 import { closeDialog, Modal, showDialog } from '../parts/dialog.js'

@@ -3,8 +3,8 @@
  * Runs on: browsers. Touches: the connection, this tab's session storage.
  */
 import { computed, signal } from '@preact/signals'
-import { type Client, connect, StreamBusError } from '../../src/client/browser.js'
-import type { DescribeSessionResponse as Me } from '../../native-free-core/protocol/codecs.generated.js'
+import { type Client, connect, StreamBusError } from '#src/client/browser.js'
+import type { DescribeSessionResponse as Me } from '#core/wire/protocol/codecs.generated.js'
 import { describeSession } from '../store/broker.js'
 
 export type SessionState =

@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
 import { go } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'

@@ -2,10 +2,10 @@
  * One consumer group: how far behind, why, who reads what, and how to move it.
  * Runs on: browsers. Touches: the broker.
  */
-import { memberTag } from '../../native-free-core/client/member-tag.js'
-import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
-import { letterTopicsOf } from '../../src/client/processing/letters.js'
+import { memberTag } from '#core/client/member-tag.js'
+import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import { letterTopicsOf } from '#src/client/processing/letters.js'
 import { hrefOf } from '../frame/address.js'
 import { me } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'

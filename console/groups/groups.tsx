@@ -2,7 +2,7 @@
  * All consumer groups, as sentences: how far behind, which way it goes, when it ends.
  * Runs on: browsers. Touches: the broker.
  */
-import { aliasOf, mayBeAlias, resolveAlias } from '../../native-free-core/text/name-alias.js'
+import { aliasOf, mayBeAlias, resolveAlias } from '#core/base/text/name-alias.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { nowMs } from '../frame/clock.js'
 import { me } from '../frame/session.js'

@@ -2,14 +2,10 @@
  * A group's lag in time and in records: what the broker has kept, what the page has seen, and how it goes on.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import type { LagReading } from '../../native-free-core/client/lag-track.js'
-import {
-  Api,
-  readGetGroupHistoryResponse,
-  writeGetGroupHistoryRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../src/client/exports.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import type { LagReading } from '#core/client/lag-track.js'
+import { Api, readGetGroupHistoryResponse, writeGetGroupHistoryRequest } from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/exports.js'
 import { nowMs } from '../frame/clock.js'
 import { Canvas } from '../parts/plot.js'
 import { useAnswer } from '../store/answer.js'

@@ -2,7 +2,7 @@
  * Readings of a group's lag as lines, and scales with round numbers for them.
  * Runs on: browsers. Touches: nothing.
  */
-import type { LagReading } from '../../native-free-core/client/lag-track.js'
+import type { LagReading } from '#core/client/lag-track.js'
 import type { Series } from '../store/figures.js'
 
 /** The broker samples a quiet group once a minute, and takes longer the more partitions a group has. */

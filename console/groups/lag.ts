@@ -2,10 +2,10 @@
  * How far a group is behind, as a sentence in the console's words.
  * Runs on: browsers. Touches: nothing.
  */
-import * as core from '../../native-free-core/client/lag-track.js'
+import * as core from '#core/client/lag-track.js'
 import { countOf, roughSpanText, spanText } from '../words.js'
 
-export { LagTrack, readingOf } from '../../native-free-core/client/lag-track.js'
+export { LagTrack, readingOf } from '#core/client/lag-track.js'
 
 const words: core.LagWords = {
   span: spanText,

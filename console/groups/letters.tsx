@@ -3,14 +3,14 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import type { Client } from '../../src/client/browser.js'
+import type { Client } from '#src/client/browser.js'
 import {
   holdsLetters,
   type LetterCause,
   LetterCauses,
   sendBack,
   waitingLetters,
-} from '../../src/client/processing/letters.js'
+} from '#src/client/processing/letters.js'
 import { hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'

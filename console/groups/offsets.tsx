@@ -2,7 +2,7 @@
  * A group's offsets, a row for each partition. Only the rows in sight are drawn.
  * Runs on: browsers. Touches: the address.
  */
-import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
+import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { List, rowHeight } from '../parts/table.js'
 import { exactText, none, spanText } from '../words.js'

@@ -2,14 +2,14 @@
  * A group's lag by partition, without waiting for partitions that can't be reached.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import {
   Api,
   type PartitionLag,
   readPartialGroupLagResponse,
   writePartialGroupLagRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../src/client/exports.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/exports.js'
 import { ask } from '../store/broker.js'
 
 export async function partialGroupLag(

@@ -3,10 +3,10 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
-import type { Client } from '../../src/client/browser.js'
-import { letterTopicsOf } from '../../src/client/processing/letters.js'
+import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import type { Client } from '#src/client/browser.js'
+import { letterTopicsOf } from '#src/client/processing/letters.js'
 import { client } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'

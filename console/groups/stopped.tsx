@@ -2,8 +2,8 @@
  * Partitions of a group whose next record has failed for good: why, and how the group goes on.
  * Runs on: browsers. Touches: nothing.
  */
-import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
+import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
 import { Command, commandLine } from '../parts/button.js'
 import { quoted } from '../parts/quoted.js'
 import type { StoppedPartition } from '../store/broker.js'

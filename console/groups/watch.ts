@@ -2,8 +2,8 @@
  * How far groups are behind, seen again and again while a page shows them. What was seen stays until the tab is closed.
  * Runs on: browsers. Touches: the broker.
  */
-import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
-import { type Client, StreamBusError } from '../../src/client/browser.js'
+import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
+import { type Client, StreamBusError } from '#src/client/browser.js'
 import { groupLags, listGroups, type StoppedPartition, stoppedPartitions } from '../store/broker.js'
 import { timeHere } from '../store/live.js'
 import { LagTrack, readingOf } from './lag.js'

@@ -2,8 +2,8 @@
  * The Overview's look at the groups: those that are furthest behind, and those that need a look.
  * Runs on: browsers. Touches: the broker.
  */
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
-import type { Client } from '../../src/client/browser.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import type { Client } from '#src/client/browser.js'
 import { hrefOf } from '../frame/address.js'
 import { lagSentence } from '../groups/lag.js'
 import { type GroupRow, type GroupRows, lookAtAll, lookForLate } from '../groups/watch.js'

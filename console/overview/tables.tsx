@@ -3,8 +3,8 @@
  * Runs on: browsers. Touches: nothing.
  */
 import type { ComponentChildren } from 'preact'
-import type { BrokerFigures, HistoryEvent, TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
+import type { BrokerFigures, HistoryEvent, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
 import { BrokerState } from '../cluster/brokers.js'
 import { hrefOf } from '../frame/address.js'
 import { spanName } from '../frame/clock.js'

@@ -2,8 +2,8 @@
  * How the broker is, as a sentence, and what needs a look.
  * Runs on: browsers. Touches: nothing.
  */
-import type { ClusterDocument, ClusterProblem } from '../../native-free-core/cluster/cluster-document.js'
-import type { HistorySample } from '../../native-free-core/protocol/codecs.generated.js'
+import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'
+import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import { clusterVerdictOf } from '../cluster/verdict.js'
 import {
   capital,
@@ -16,7 +16,7 @@ import {
   spanText,
   timeText,
 } from '../words.js'
-import { longWaitMs } from '../../native-free-core/transaction/transaction-list.js'
+import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
 
 const minuteMs = 60_000
 const dayMs = 86_400_000

@@ -2,7 +2,7 @@
  * A table of settings, of a broker or a topic. Values are written as people write them; the broker takes units.
  * Runs on: browsers. Touches: nothing.
  */
-import type { ConfigRow } from '../../native-free-core/config/config-row.js'
+import type { ConfigRow } from '#core/base/config/config-row.js'
 import { acceptedText, settingProblem, settingText } from './setting-text.js'
 import { Table } from './table.js'
 

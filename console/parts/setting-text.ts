@@ -2,9 +2,9 @@
  * Values of settings as people write them: 7 d, 1 GiB, no limit; and what is wrong with one.
  * Runs on: browsers. Touches: nothing.
  */
-import { type ConfigRow, expectationOf, isRatio } from '../../native-free-core/config/config-row.js'
-import { formatQuantity, isQuantityUnit, parseQuantity } from '../../native-free-core/config/quantity.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { type ConfigRow, expectationOf, isRatio } from '#core/base/config/config-row.js'
+import { formatQuantity, isQuantityUnit, parseQuantity } from '#core/base/config/quantity.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { exactText } from '../words.js'
 
 /** 604800000 ms as 7 d, 1073741824 bytes as 1 GiB, -1 as no limit. */

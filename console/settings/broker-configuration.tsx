@@ -3,8 +3,8 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import { brokerConfigRows } from '../../native-free-core/config/broker-config.js'
-import type { ConfigRow } from '../../native-free-core/config/config-row.js'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
+import type { ConfigRow } from '#core/base/config/config-row.js'
 import { useAnswer } from '../store/answer.js'
 import { client, me } from '../frame/session.js'
 import { Button } from '../parts/button.js'

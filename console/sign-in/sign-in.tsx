@@ -4,7 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { StreamBusError } from '../../src/client/browser.js'
+import type { StreamBusError } from '#src/client/browser.js'
 import { signIn } from '../frame/session.js'
 import { Command } from '../parts/button.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'

@@ -4,7 +4,7 @@
  */
 import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import { type Client, StreamBusError } from '../../src/client/browser.js'
+import { type Client, StreamBusError } from '#src/client/browser.js'
 import { isStill } from '../frame/clock.js'
 import { client } from '../frame/session.js'
 import { Rest } from './rest.js'

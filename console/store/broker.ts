@@ -2,8 +2,8 @@
  * What the console asks the broker, besides what every client can.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import {
   Api,
   type ConnectionFramesPush,
@@ -44,12 +44,12 @@ import {
   writeDescribeConnectionRequest,
   writeGetHistoryRequest,
   writeListTopicsRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Client } from '../../src/client/exports.js'
-import type { ConnectionUser } from '../../src/client/connection.js'
-import { fetchOffsets } from '../../src/client/processing/group-calls.js'
-import { stopReasonOf } from '../../src/client/processing/offset-metadata.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client } from '#src/client/exports.js'
+import type { ConnectionUser } from '#src/client/connection.js'
+import { fetchOffsets } from '#src/client/processing/group-calls.js'
+import { stopReasonOf } from '#src/client/processing/offset-metadata.js'
 import { hourMs, spanAt } from './span.js'
 
 /** What only reads is sent again after a lost connection. */

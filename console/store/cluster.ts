@@ -3,9 +3,9 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { computed, effect, signal } from '@preact/signals'
-import type { ClusterDocument } from '../../native-free-core/cluster/cluster-document.js'
-import type { GetBrokerFiguresResponse } from '../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../src/client/browser.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import type { GetBrokerFiguresResponse } from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/browser.js'
 import { isStill } from '../frame/clock.js'
 import { client, isInCluster, me } from '../frame/session.js'
 import { getBrokerFigures } from './broker.js'

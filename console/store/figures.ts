@@ -2,7 +2,7 @@
  * The last hour of the broker's figures, for the tape and the charts: a value for each 20 s, and the newest one.
  * Runs on: browsers. Touches: nothing by itself; is given what the broker answers.
  */
-import type { HistorySample } from '../../native-free-core/protocol/codecs.generated.js'
+import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 
 /** A figure over time; NaN: not known. */
 export type Series = (timeMs: number) => number

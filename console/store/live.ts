@@ -3,14 +3,10 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { computed, effect, signal } from '@preact/signals'
-import type { Client } from '../../src/client/browser.js'
+import type { Client } from '#src/client/browser.js'
 import { cursorMs, isStill } from '../frame/clock.js'
 import { client } from '../frame/session.js'
-import type {
-  GetHistoryResponse,
-  HistoryEvent,
-  HistorySample,
-} from '../../native-free-core/protocol/codecs.generated.js'
+import type { GetHistoryResponse, HistoryEvent, HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import { getHistory } from './broker.js'
 import { type Figure, Figures } from './figures.js'
 import { historyFromMs } from './span.js'

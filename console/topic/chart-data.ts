@@ -2,7 +2,7 @@
  * Numbers of records over time, for a chart: all of them, or some of each part of the time where there are too many.
  * Runs on: browsers. Touches: the broker.
  */
-import type { Client } from '../../src/client/exports.js'
+import type { Client } from '#src/client/exports.js'
 import { fieldsOf } from './columns.js'
 import { readMatches } from './read-spans.js'
 import { lengthOf, type Line, placeKey, type Span } from './records.js'

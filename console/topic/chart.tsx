@@ -4,7 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import { StreamBusError } from '../../src/client/browser.js'
+import { StreamBusError } from '#src/client/browser.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { isStill, nowMs } from '../frame/clock.js'
 import { client } from '../frame/session.js'

@@ -2,7 +2,7 @@
  * The fields that the JSON values of records share, as columns of a list.
  * Runs on: browsers. Touches: nothing.
  */
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 import { lineOf, textOf } from './field-text.js'
 import { type JsonField, jsonFields, maxFieldCharacters, type Part, partsOf } from './json-text.js'
 import type { Line, ShownRecord } from './records.js'

@@ -3,8 +3,8 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import { type ConfigRow } from '../../native-free-core/config/config-row.js'
-import { topicConfigRows } from '../../native-free-core/config/topic-config.js'
+import { type ConfigRow } from '#core/base/config/config-row.js'
+import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { client, me } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
 import { Configuration } from '../parts/configuration.js'

@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import type { PartitionDetail } from '../../native-free-core/protocol/codecs.generated.js'
+import type { PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
 import { go } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'

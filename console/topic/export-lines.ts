@@ -2,7 +2,7 @@
  * Saves the records of a list, loaded or not, as lines of JSON, as `streambus consume --json` prints them.
  * Runs on: browsers. Touches: the broker.
  */
-import type { Client } from '../../src/client/exports.js'
+import type { Client } from '#src/client/exports.js'
 import { isCut, textOf } from './field-text.js'
 import { readMatches } from './read-spans.js'
 import type { Field, ShownRecord, Span } from './records.js'

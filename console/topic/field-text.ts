@@ -2,7 +2,7 @@
  * What a key, a value or a header looks like: JSON, text, or bytes in hex. None of it can act on the page.
  * Runs on: browsers. Touches: nothing.
  */
-import { visible, visibleInLine } from '../../native-free-core/text/safe-text.js'
+import { visible, visibleInLine } from '#core/base/text/safe-text.js'
 import { indented, type Part, partsOf, summarized } from './json-text.js'
 import type { Field } from './records.js'
 

@@ -2,7 +2,7 @@
  * Headers as somebody types them.
  * Runs on: browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 type Header = readonly [name: string, value: string]
 

@@ -2,12 +2,12 @@
  * One page of a topic's keys, as the table keeps it.
  * Runs on: browsers. Touches: the broker.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { liveStreamOf } from '../../native-free-core/keys/listed-stream.js'
-import { type ListPartition, type ListPlace, listTopicKeys } from '../../native-free-core/keys/topic-keys.js'
-import { RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
-import type { StreamState } from '../../native-free-core/streams/stream-state.js'
-import type { Client, TopicDescription } from '../../src/client/exports.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { liveStreamOf } from '#core/frontend/keys/listed-stream.js'
+import { type ListPartition, type ListPlace, listTopicKeys } from '#core/frontend/keys/topic-keys.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import type { StreamState } from '#core/coordinators/streams/stream-state.js'
+import type { Client, TopicDescription } from '#src/client/exports.js'
 import { listKeys } from '../store/broker.js'
 import { type ShownRecord, shownRecord } from './records.js'
 

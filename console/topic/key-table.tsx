@@ -3,9 +3,9 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import type { ListPlace } from '../../native-free-core/keys/topic-keys.js'
-import { essenceOf, isJsonType, type StreamState } from '../../native-free-core/streams/stream-state.js'
-import type { TopicDescription } from '../../src/client/exports.js'
+import type { ListPlace } from '#core/frontend/keys/topic-keys.js'
+import { essenceOf, isJsonType, type StreamState } from '#core/coordinators/streams/stream-state.js'
+import type { TopicDescription } from '#src/client/exports.js'
 import { go, hrefOf } from '../frame/address.js'
 import { isStill, nowMs } from '../frame/clock.js'
 import { Button } from '../parts/button.js'

@@ -3,8 +3,8 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
-import { keyIndexModeOf } from '../../native-free-core/config/topic-config.js'
-import { retentionLimitsOf } from '../../native-free-core/keys/retention-warning.js'
+import { keyIndexModeOf } from '#core/base/config/topic-config.js'
+import { retentionLimitsOf } from '#core/frontend/keys/retention-warning.js'
 import { address, hrefOf, keep } from '../frame/address.js'
 import { client, me } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'

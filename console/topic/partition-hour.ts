@@ -2,7 +2,7 @@
  * The last hour of a partition. The broker keeps no history of partitions, so this derives one from offsets by time.
  * Runs on: browsers. Touches: the broker, through the function that it is given.
  */
-import type { PartitionDetail } from '../../native-free-core/protocol/codecs.generated.js'
+import type { PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
 
 interface Found {
   /** -1: no record is that new. */

@@ -5,14 +5,14 @@
  */
 import type { ComponentChildren } from 'preact'
 import { useRef } from 'preact/hooks'
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import {
   Api,
   type PartitionCopy,
   type PartitionSummary,
   readListPartitionsResponse,
   writeListPartitionsRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import { nowMs } from '../frame/clock.js'
 import { isInCluster } from '../frame/session.js'
 import { Spark } from '../parts/plot.js'

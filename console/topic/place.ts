@@ -2,8 +2,8 @@
  * Where a list of records begins, as people write it: earliest, latest, -15m, 09:30, 3:81204.
  * Runs on: browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { millisecondsAgo } from '../../src/client/start-point.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { millisecondsAgo } from '#src/client/start-point.js'
 
 export type StartPlace =
   | { readonly kind: 'earliest' }

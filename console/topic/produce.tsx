@@ -4,8 +4,8 @@
  */
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
-import type { Client, Producer } from '../../src/client/exports.js'
-import { againHeader, deadLetterPrefix } from '../../src/client/processing/dead-letters.js'
+import type { Client, Producer } from '#src/client/exports.js'
+import { againHeader, deadLetterPrefix } from '#src/client/processing/dead-letters.js'
 import { address, hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'

@@ -2,7 +2,7 @@
  * Reads parts of partitions that end somewhere: older records, what was left out, what a search looks through.
  * Runs on: browsers. Touches: the broker.
  */
-import type { Client, ConsumedBatch } from '../../src/client/exports.js'
+import type { Client, ConsumedBatch } from '#src/client/exports.js'
 import {
   inOrder,
   inTimeOrder,

@@ -8,7 +8,7 @@
  *                                                            <-- readNewer, after a jump to an earlier place
  */
 import { signal } from '@preact/signals'
-import { type Client, type Consumer, StreamBusError } from '../../src/client/browser.js'
+import { type Client, type Consumer, StreamBusError } from '#src/client/browser.js'
 import { Columns } from './columns.js'
 import { Paper } from './paper.js'
 import { type StartPlace, startPlaceOf } from './place.js'

@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: the broker, for a value that is too large to be kept.
  */
 import { useSignal } from '@preact/signals'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 import { hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { Button, CopyButton } from '../parts/button.js'

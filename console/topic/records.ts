@@ -2,7 +2,7 @@
  * Records as the pages of a topic keep them: copies of their beginnings, in order, with a gap for what is left out.
  * Runs on: browsers. Touches: nothing.
  */
-import type { ConsumedBatch, RecordHeader, RecordReader } from '../../src/client/exports.js'
+import type { ConsumedBatch, RecordHeader, RecordReader } from '#src/client/exports.js'
 
 /** More of a value is not kept: the pane reads it again when it is wanted. */
 export const keptBytes = 32 * 1024

@@ -2,8 +2,8 @@
  * Where each partition begins for a place in the topic.
  * Runs on: browsers. Touches: the broker.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Client } from '../../src/client/exports.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client } from '#src/client/exports.js'
 import { exactText } from '../words.js'
 import type { StartPlace } from './place.js'
 import { readMatches } from './read-spans.js'

@@ -2,8 +2,8 @@
  * The figures of some topics, from the broker's list of all.
  * Runs on: browsers. Touches: the broker.
  */
-import type { TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../src/client/exports.js'
+import type { TopicSummary } from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/exports.js'
 import { listTopics } from '../store/broker.js'
 
 const pageLength = 100

@@ -5,8 +5,8 @@
  * Batches wait undecoded, and those that will never be shown are dropped as they are: a record that isn't shown
  * costs next to nothing.
  */
-import { RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import type { ConsumedBatch } from '../../src/client/exports.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { ConsumedBatch } from '#src/client/exports.js'
 import { inTimeOrder, joined, type Line, linesOf, placeKey, type Span, spansOf } from './records.js'
 
 export const maxWaitingRecords = 200

@@ -2,7 +2,7 @@
  * Why there is nothing to see of a topic, and what to do.
  * Runs on: browsers. Touches: nothing.
  */
-import type { StreamBusError } from '../../src/client/browser.js'
+import type { StreamBusError } from '#src/client/browser.js'
 import { me } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
 import { ErrorNotice, Notice } from '../parts/notice.js'

@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentType } from 'preact'
-import type { TopicCopies, TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
+import type { TopicCopies, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import { address, hrefOf } from '../frame/address.js'
 import { me } from '../frame/session.js'
 import { Fact, Notice, Title } from '../parts/notice.js'

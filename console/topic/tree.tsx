@@ -4,7 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import type { ComponentChild } from 'preact'
-import { visible } from '../../native-free-core/text/safe-text.js'
+import { visible } from '#core/base/text/safe-text.js'
 import { address, hrefOf } from '../frame/address.js'
 import { Button } from '../parts/button.js'
 import { exactText } from '../words.js'

@@ -2,14 +2,14 @@
  * How many copies of a topic are in sync, in words and in their tone.
  * Runs on: browsers. Touches: the broker.
  */
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import {
   Api,
   readDescribeCopiesResponse,
   type TopicCopies,
   writeDescribeCopiesRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../src/client/exports.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/exports.js'
 import { isInCluster } from '../frame/session.js'
 import { ask } from '../store/broker.js'
 import { countOf } from '../words.js'

@@ -3,8 +3,8 @@
  * that the token may not see.
  * Runs on: browsers. Touches: the broker.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Client } from '../../src/client/exports.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client } from '#src/client/exports.js'
 import { partialGroupLag } from '../groups/partial-lag.js'
 import { listGroups } from '../store/broker.js'
 import { exactText, none } from '../words.js'

@@ -2,7 +2,7 @@
  * Rates of a topic at the moment that the page shows.
  * Runs on: browsers. Touches: nothing.
  */
-import type { TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
+import type { TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import { cursorMs, nowMs, spanMs } from '../frame/clock.js'
 
 /** What was written a second: now, or at the moment under the pointer. */

@@ -3,8 +3,8 @@
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentChildren } from 'preact'
-import type { ListTopicsResponse, TopicCopies, TopicSummary } from '../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../src/client/exports.js'
+import type { ListTopicsResponse, TopicCopies, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/exports.js'
 import { type Answer, useAnswer } from '../store/answer.js'
 import { listTopics, type TopicQuery, type TopicSort, topicSorts } from '../store/broker.js'
 import { timeHere } from '../store/live.js'

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. A test holds them to the metrics that a broker publishes (docs/metrics.md).
+# Alert rules for Prometheus. A test holds them to the metrics that a broker publishes (docs/reference/metrics.md).
 # critical: somebody has to act now; warning: somebody should look today.
 groups:
   - name: streambus
@@ -106,7 +106,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the {{ $labels.kind }} requests to {{ $labels.instance }} fail."
-          action: Clients know the error's name; docs/errors.md tells what to do.
+          action: Clients know the error's name; docs/reference/errors.md tells what to do.
 
       - alert: StreamBusAuthenticationFailures
         expr: sum by (instance, reason) (rate(streambus_authentication_failures_total[5m])) > 0.2

@@ -2,10 +2,10 @@
  * The demo itself: a sender, a reader, and three brokers between them, of which a leader is killed from time to time.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { PartitionInfo } from '../../native-free-core/protocol/codecs.generated.js'
+import type { PartitionInfo } from '../../native-free-core/wire/protocol/codecs.generated.js'
 import { type Client, connect, type Consumer } from '../../src/client/index.js'
-import type { LocalBroker } from '../../src/cluster/local/local-broker.js'
-import type { LocalCluster } from '../../src/cluster/local/local-cluster.js'
+import type { LocalBroker } from '../../src/tools/local-cluster/local-broker.js'
+import type { LocalCluster } from '../../src/tools/local-cluster/local-cluster.js'
 import { Checksums } from './checksums.js'
 import { FlightMap } from './flight-map.js'
 import { type FlightRecord, flightRecords, readAirports } from './flights-feed.js'

@@ -1,12 +1,12 @@
 /**
  * The screen of the demo, and its lines where there is no terminal.
  */
-import type { Colours } from '../../src/cli/terminal/colours.js'
-import { Line, type Style } from '../../src/cli/terminal/line.js'
-import type { LiveView } from '../../src/cli/terminal/live-view.js'
-import { countText } from '../../src/cli/terminal/quantities.js'
-import type { TerminalSize } from '../../src/cli/terminal/terminal.js'
-import type { LocalBroker } from '../../src/cluster/local/local-broker.js'
+import type { Colours } from '../../src/terminal/colours.js'
+import { Line, type Style } from '../../src/terminal/line.js'
+import type { LiveView } from '../../src/terminal/live-view.js'
+import { countText } from '../../src/terminal/quantities.js'
+import type { TerminalSize } from '../../src/terminal/terminal.js'
+import type { LocalBroker } from '../../src/tools/local-cluster/local-broker.js'
 import type { DemoRun } from './demo-run.js'
 import type { Role } from './lanes.js'
 

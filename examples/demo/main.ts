@@ -6,10 +6,10 @@
  */
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { coloursFor } from '../../src/cli/terminal/colours.js'
-import { runLiveView } from '../../src/cli/terminal/live-view.js'
-import { Terminal } from '../../src/cli/terminal/terminal.js'
-import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
+import { coloursFor } from '../../src/terminal/colours.js'
+import { runLiveView } from '../../src/terminal/live-view.js'
+import { Terminal } from '../../src/terminal/terminal.js'
+import { LocalCluster } from '../../src/tools/local-cluster/local-cluster.js'
 import { DemoRun } from './demo-run.js'
 import { DemoScreen, gapsText, plainLine } from './demo-screen.js'
 

@@ -1,6 +1,6 @@
 """A small StreamBus client: Python's standard library, one thread, one connection.
 
-It follows docs/writing-a-client.md section by section, and its codecs come from docs/protocol/messages.json. Read it as
+It follows docs/reference/writing-a-client.md section by section, and its codecs come from docs/protocol/messages.json. Read it as
 an example of how a client works, and copy what you need. It is slow, and it knows no codec but gzip.
 """
 import base64
@@ -17,7 +17,7 @@ from pathlib import Path
 PROTOCOL = Path(__file__).resolve().parents[2] / 'docs/protocol'
 
 
-# ---- Messages: docs/protocol.md, "Frames and messages"
+# ---- Messages: docs/reference/protocol.md, "Frames and messages"
 
 tables = json.loads((PROTOCOL / 'messages.json').read_text())
 messages = {row['name']: row for row in tables['messages']}
@@ -80,7 +80,7 @@ def message(name, correlation_id, /, **values):
     return struct.pack('>IHHI', 8 + len(body), row['api'], 0, correlation_id) + body
 
 
-# ---- Record batches: docs/protocol.md, "Record batches"
+# ---- Record batches: docs/reference/protocol.md, "Record batches"
 
 def crc_table():
     for byte in range(256):
@@ -264,7 +264,7 @@ class WebSocket:
             self.socket.close()
 
 
-# ---- The client: docs/writing-a-client.md
+# ---- The client: docs/reference/writing-a-client.md
 
 CREDIT = 1 << 20
 MAX_IN_FLIGHT = 5

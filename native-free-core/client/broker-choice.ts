@@ -2,7 +2,7 @@
  * Decides which brokers a client believes, and when it moves its home to which other broker.
  * Runs on: clients, browsers. Touches: nothing. Never: sockets, clocks.
  */
-import type { LeadersPush } from '../protocol/codecs.generated.js'
+import type { LeadersPush } from '#core/wire/protocol/codecs.generated.js'
 
 /** A connected broker, with what it has pushed last. */
 export interface KnownBroker extends Pick<LeadersPush, 'brokers' | 'unreachable' | 'isInSync'> {

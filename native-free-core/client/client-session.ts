@@ -11,12 +11,12 @@
  * A broker that refuses the token, requires one, or refuses the page's origin is not asked again: disconnected() then
  * leads to closed. A token that was good before is replaced, if another can be had.
  */
-import type { ByteReader } from '../bytes/byte-reader.js'
-import type { ByteWriter } from '../bytes/byte-writer.js'
-import type { Uuid } from '../bytes/uuid.js'
-import { assert } from '../errors/assert.js'
-import type { ErrorName } from '../errors/error-table.js'
-import { StreamBusError } from '../errors/streambus-error.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type DeliveryPush,
@@ -30,10 +30,16 @@ import {
   writeAcceptCodecsRequest,
   writeAuthenticateRequest,
   writeHelloRequest,
-} from '../protocol/codecs.generated.js'
-import { FrameWriter, MessageFlag, type MessageHeader, messageHeaderBytes, readFrame } from '../protocol/frame.js'
-import { protocolVersion } from '../protocol/protocol-version.js'
-import { RequestsByNumber } from '../protocol/requests-by-number.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import {
+  FrameWriter,
+  MessageFlag,
+  type MessageHeader,
+  messageHeaderBytes,
+  readFrame,
+} from '#core/wire/protocol/frame.js'
+import { protocolVersion } from '#core/wire/protocol/protocol-version.js'
+import { RequestsByNumber } from '#core/wire/protocol/requests-by-number.js'
 import { type BackoffOptions, backoffMs, reconnectBackoff } from './backoff.js'
 
 /** Exactly one of the two is called, once. */

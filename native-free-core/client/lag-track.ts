@@ -2,8 +2,8 @@
  * How far a group is behind, which way that goes, and when it ends: readings made a sentence.
  * Runs on: clients, browsers. Touches: nothing.
  */
-import type { PartitionLag } from '../protocol/codecs.generated.js'
-import { countInWords, spanInWords } from '../text/quantities-in-words.js'
+import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
+import { countInWords, spanInWords } from '#core/base/text/quantities-in-words.js'
 
 export interface LagReading {
   readonly timeMs: number

@@ -14,9 +14,9 @@
  * A batch that is larger than the topic accepts is divided in two, with the numbers it had; batches are no larger from
  * then on. What is left in the end are records that are too large themselves: each fails alone.
  */
-import { assert } from '../errors/assert.js'
-import { StreamBusError } from '../errors/streambus-error.js'
-import type { BatchOptions, HeaderBytes } from '../log/record-batch-builder.js'
+import { assert } from '#core/base/errors/assert.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { BatchOptions, HeaderBytes } from '#core/storage/log/record-batch-builder.js'
 import { type BackoffOptions, backoffMs, retryBackoff } from './backoff.js'
 import { type BuilderPool, ProduceBatch } from './produce-batch.js'
 

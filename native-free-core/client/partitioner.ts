@@ -3,7 +3,7 @@
  * whole batch, then the next, because few full batches cost less than many small ones.
  * Runs on: clients, browsers. Touches: nothing.
  */
-import { partitionForKey } from '../log/murmur2.js'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
 
 export class StickyPartitioner {
   private current: number

@@ -3,10 +3,10 @@
  * finds too large is divided; whoever waits for it asks the whole, which knows its pieces.
  * Runs on: clients, browsers. Touches: the builders of its records.
  */
-import { encodeUtf8 } from '../bytes/utf8.js'
-import type { StreamBusError } from '../errors/streambus-error.js'
-import { batchHeaderBytes, RecordBatchView, RecordReader } from '../log/record-batch.js'
-import { RecordBatchBuilder } from '../log/record-batch-builder.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { batchHeaderBytes, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 
 /** Memory for batches that is used again. */
 export class BuilderPool {

@@ -5,7 +5,7 @@
  * "t", the next offset of each partition in base 36 with "_" between them, ".", the first 12 digits of the topic id.
  * An offset that isn't known is empty. The id comes last, so a token that was cut short is refused.
  */
-import { StreamBusError } from '../errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** By partition. */
 export type Offsets = Readonly<Record<number, number>>

@@ -8,8 +8,8 @@
  * Resume: a new subscription starts at the offset after the last record received. Batches that begin below it are
  * trimmed, so nothing comes twice and nothing is left out.
  */
-import type { DeliveryPush, SubscribeRequest, SubscribeResponse } from '../protocol/codecs.generated.js'
-import { StreamBusError } from '../errors/streambus-error.js'
+import type { DeliveryPush, SubscribeRequest, SubscribeResponse } from '#core/wire/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   BatchAttribute,
   batchHeaderBytes,
@@ -19,7 +19,7 @@ import {
   batchSizeBytes,
   RecordBatchView,
   validateBatch,
-} from '../log/record-batch.js'
+} from '#core/storage/log/record-batch.js'
 
 export const latestOffset = -1
 export const earliestOffset = -2

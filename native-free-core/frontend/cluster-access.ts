@@ -2,18 +2,18 @@
  * What a front end needs of its broker.
  * Runs on: front-end threads. Touches: types only.
  */
-import type { Uuid } from '../bytes/uuid.js'
-import type { Leaders } from '../cluster/leaders.js'
-import type { ClusterManagement } from '../cluster/management.js'
-import type { MetadataCommand } from '../metadata/metadata-command.js'
-import type { MetadataImage } from '../metadata/metadata-image.js'
-import type { CommandValue } from '../metadata/metadata-state.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { Leaders } from '#core/cluster/reports/leaders.js'
+import type { ClusterManagement } from '#core/cluster/status/management.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type {
   AlterBrokerConfigRequest,
   AlterBrokerConfigResponse,
   BrokerConfigEntry,
   InjectFaultRequest,
-} from '../protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 
 export interface ClusterAccess {
   readonly brokerId: number

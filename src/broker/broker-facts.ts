@@ -2,8 +2,8 @@
  * What a broker knows about itself once it has started.
  * Runs on: main. Touches: types only.
  */
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
-import type { RecoveryReport } from '../../native-free-core/mailbox/control.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { RecoveryReport } from '#core/threads/mailbox/control.js'
 
 /** What a running broker knows about itself. */
 export interface BrokerFacts {

@@ -8,53 +8,53 @@
  */
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { type Uuid, uuidFromRandom } from '../../native-free-core/bytes/uuid.js'
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { checkBatchLimit } from '../../native-free-core/frontend/batch-size.js'
-import { checkFeatureLevel, inKnownSpelling } from '../../native-free-core/metadata/feature-level.js'
-import { growthOf } from '../../native-free-core/metadata/topic-growth.js'
-import type { MetadataCommand } from '../../native-free-core/metadata/metadata-command.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import type { CommandValue } from '../../native-free-core/metadata/metadata-state.js'
+import { type Uuid, uuidFromRandom } from '#core/base/bytes/uuid.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { checkBatchLimit } from '#core/frontend/requests/batch-size.js'
+import { checkFeatureLevel, inKnownSpelling } from '#core/cluster/metadata/feature-level.js'
+import { growthOf } from '#core/cluster/metadata/topic-growth.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type {
   AlterBrokerConfigRequest,
   AlterBrokerConfigResponse,
   BrokerConfigEntry,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { createDoorbell } from '../../native-free-core/ring/doorbell.js'
-import { releaseVersion } from '../../native-free-core/version.js'
-import type { ClusterAccess } from '../../native-free-core/frontend/cluster-access.js'
-import { isLoopbackAddress } from '../../native-free-core/frontend/addresses.js'
-import type { Leaders } from '../../native-free-core/cluster/leaders.js'
-import type { ClusterManagement } from '../../native-free-core/cluster/management.js'
-import type { ClusterMember } from '../cluster/cluster-member.js'
-import type { Gateway } from '../gateway/gateway.js'
-import { advertisedUrlOf } from './advertised-names.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { releaseVersion } from '#core/version.js'
+import type { ClusterAccess } from '#core/frontend/cluster-access.js'
+import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import type { Leaders } from '#core/cluster/reports/leaders.js'
+import type { ClusterManagement } from '#core/cluster/status/management.js'
+import type { ClusterMember } from './cluster/cluster-member.js'
+import type { Gateway } from './gateway/gateway.js'
+import { advertisedUrlOf } from './config/advertised-names.js'
 import { CaseTwins } from './case-twins.js'
-import { CompactionJobs } from './compaction-jobs.js'
+import { CompactionJobs } from './jobs/compaction-jobs.js'
 import { consolePages } from './console-pages.js'
 import type { FaultInjector } from './fault-injector.js'
-import { startFilterWorker } from './filter-worker.js'
-import { forgetAfterMs, Forgetting } from './forgetting.js'
-import { KeysProxy } from './keys-proxy.js'
-import type { KafkaProxy } from './kafka-proxy.js'
-import { LiveConfig } from './live-config.js'
-import type { LoadedConfig } from './config-layers.js'
-import { auditSinkOf, type Log } from './log-sink.js'
-import { MetadataProxy } from './metadata-proxy.js'
-import { MetadataHandle } from './metadata-handle.js'
+import { startFilterWorker } from './threads/filter-worker.js'
+import { forgetAfterMs, Forgetting } from './jobs/forgetting.js'
+import { KeysProxy } from './threads/keys-proxy.js'
+import type { KafkaProxy } from './threads/kafka-proxy.js'
+import { LiveConfig } from './config/live-config.js'
+import type { LoadedConfig } from './config/config-layers.js'
+import { auditSinkOf, type Log } from './process/log-sink.js'
+import { MetadataProxy } from './threads/metadata-proxy.js'
+import { MetadataHandle } from './threads/metadata-handle.js'
 import { openFileLimit, PartitionLimit } from './partition-limit.js'
-import { ReloadList } from './reload-list.js'
+import { ReloadList } from './config/reload-list.js'
 import { ProducerIds, type ProducerIdBlock } from './producer-ids.js'
-import { Scrubber } from './scrubber.js'
-import type { Secured, Security } from './security.js'
+import { Scrubber } from './jobs/scrubber.js'
+import type { Secured, Security } from './security/security.js'
 import { checkStart } from './start-checks.js'
-import { coresForShards, defaultShardCount } from './shard-count.js'
-import type { TemporaryFolder } from './temporary-folder.js'
-import { Timekeeper } from './timekeeper.js'
+import { coresForShards, defaultShardCount } from './config/shard-count.js'
+import type { TemporaryFolder } from './process/temporary-folder.js'
+import { Timekeeper } from './jobs/timekeeper.js'
 import { type Seams, type StartWorker, workersIn } from './surroundings.js'
-import { type FleetStart, WorkerFleet, type WorkerProbe } from './worker-fleet.js'
+import { type FleetStart, WorkerFleet, type WorkerProbe } from './threads/worker-fleet.js'
 import type { BrokerFacts } from './broker-facts.js'
 
 const producerIdsPerBlock = 1000
@@ -191,7 +191,7 @@ export class Broker implements ClusterAccess {
     metadataStart.catch(() => undefined)
     // The largest part of main's code is loaded while that worker starts. It is on the critical path: the shards, which
     // have time until it is ready, are spawned after.
-    const { Gateway } = await import('../gateway/gateway.js')
+    const { Gateway } = await import('./gateway/gateway.js')
     const fleet = new WorkerFleet({
       cluster: member?.forFleet,
       config: this.config,
@@ -295,7 +295,7 @@ export class Broker implements ClusterAccess {
   }
 
   private async startKafka(fleet: WorkerFleet, gateway: Gateway, security: Security): Promise<void> {
-    const { KafkaProxy } = await import('./kafka-proxy.js')
+    const { KafkaProxy } = await import('./threads/kafka-proxy.js')
     this.kafka = new KafkaProxy({
       broker: this,
       fleet,
@@ -312,7 +312,7 @@ export class Broker implements ClusterAccess {
   }
 
   private async enterCluster(thread: MetadataHandle, wantedShards: number): Promise<void> {
-    const { ClusterMember } = await import('../cluster/cluster-member.js')
+    const { ClusterMember } = await import('./cluster/cluster-member.js')
     const { log, signal, onWaiting } = this.around
     this.member = new ClusterMember(thread, {
       config: this.config,

@@ -4,9 +4,9 @@
  * Runs on: main. Touches: the data folder (one lookup).
  */
 import { existsSync } from 'node:fs'
-import { brokerMetaName } from '../../native-free-core/config/broker-meta.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import { brokerMetaName } from '#core/base/config/broker-meta.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
 export class CaseTwins {
   private readonly dataFolder: string

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto'
 import { gzip } from 'node:zlib'
-import type { ConsoleFile, ConsoleFiles } from '../gateway/console-page.js'
+import type { ConsoleFile, ConsoleFiles } from './gateway/console-page.js'
 import { readConsoleFile } from './console-files.js'
 
 const files = [

@@ -2,7 +2,7 @@
  * Injects the faults that an administrator asks for, and ends each on time. Loaded only with `chaos: true`.
  * Runs on: main. Touches: the fault board, the links to other brokers, Date.now, the process.
  */
-import { createFaultMemory, FaultBoard } from '../../native-free-core/chaos/fault-board.js'
+import { createFaultMemory, FaultBoard } from '#core/base/chaos/fault-board.js'
 import {
   type Fault,
   type FaultKind,
@@ -10,12 +10,12 @@ import {
   faultProblem,
   faultTable,
   isFaultKind,
-} from '../../native-free-core/chaos/fault-table.js'
-import { keepTrueTime } from '../../native-free-core/chaos/true-time.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Disturbance } from '../../native-free-core/mailbox/peer-messages.js'
-import type { InjectFaultRequest } from '../../native-free-core/protocol/codecs.generated.js'
-import type { Log } from './log-sink.js'
+} from '#core/base/chaos/fault-table.js'
+import { keepTrueTime } from '#core/base/chaos/true-time.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Disturbance } from '#core/threads/mailbox/peer-messages.js'
+import type { InjectFaultRequest } from '#core/wire/protocol/codecs.generated.js'
+import type { Log } from './process/log-sink.js'
 import type { StartWorker } from './surroundings.js'
 
 export interface FaultHost {
@@ -134,5 +134,7 @@ function die(): void {
 }
 
 function invalid(message: string): StreamBusError {
-  return new StreamBusError('INVALID_REQUEST', message, { remedy: 'docs/chaos.md lists the faults and their limits.' })
+  return new StreamBusError('INVALID_REQUEST', message, {
+    remedy: 'docs/operating/chaos.md lists the faults and their limits.',
+  })
 }

@@ -7,13 +7,13 @@
  * and all are taken to have as much room as this one.
  */
 import { readFileSync } from 'node:fs'
-import { checkAssignmentLimits } from '../../native-free-core/cluster/assignment-limits.js'
-import { factorOf, homeOf } from '../../native-free-core/cluster/partition-load.js'
-import { shareOf } from '../../native-free-core/cluster/status/shares.js'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { MetadataCommand } from '../../native-free-core/metadata/metadata-command.js'
-import type { MetadataImage, TopicImage } from '../../native-free-core/metadata/metadata-image.js'
+import { checkAssignmentLimits } from '#core/cluster/placement/assignment-limits.js'
+import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
+import { shareOf } from '#core/cluster/status/shares.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 
 export class PartitionLimit {
   readonly most: number

@@ -3,17 +3,17 @@
  * Runs on: main. Touches: standard output and error, signals.
  */
 import { constants } from 'node:os'
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { durationText, startScreen } from './start-screen.js'
-import { type LoadedConfig, readSurroundings } from './config-layers.js'
-import { createLog, formatFor, type LateLog } from './log.js'
-import type { Log } from './log-sink.js'
-import type { MetadataHandle } from './metadata-handle.js'
-import { monotonicMicroseconds, SystemdNotifier } from './notify-systemd.js'
-import { endAsHungUp, listenToSignals, type StopSignal } from './signals.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { durationText, startScreen } from './process/start-screen.js'
+import { type LoadedConfig, readSurroundings } from './config/config-layers.js'
+import { createLog, formatFor, type LateLog } from './process/log.js'
+import type { Log } from './process/log-sink.js'
+import type { MetadataHandle } from './threads/metadata-handle.js'
+import { monotonicMicroseconds, SystemdNotifier } from './process/notify-systemd.js'
+import { endAsHungUp, listenToSignals, type StopSignal } from './process/signals.js'
 import { type Broker, startLoaded } from './start-broker.js'
-import { Watchdog, watchdogIntervalMs } from './watchdog.js'
+import { Watchdog, watchdogIntervalMs } from './threads/watchdog.js'
 
 export interface RunOptions {
   /** Undefined: defaults only. */
@@ -89,7 +89,7 @@ async function explained(
   { config }: LoadedConfig,
   { cliName = usualCliName }: RunOptions,
 ): Promise<never> {
-  const { explainTakenPort } = await import('./port-owner.js')
+  const { explainTakenPort } = await import('./process/port-owner.js')
   const command = process.env['npm_lifecycle_event'] === 'start' ? 'npm start --' : `${cliName} broker`
   if (!StreamBusError.is(error) || error.name !== 'DATA_FOLDER_IN_USE') {
     throw await explainTakenPort(error, config, command)
@@ -117,7 +117,7 @@ function watch(broker: Broker, systemd: SystemdNotifier | undefined, log: Log): 
 /** YAML is loaded for a file alone: it takes 7 ms. */
 async function configReader({ configFile, overrides }: RunOptions): Promise<() => LoadedConfig> {
   if (configFile === undefined) return () => readSurroundings(process.env, overrides)
-  const { readConfig } = await import('./load-config.js')
+  const { readConfig } = await import('./config/load-config.js')
   return () => readConfig(configFile, process.env, overrides)
 }
 

@@ -2,12 +2,12 @@
  * Starts a broker in this process: the API for embedding and for tests.
  * Runs on: main. Touches: a temporary folder, if asked for.
  */
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type LoadedConfig, readOptions } from './config-layers.js'
-import { type Log, silentLog } from './log-sink.js'
-import type { MetadataHandle } from './metadata-handle.js'
-import { TemporaryFolder } from './temporary-folder.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type LoadedConfig, readOptions } from './config/config-layers.js'
+import { type Log, silentLog } from './process/log-sink.js'
+import type { MetadataHandle } from './threads/metadata-handle.js'
+import { TemporaryFolder } from './process/temporary-folder.js'
 import type { Seams } from './surroundings.js'
 import { findWorkers } from './worker-files.js'
 import { Broker, type Waiting } from './broker.js'

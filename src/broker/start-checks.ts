@@ -2,16 +2,16 @@
  * Every rule that a configuration and its files must meet. The start, `config check` and `doctor` run this one list.
  * Runs on: main, the command line. Touches: the files of certificates and tokens.
  */
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { advertisedAddresses } from '../../native-free-core/kafka/advertised.js'
-import { checkClusterConfig } from '../cluster/cluster-config.js'
-import { checkFrontEnd } from '../gateway/front-end-rule.js'
-import { ConfigError } from './config-problems.js'
-import { checkListener } from './listener-rule.js'
-import { type Log, silentLog } from './log-sink.js'
-import { loopbackWarningOf } from './loopback-warning.js'
-import { Security } from './security.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
+import { checkClusterConfig } from './cluster/cluster-config.js'
+import { checkFrontEnd } from './gateway/front-end-rule.js'
+import { ConfigError } from './config/config-problems.js'
+import { checkListener } from './config/listener-rule.js'
+import { type Log, silentLog } from './process/log-sink.js'
+import { loopbackWarningOf } from './security/loopback-warning.js'
+import { Security } from './security/security.js'
 
 /** A reason why the broker won't start. */
 export interface Refusal {

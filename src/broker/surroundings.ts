@@ -3,9 +3,9 @@
  * Runs on: main. Touches: nothing; makes worker threads.
  */
 import type { Worker, WorkerOptions } from 'node:worker_threads'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import type { Transport, TransportOptions } from '../gateway/transport.js'
-import { GuardedWorker } from './guarded-worker.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import type { Transport, TransportOptions } from './gateway/transport.js'
+import { GuardedWorker } from './threads/guarded-worker.js'
 
 /** What main needs of a worker thread. */
 export type WorkerThread = Pick<Worker, 'threadId' | 'on' | 'once' | 'off' | 'postMessage' | 'terminate'>

@@ -3,8 +3,8 @@
  * Runs on: main. Touches: the clock, for times ago.
  */
 import { InvalidArgumentError } from 'commander'
-import type { StartPoint } from '../client/index.js'
-import { startOfText, startsInWords } from '../../native-free-core/client/start-text.js'
+import type { StartPoint } from '#src/client/index.js'
+import { startOfText, startsInWords } from '#core/client/start-text.js'
 import { isPort } from './plain-arguments.js'
 import type { HeaderFilter } from './records/filter-text.js'
 

@@ -3,7 +3,7 @@
  * it doesn't know, so a command has to check first.
  * Runs on: main. Touches: nothing.
  */
-import type { Client } from '../client/index.js'
+import type { Client } from '#src/client/index.js'
 
 /** Check before each request: the client may have moved to another broker, or the broker may have been upgraded. */
 export function isOlderThan({ brokerVersion }: Client, release: `${number}.${number}`): boolean {

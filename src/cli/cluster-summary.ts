@@ -2,7 +2,7 @@
  * A cluster in one line, for commands that are about one broker: `top` and `doctor`.
  * Runs on: main. Touches: nothing.
  */
-import type { ClusterDocument } from '../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 
 export interface ClusterSummary {
   readonly status: 'ok' | 'warn' | 'fail'

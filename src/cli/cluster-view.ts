@@ -2,15 +2,15 @@
  * What `cluster status` shows: whether the broker is well, what to do if it is not, and its levels; 80 columns.
  * Runs on: main. Touches: nothing.
  */
-import type { ClusterDocument, ClusterProblem } from '../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'
 import { wholeClusterLines } from './cluster/cluster-lines.js'
-import { tableLines } from './columns.js'
-import type { Colours } from './terminal/colours.js'
-import { bytesText, countText, percentText, uptimeText } from './terminal/quantities.js'
-import { printable } from './terminal/text-width.js'
+import { tableLines } from '#src/terminal/columns.js'
+import type { Colours } from '#src/terminal/colours.js'
+import { bytesText, countText, percentText, uptimeText } from '#src/terminal/quantities.js'
+import { printable } from '#src/terminal/text-width.js'
 import { listAt, numberAt, objectAt, textAt } from './top/status-sample.js'
-import { longWaitMs } from '../../native-free-core/transaction/transaction-list.js'
-import { spanInWords } from '../../native-free-core/text/quantities-in-words.js'
+import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
+import { spanInWords } from '#core/base/text/quantities-in-words.js'
 
 type Document = Readonly<Record<string, unknown>>
 

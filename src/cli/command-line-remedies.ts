@@ -2,8 +2,8 @@
  * What to do about an error for people at a command line, where the error table speaks to programmers.
  * Runs on: main. Touches: nothing.
  */
-import { type ErrorName, errorTable } from '../../native-free-core/errors/error-table.js'
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 const remedies: Partial<Record<ErrorName, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION:

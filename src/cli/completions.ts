@@ -3,9 +3,9 @@
  * Runs on: main. Touches: nothing; values that only a broker or a file knows come through `Sources`.
  */
 import type { Argument, Command, Option } from 'commander'
-import { brokerConfigRows } from '../../native-free-core/config/broker-config.js'
-import { topicConfigRows } from '../../native-free-core/config/topic-config.js'
-import { cut } from './terminal/text-width.js'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
+import { topicConfigRows } from '#core/base/config/topic-config.js'
+import { cut } from '#src/terminal/text-width.js'
 
 export interface Completion {
   readonly value: string

@@ -3,8 +3,8 @@
  * Runs on: main. Touches: stdin, stderr.
  */
 import { createInterface } from 'node:readline/promises'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 
 /** Scripts are not asked. */
 export function canAsk(): boolean {

@@ -5,10 +5,10 @@
 import { chmodSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { nearestOf } from '../../native-free-core/errors/nearest.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
-import { configText } from '../broker/config-text.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { nearestOf } from '#core/base/errors/nearest.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import { configText } from '#src/broker/config/config-text.js'
 
 export interface Context {
   /** HOST:PORT, with commas between several. */

@@ -2,7 +2,7 @@
  * Values that other tools write or read differently, translated into ours. See habits.ts.
  * Runs on: main. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** For each option, the words that take the place of it and its value. */
 export type OptionTranslations = Readonly<Record<string, (value: string) => readonly string[]>>

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { Command } from 'commander'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   groupTopics,
   kafkaDuration,
@@ -35,7 +35,7 @@ interface Habit {
 
 const backup = [
   'there is no backup command yet',
-  'Stop the broker and copy its data folder; "Back it up" in docs/operations.md has the commands.',
+  'Stop the broker and copy its data folder; "Back it up" in docs/operating/operations.md has the commands.',
 ] as const
 const partitions = ['give the new total of partitions instead', 'PROGRAM topic alter TOPIC --partitions 12'] as const
 

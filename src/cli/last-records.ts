@@ -3,7 +3,7 @@
  * `{ last: n }` counts offsets, and could find none at all.
  * Runs on: main. Touches: the client; reads the end of the topic.
  */
-import type { Client, ConsumerOptions, StartPoint } from '../client/index.js'
+import type { Client, ConsumerOptions, StartPoint } from '#src/client/index.js'
 
 /** With more, a few that are missing don't matter, and reading twice does. */
 const mostCounted = 1000

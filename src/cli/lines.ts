@@ -2,7 +2,7 @@
  * Cuts a stream of bytes into lines.
  * Runs on: main. Touches: the bytes it is given.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 const lineFeed = 10
 

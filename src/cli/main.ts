@@ -3,7 +3,7 @@
  * version come at once.
  * Runs on: main. Touches: the process's arguments, streams and exit code.
  */
-import { releaseVersion } from '../../native-free-core/version.js'
+import { releaseVersion } from '#core/version.js'
 import { calledBy } from './called-by.js'
 import { ExitCode } from './exit-code.js'
 import { parseBrokerArguments } from './plain-arguments.js'
@@ -23,7 +23,7 @@ async function run(argv: readonly string[]): Promise<number> {
   const called = calledBy(process.argv[1], process.env)
   const plainBroker = parseBrokerArguments(argv)
   if (plainBroker !== undefined) {
-    const { startMetadataEarly } = await import('../broker/early-metadata.js')
+    const { startMetadataEarly } = await import('#src/broker/threads/early-metadata.js')
     const metadataThread = startMetadataEarly()
     const { runPlainBroker } = await import('./plain-broker.js')
     return runPlainBroker(plainBroker, called.typed, metadataThread)

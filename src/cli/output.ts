@@ -3,13 +3,13 @@
  * Runs on: main. Touches: stdout, stderr.
  */
 import { once } from 'node:events'
-import { type Cell, type TableOptions, tableLines } from './columns.js'
+import { type Cell, type TableOptions, tableLines } from '#src/terminal/columns.js'
 import type { Invocation } from './environment.js'
-import { jsonText, visible, visibleInLine } from '../../native-free-core/text/safe-text.js'
-import { coloursFor } from './terminal/colours.js'
-import { hideProgress } from './terminal/progress-line.js'
-import { countText } from './terminal/quantities.js'
-import { padEnd, widthOf } from './terminal/text-width.js'
+import { jsonText, visible, visibleInLine } from '#core/base/text/safe-text.js'
+import { coloursFor } from '#src/terminal/colours.js'
+import { hideProgress } from '#src/terminal/progress-line.js'
+import { countText } from '#src/terminal/quantities.js'
+import { padEnd, widthOf } from '#src/terminal/text-width.js'
 
 /** One line for people; never on stdout. It may name what others wrote. */
 export function tell(line: string): void {

@@ -2,7 +2,7 @@
  * The arguments of `broker` when they need none of the other commands.
  * Runs on: main. Touches: nothing.
  */
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
 
 export interface BrokerOptions {
   readonly config?: string

@@ -3,8 +3,8 @@
  * long to load as the broker itself.
  * Runs on: main. Touches: stderr.
  */
-import type { MetadataHandle } from '../broker/metadata-handle.js'
-import { runBroker } from '../broker/run-broker.js'
+import type { MetadataHandle } from '#src/broker/threads/metadata-handle.js'
+import { runBroker } from '#src/broker/run-broker.js'
 import { type BrokerOptions, overridesOf } from './plain-arguments.js'
 import { reportError } from './report-error.js'
 

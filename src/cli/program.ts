@@ -3,8 +3,8 @@
  * Runs on: main. Touches: nothing until a command is run.
  */
 import { Command } from 'commander'
-import { visible } from '../../native-free-core/text/safe-text.js'
-import { releaseVersion } from '../../native-free-core/version.js'
+import { visible } from '#core/base/text/safe-text.js'
+import { releaseVersion } from '#core/version.js'
 import type { CliEnvironment } from './environment.js'
 import { printText } from './output.js'
 import { addBench } from './program/bench.js'
@@ -30,7 +30,7 @@ import { addToken } from './program/token.js'
 import { addTop } from './program/top.js'
 import { addTopic } from './program/topic.js'
 import { addTransaction } from './program/transaction.js'
-import { wantsColour } from './terminal/colours.js'
+import { wantsColour } from '#src/terminal/colours.js'
 import { writeError } from './write-error.js'
 
 export function buildProgram(environment: CliEnvironment): Command {

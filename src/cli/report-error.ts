@@ -2,9 +2,9 @@
  * Tells why a command failed, in the form that was asked for.
  * Runs on: main. Touches: stderr.
  */
-import type { ErrorName } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { jsonText, visible } from '../../native-free-core/text/safe-text.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { jsonText, visible } from '#core/base/text/safe-text.js'
 import { commandLineRemedyOf } from './command-line-remedies.js'
 import { ExitCode } from './exit-code.js'
 import { writeError } from './write-error.js'

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: stderr.
  */
 import { type Command, CommanderError } from 'commander'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CalledBy } from './called-by.js'
 import { typedFor } from './environment.js'
 import { ExitCode } from './exit-code.js'

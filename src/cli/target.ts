@@ -6,9 +6,9 @@
  * named otherwise, unless the context was named as well.
  */
 import { readFileSync } from 'node:fs'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { configText } from '../broker/config-text.js'
-import { defaultServer } from '../client/server-address.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { configText } from '#src/broker/config/config-text.js'
+import { defaultServer } from '#src/client/server-address.js'
 import { type Context, contextNamed, readContexts } from './contexts.js'
 import type { GlobalOptions } from './program/global-options.js'
 

@@ -2,8 +2,8 @@
  * What to do when a command has timed out. The error's own advice is for producers.
  * Runs on: main. Touches: nothing.
  */
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { quoted } from './command-line.js'
 
 /** By command that changes something: the command that shows whether it did. NAME is its first argument. */

@@ -2,11 +2,11 @@
  * Transactions in words, for `transaction` and `doctor`.
  * Runs on: main. Touches: nothing.
  */
-import { aliasOf } from '../../native-free-core/text/name-alias.js'
-import { spanInWords } from '../../native-free-core/text/quantities-in-words.js'
-import type { UnfinishedTransaction } from '../client/index.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import { spanInWords } from '#core/base/text/quantities-in-words.js'
+import type { UnfinishedTransaction } from '#src/client/index.js'
 import { quoted } from './command-line.js'
-import { printable } from './terminal/text-width.js'
+import { printable } from '#src/terminal/text-width.js'
 
 const mostNamed = 3
 

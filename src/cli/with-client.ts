@@ -2,10 +2,10 @@
  * Runs a command with a client, and makes its errors more helpful with what the client knows.
  * Runs on: main. Touches: the client.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { nearestOf } from '../../native-free-core/errors/nearest.js'
-import { checkTopicName } from '../../native-free-core/metadata/topic-name.js'
-import { type Client, connect, type ConnectOptions } from '../client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { nearestOf } from '#core/base/errors/nearest.js'
+import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
+import { type Client, connect, type ConnectOptions } from '#src/client/index.js'
 import { quoted } from './command-line.js'
 import type { Invocation } from './environment.js'
 import { notice } from './output.js'

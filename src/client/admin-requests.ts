@@ -2,7 +2,7 @@
  * The requests behind Admin's calls about topics and the broker. Pages load this file when they use one.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   type AlterBrokerConfigResponse,
   Api,
@@ -25,7 +25,7 @@ import {
   writeDeleteTopicRequest,
   writeDescribeBrokerConfigRequest,
   writeDescribeTopicRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { OptionNames } from './check-options.js'
 import type { Call, CallOptions, Connection } from './connection.js'
 import type { BrokerConfigChanges, NewTopic, OffsetAnswer, OffsetSpec, TopicDescription } from './admin-types.js'

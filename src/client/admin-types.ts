@@ -2,7 +2,7 @@
  * What the calls of Admin take and return.
  * Runs on: main thread of clients, browsers. Touches: nothing (types only).
  */
-import type { PartitionDetail } from '../../native-free-core/protocol/codecs.generated.js'
+import type { PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
 import type { TimeAgo } from './start-point.js'
 import type { TopicConfigs } from './topic-configs.js'
 

@@ -8,7 +8,7 @@ import type {
   BrokerInfo,
   GroupInfo,
   TopicInfo,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { AdminRequests } from './admin-requests.js'
 import type { BrokerConfigChanges, NewTopic, OffsetAnswer, OffsetSpec, TopicDescription } from './admin-types.js'
 import type { CallOptions, Connection } from './connection.js'
@@ -24,7 +24,7 @@ import { inspect, type InspectArguments, inspectAs } from './inspect.js'
 import { loadPart } from './load-part.js'
 import { loadProcessing } from './load-processing.js'
 import { loadTransactions } from './load-transactions.js'
-import type { TransactionList, UnfinishedTransaction } from '../../native-free-core/transaction/transaction-list.js'
+import type { TransactionList, UnfinishedTransaction } from '#core/coordinators/transaction/transaction-list.js'
 import type { GroupAdmin } from './processing/group-admin.js'
 import type { StartPoint } from './start-point.js'
 import type { TopicConfigs } from './topic-configs.js'

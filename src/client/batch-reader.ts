@@ -5,14 +5,9 @@
  * A record that can't be read is stepped over alone if the lengths of the others lead to the end of the batch. If they
  * don't, no later record can be trusted, and the rest of the batch is stepped over.
  */
-import type { DeliveredBatch } from '../../native-free-core/client/subscription.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import {
-  type Decompress,
-  maxRecordHeaders,
-  RecordBatchView,
-  RecordReader,
-} from '../../native-free-core/log/record-batch.js'
+import type { DeliveredBatch } from '#core/client/subscription.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type Decompress, maxRecordHeaders, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 
 /** The records that failed: those with offsets from `offset` to `lastOffset`. */
 export interface FailedAt {

@@ -3,22 +3,22 @@
  * frame; hands answers back to the core's partition producers.
  * Runs on: main thread of clients, browsers. Touches: the connection, a timer, partition producers.
  */
-import type { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import type { ResponseHandler } from '../../native-free-core/client/client-session.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ResponseHandler } from '#core/client/client-session.js'
 import {
   noIdentity,
   PartitionProducer,
   type PartitionProducerOptions,
   type ProducerIdentity,
-} from '../../native-free-core/client/partition-producer.js'
-import { BuilderPool, type ProduceBatch } from '../../native-free-core/client/produce-batch.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+} from '#core/client/partition-producer.js'
+import { BuilderPool, type ProduceBatch } from '#core/client/produce-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type InitProducerIdResponse,
   readInitProducerIdResponse,
   readProduceResponse,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { Call, Connection } from './connection.js'
 
 export interface SenderOptions {

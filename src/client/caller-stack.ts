@@ -3,7 +3,7 @@
  * after an await, so the stack is taken there: nothing is captured unless something fails.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Of V8, and of newer browsers. */
 const { captureStackTrace } = Error as { captureStackTrace?: (error: object, above: unknown) => void }

@@ -3,8 +3,8 @@
  * records. Each gets one warning, or an error with `strict`.
  * Runs on: main thread of clients, browsers. Touches: the hints, set once; the names warned of; the console.
  */
-import { nearestOf } from '../../native-free-core/errors/nearest.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { nearestOf } from '#core/base/errors/nearest.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Every option of `Options`: the compiler finds one that is missing. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, 1>>

@@ -2,7 +2,7 @@
  * The way in: connects to a broker and makes producers, consumers and admins that share the connection.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Admin } from './admin.js'
 import { addAsyncDispose } from './async-dispose.js'
 import { withCallerStack } from './caller-stack.js'

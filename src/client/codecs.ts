@@ -3,7 +3,7 @@
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { checkOptions } from './check-options.js'
-import { readInt64, writeInt64 } from '../../native-free-core/bytes/int64.js'
+import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
 
 /** Converts a `T` to bytes and back. Both functions throw for what they refuse. */
 export interface Codec<T> {

@@ -2,9 +2,9 @@
  * Packs and unpacks record batches with what the platform brings.
  * Runs on: main thread of clients, browsers. Touches: the bytes it is given.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type CodecName, codecNames, type Decompress } from '../../native-free-core/log/record-batch.js'
-import type { Compress } from '../../native-free-core/log/record-batch-builder.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type CodecName, codecNames, type Decompress } from '#core/storage/log/record-batch.js'
+import type { Compress } from '#core/storage/log/record-batch-builder.js'
 import type { Packer, Platform } from './platform/platform.js'
 
 /** Throws UNSUPPORTED_COMPRESSION_TYPE naming the codec and what to install. */

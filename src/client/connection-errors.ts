@@ -2,7 +2,7 @@
  * What failed connections mean, in words that say what to do.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Platform } from './platform/platform.js'
 import type { ServerAddress } from './server-address.js'
 

@@ -6,20 +6,20 @@
  * Frames: what is written in one turn goes out as one frame. The session's buffer is free again when `send` returns:
  * every platform's socket promises that.
  */
-import { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { backoffMs, retryBackoff } from '../../native-free-core/client/backoff.js'
-import { ClientSession, type ResponseHandler } from '../../native-free-core/client/client-session.js'
-import type { ErrorName } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Decompress } from '../../native-free-core/log/record-batch.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { backoffMs, retryBackoff } from '#core/client/backoff.js'
+import { ClientSession, type ResponseHandler } from '#core/client/client-session.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Decompress } from '#core/storage/log/record-batch.js'
 import {
   Api,
   type DeliveryPush,
   type HelloResponse,
   type SubscriptionEndPush,
   writeProduceRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import { withCallerStack } from './caller-stack.js'
 import { checkCallOptions, checkOptions } from './check-options.js'
 import type { Cluster } from './cluster/cluster.js'

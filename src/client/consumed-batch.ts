@@ -2,8 +2,8 @@
  * A record batch as a consumer gets it; records are decoded when they are asked for.
  * Runs on: main thread of clients, browsers. Touches: the bytes it is given.
  */
-import type { DeliveredBatch } from '../../native-free-core/client/subscription.js'
-import type { Decompress, RecordReader } from '../../native-free-core/log/record-batch.js'
+import type { DeliveredBatch } from '#core/client/subscription.js'
+import type { Decompress, RecordReader } from '#core/storage/log/record-batch.js'
 import { BatchReader, type OnUnreadable } from './batch-reader.js'
 import { ConsumedRecord, type RecordPlace } from './consumed-record.js'
 import type { Platform } from './platform/platform.js'

@@ -6,9 +6,9 @@
  * A record is made of numbers and a reference to its batch's bytes, which nobody writes to again: it may be kept. What
  * it keeps is the whole delivery that it came in (up to the consumer's credit), so keep `copy()` of few among many.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { readHeaders, type RecordHeader, type RecordReader } from '../../native-free-core/log/record-batch.js'
-import { VarintCursor } from '../../native-free-core/log/varint.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { readHeaders, type RecordHeader, type RecordReader } from '#core/storage/log/record-batch.js'
+import { VarintCursor } from '#core/storage/log/varint.js'
 import type { Platform } from './platform/platform.js'
 
 /** Where a record came from; all records of a batch share it. */

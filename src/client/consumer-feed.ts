@@ -11,14 +11,9 @@
  *
  * The program names the topics, or a driver adds partitions and lets go of them: a consumer group does.
  */
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import {
-  earliestOffset,
-  latestOffset,
-  outOfRangeError,
-  Subscription,
-} from '../../native-free-core/client/subscription.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { earliestOffset, latestOffset, outOfRangeError, Subscription } from '#core/client/subscription.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type DeliveryPush,
@@ -31,7 +26,7 @@ import {
   writeCreditRequest,
   writeSubscribeRequest,
   writeUnsubscribeRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { OnUnreadable } from './batch-reader.js'
 import { withCallerStack } from './caller-stack.js'
 import type { Connection, ConnectionUser } from './connection.js'

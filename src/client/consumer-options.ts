@@ -2,7 +2,7 @@
  * What a consumer is given: what to read, where to begin, and with whom to share the work. Options are checked here.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FailedAt } from './batch-reader.js'
 import { checkOptions, type OptionNames } from './check-options.js'
 import { checkStartPoint, type StartPoint } from './start-point.js'
@@ -30,7 +30,7 @@ export interface ConsumerOptions extends GroupOptions {
   readonly from?: StartPoint | undefined
   /**
    * Only records that match, which the broker finds: words (`alice apples`), or an expression such as
-   * `value.country == "DE" && value.total > 100`. docs/filters.md explains the language.
+   * `value.country == "DE" && value.total > 100`. docs/using/filters.md explains the language.
    */
   readonly filter?: string | undefined
   /** How many bytes of each partition the broker sends in advance. Default 4 MiB. */

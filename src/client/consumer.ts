@@ -2,8 +2,8 @@
  * Reads a topic: by record, by batch or through a callback; goes on exactly where it was after a lost connection.
  * Runs on: main thread of clients, browsers. Touches: its feed.
  */
-import { resumeTokenOf } from '../../native-free-core/client/resume-token.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { resumeTokenOf } from '#core/client/resume-token.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { addAsyncDispose } from './async-dispose.js'
 import type { BatchReader } from './batch-reader.js'
 import { checkCallOptions, isFirstWarning, report } from './check-options.js'

@@ -2,10 +2,10 @@
  * What the client's entries for Node.js and for browsers have in common: everything but `connect`.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-export type { Uuid } from '../../native-free-core/bytes/uuid.js'
-export type { ErrorName } from '../../native-free-core/errors/error-table.js'
-export { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-export type { CodecName, RecordHeader, RecordReader } from '../../native-free-core/log/record-batch.js'
+export type { Uuid } from '#core/base/bytes/uuid.js'
+export type { ErrorName } from '#core/base/errors/error-table.js'
+export { StreamBusError } from '#core/base/errors/streambus-error.js'
+export type { CodecName, RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
 export type {
   AlterBrokerConfigResponse,
   BrokerConfigEntry,
@@ -15,7 +15,7 @@ export type {
   PartitionInfo,
   PartitionLag,
   TopicInfo,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 export type { FailedAt } from './batch-reader.js'
 export { Admin } from './admin.js'
 export type { BrokerConfigChanges, NewTopic, OffsetAnswer, OffsetSpec, TopicDescription } from './admin-types.js'
@@ -39,7 +39,7 @@ export type {
 export type { KeyEntry, LiveMap, LiveMapOptions, PutOptions } from './key-types.js'
 export { signTicket } from './load-tickets.js'
 export type { TicketOptions } from './sign-ticket.js'
-export type { StreamRight } from '../../native-free-core/tickets/ticket-claims.js'
+export type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
 export type { Token } from './link.js'
 export type { Pem, TlsOptions } from './platform/platform.js'
 export type { ErrorDecision, RetryOptions, RunOptions } from './processing/run-options.js'
@@ -71,7 +71,7 @@ export type {
   TransactionList,
   TransactionPartition,
   UnfinishedTransaction,
-} from '../../native-free-core/transaction/transaction-list.js'
+} from '#core/coordinators/transaction/transaction-list.js'
 export { type TraceContext, traceContextOf } from './trace-context.js'
 export {
   type TopicCodecs,

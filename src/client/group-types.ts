@@ -2,7 +2,7 @@
  * What the admin takes and returns about consumer groups.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import type { PartitionLag } from '../../native-free-core/protocol/codecs.generated.js'
+import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import type { CallOptions } from './connection.js'
 import type { TopicPartition } from './consumer-options.js'
 

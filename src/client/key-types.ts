@@ -2,7 +2,7 @@
  * What the calls on a topic's keys take and return.
  * Runs on: main thread of clients, browsers. Touches: nothing (types only).
  */
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CallOptions } from './connection.js'
 
 /** The latest value of a key. */

@@ -2,7 +2,7 @@
  * Pages load parts of the client when they first use them. This explains what to do when a part is missing.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export function loadPart<Part>(importing: Promise<Part>): Promise<Part> {
   return importing.catch((cause: Error) => {

@@ -2,9 +2,9 @@
  * What a producer is given and what it tells: records, options, reports; options are checked here.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { maxBatchesInFlight } from '../../native-free-core/client/partition-producer.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type CodecName, codecNames } from '../../native-free-core/log/record-batch.js'
+import { maxBatchesInFlight } from '#core/client/partition-producer.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type CodecName, codecNames } from '#core/storage/log/record-batch.js'
 import type { SenderOptions } from './batch-sender.js'
 import { checkOptions, type OptionNames } from './check-options.js'
 import { compressWith } from './compression.js'

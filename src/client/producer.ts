@@ -5,12 +5,12 @@
  * `write` is the fast path: nothing is allocated for a record beyond what the caller made. `send` gives a promise for
  * each record.
  */
-import { backoffMs, retryBackoff } from '../../native-free-core/client/backoff.js'
-import { StickyPartitioner } from '../../native-free-core/client/partitioner.js'
-import type { ProduceBatch } from '../../native-free-core/client/produce-batch.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { HeaderBytes } from '../../native-free-core/log/record-batch-builder.js'
-import type { TopicInfo } from '../../native-free-core/protocol/codecs.generated.js'
+import { backoffMs, retryBackoff } from '#core/client/backoff.js'
+import { StickyPartitioner } from '#core/client/partitioner.js'
+import type { ProduceBatch } from '#core/client/produce-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { HeaderBytes } from '#core/storage/log/record-batch-builder.js'
+import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import { addAsyncDispose } from './async-dispose.js'
 import { BatchSender, type Identify, type Slot } from './batch-sender.js'
 import { rejectAtCaller, withCallerStack } from './caller-stack.js'

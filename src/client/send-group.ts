@@ -2,8 +2,8 @@
  * The records of one `sendBatch`: which batches they went into, and how they ended.
  * Runs on: main thread of clients, browsers. Touches: the batches.
  */
-import type { ProduceBatch } from '../../native-free-core/client/produce-batch.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import type { ProduceBatch } from '#core/client/produce-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordMetadata } from './producer-options.js'
 
 interface Place {

@@ -2,7 +2,7 @@
  * Where brokers are: HOST:PORT as people write it, and the list of them that a client tries in turn.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export const defaultServer = '127.0.0.1:9400'
 const defaultPort = 9400

@@ -2,15 +2,15 @@
  * Signs tickets on an application's server. It needs only Web Crypto, so edge functions can run it too.
  * Runs on: clients. Touches: the clock.
  */
-import { parseQuantity } from '../../native-free-core/config/quantity.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { parseQuantity } from '#core/base/config/quantity.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   maxTicketCharacters,
   maxTicketLifeMs,
   problemWithClaims,
   type StreamRight,
   ticketKeyContext,
-} from '../../native-free-core/tickets/ticket-claims.js'
+} from '#core/wire/protocol/ticket-claims.js'
 
 /** What a ticket allows. Give either `prefix` or `stream`. */
 export interface TicketOptions {
@@ -80,5 +80,5 @@ function base64url(bytes: Uint8Array): string {
 }
 
 function invalid(what: string): StreamBusError {
-  return new StreamBusError('USAGE', `can't sign the ticket: ${what}`, { remedy: 'See docs/tickets.md.' })
+  return new StreamBusError('USAGE', `can't sign the ticket: ${what}`, { remedy: 'See docs/using/tickets.md.' })
 }

@@ -2,11 +2,11 @@
  * Where a consumer begins: what people say (earliest, five minutes ago, the last ten records) made offsets.
  * Runs on: clients, browsers. Touches: the clock, for times ago; asks the broker through the function it is given.
  */
-import { lastOffsets, type OffsetLookUp, specialTimestamps } from '../../native-free-core/client/last-offsets.js'
-import { offsetsOfToken } from '../../native-free-core/client/resume-token.js'
-import { millisecondsAgo } from '../../native-free-core/client/start-text.js'
-import { earliestOffset, latestOffset } from '../../native-free-core/client/subscription.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { lastOffsets, type OffsetLookUp, specialTimestamps } from '#core/client/last-offsets.js'
+import { offsetsOfToken } from '#core/client/resume-token.js'
+import { millisecondsAgo } from '#core/client/start-text.js'
+import { earliestOffset, latestOffset } from '#core/client/subscription.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export { millisecondsAgo, type OffsetLookUp, specialTimestamps }
 

@@ -2,9 +2,9 @@
  * Keys, values and headers as callers write them, made bytes.
  * Runs on: main thread of clients, browsers. Touches: its pool.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type HeaderBytes, noHeaders } from '../../native-free-core/log/record-batch-builder.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type HeaderBytes, noHeaders } from '#core/storage/log/record-batch-builder.js'
 
 /** A string, which is sent as UTF-8, or bytes. */
 export type BytesLike = string | Uint8Array

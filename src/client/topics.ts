@@ -3,7 +3,7 @@
  * partitions may be added.
  * Runs on: main thread of clients, browsers. Touches: its map, the connection.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type ListOffsetsRequest,
@@ -15,7 +15,7 @@ import {
   type TopicInfo,
   writeListOffsetsRequest,
   writeMetadataRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { Call, CallOptions, Connection } from './connection.js'
 import { orAborted } from './waiter.js'
 import { checkStartPoint, startOffsets } from './start-point.js'

@@ -2,8 +2,8 @@
  * Topics whose keys and values have types: producers that encode, consumers that decode.
  * Runs on: main thread of clients, browsers. Touches: the producer or consumer that it wraps.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { RecordHeader } from '../../native-free-core/log/record-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { RecordHeader } from '#core/storage/log/record-batch.js'
 import { addAsyncDispose } from './async-dispose.js'
 import { checkOptions } from './check-options.js'
 import { type Codec, nullable } from './codecs.js'

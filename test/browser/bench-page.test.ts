@@ -5,8 +5,8 @@
  */
 import { expect } from 'chai'
 import type { Browser } from 'playwright-core'
-import { htmlPage } from '../../src/bench/slo/html/page.js'
-import { junitXml } from '../../src/bench/slo/junit.js'
+import { htmlPage } from '#src/tools/bench/slo/html/page.js'
+import { junitXml } from '#src/tools/bench/slo/junit.js'
 import { exampleReport, hostileReport, hostileText } from '../support/slo-reports.js'
 import { chromiumPath, launchChromium } from './chromium.js'
 

@@ -6,8 +6,8 @@
  */
 import { expect } from 'chai'
 import type { Browser } from 'playwright-core'
-import type * as Streambus from '../../src/client/index.js'
-import { runConformance } from '../../src/conformance/run-conformance.js'
+import type * as Streambus from '#src/client/index.js'
+import { runConformance } from '#src/tools/conformance/run-conformance.js'
 import { chromiumPath, launchChromium, TestSite } from './chromium.js'
 
 /** What the function that runs in the page finds there. */

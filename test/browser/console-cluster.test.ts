@@ -3,7 +3,7 @@
  * Runs on: the test process, a browser.
  */
 import { expect } from 'chai'
-import { connect } from '../../src/index.js'
+import { connect } from '#src/index.js'
 import { clusterWithout } from '../support/cluster-documents.js'
 import { TestCluster } from '../support/cluster-fixture.js'
 import { chromiumPath } from './chromium.js'

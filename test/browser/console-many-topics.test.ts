@@ -3,7 +3,7 @@
  * Runs on: the test process, a browser.
  */
 import { expect } from 'chai'
-import { consolePages } from '../../src/broker/console-pages.js'
+import { consolePages } from '#src/broker/console-pages.js'
 import { GatewayFixture } from '../support/gateway-fixture.js'
 import { chromiumPath } from './chromium.js'
 import { ConsoleRoom } from './console-room.js'

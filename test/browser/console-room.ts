@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { expect } from 'chai'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
-import { type Broker, type Client, connect, startBroker } from '../../src/index.js'
+import { type Broker, type Client, connect, startBroker } from '#src/index.js'
 import { launchChromium } from './chromium.js'
 
 export const smallBroker = { port: 0, shards: 1, journalMemoryBytes: 4 << 20, temporary: true } as const

@@ -5,7 +5,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, writeFileSync } from 'node:fs'
-import { freePort } from '../../src/bench/free-port.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { until } from '../support/cluster-fixture.js'
 
 export const nginxPath = ['/usr/sbin/nginx', '/usr/bin/nginx', '/opt/homebrew/bin/nginx'].find(existsSync)

@@ -1,5 +1,5 @@
 /**
- * The programs that docs/browser.md prints, and examples/browser, work in Chromium as a bundler builds them, without
+ * The programs that docs/using/browser.md prints, and examples/browser, work in Chromium as a bundler builds them, without
  * any configuration of the broker.
  * Runs on: the test process, a browser, a broker in the process.
  */
@@ -9,8 +9,8 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { build } from 'esbuild'
 import type { Browser, Page } from 'playwright-core'
-import { type Broker, connect, startBroker } from '../../src/index.js'
-import { freePort } from '../../src/bench/free-port.js'
+import { type Broker, connect, startBroker } from '#src/index.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { blocksOf } from '../docs/page-blocks.js'
 import { chromiumPath, launchChromium, TestSite } from './chromium.js'
 
@@ -20,7 +20,7 @@ const target = ['es2020', 'edge88', 'firefox78', 'chrome87', 'safari14']
 const vitePage = '<!doctype html><link rel="icon" href="data:,"><div id="app"></div>'
 
 describe('pages of users', () => {
-  const [reading, writing] = blocksOf('docs/browser.md', readFileSync('docs/browser.md', 'utf8'))
+  const [reading, writing] = blocksOf('docs/using/browser.md', readFileSync('docs/using/browser.md', 'utf8'))
     .filter(({ language }) => language === 'js')
     .map(({ text }) => text)
   let browser: Browser
@@ -62,7 +62,7 @@ describe('pages of users', () => {
     return page
   }
 
-  it('send and read, as docs/browser.md prints them', async () => {
+  it('send and read, as docs/using/browser.md prints them', async () => {
     const writer = await show(vitePage, writing!)
     await writer.waitForFunction("document.querySelector('button').onclick !== null")
     await writer.click('button')

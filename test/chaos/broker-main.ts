@@ -4,7 +4,7 @@
  * goes to standard error.
  * Runs on: a child process of a chaos test.
  */
-import type { BrokerOptions } from '../../src/broker/start-broker.js'
+import type { BrokerOptions } from '#src/broker/start-broker.js'
 import { loadProduct } from '../support/cached-product.js'
 
 function fail(error: unknown): void {

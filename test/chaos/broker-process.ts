@@ -4,7 +4,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import type { BrokerOptions } from '../../src/broker/start-broker.js'
+import type { BrokerOptions } from '#src/broker/start-broker.js'
 
 const mainFile = fileURLToPath(new URL('./broker-main.js', import.meta.url))
 const startLimitMs = 60_000

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { Random } from '../support/random.js'
 import { rollBack } from '../support/roll-back.js'
-import { freePort } from '../../src/bench/free-port.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { BrokerProcess } from './broker-process.js'
 import { Workload, type WorkloadFigures } from './workload.js'
 

@@ -5,14 +5,14 @@
  *
  * What must hold in each phase: the broker lives, the well-formed client is answered, its P99 stays within
  * `othersLimitMs` (`stormLimitMs` while all connect at once; `slowdownLimit` times what it was alone, where that is
- * more), and memory stays within what docs/operations.md says; at the end no handle is left and nothing acknowledged
+ * more), and memory stays within what docs/operating/operations.md says; at the end no handle is left and nothing acknowledged
  * is lost.
  */
 import { connect as connectTcp, type Socket } from 'node:net'
 import { setTimeout as pass } from 'node:timers/promises'
-import { brokerConfigOf } from '../../native-free-core/config/broker-config.js'
-import { Api } from '../../native-free-core/protocol/codecs.generated.js'
-import { connect } from '../../src/client/index.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
+import { connect } from '#src/client/index.js'
 import { framed } from '../fuzz/messages.js'
 import { RawWebSocket } from '../fuzz/raw-web-socket.js'
 import { Ledger } from '../support/ledger.js'

@@ -6,7 +6,7 @@
  */
 import { openSync, writeSync } from 'node:fs'
 import { setTimeout as pass } from 'node:timers/promises'
-import { connect, type ConsumerOptions, type RunOptions } from '../../src/client/index.js'
+import { connect, type ConsumerOptions, type RunOptions } from '#src/client/index.js'
 
 const [server, file, options] = process.argv.slice(2)
 const { run, ...consumerOptions } = JSON.parse(options!) as ConsumerOptions & { run: RunOptions }

@@ -7,7 +7,7 @@
  * The read thread keeps segments open while somebody reads them: how many depends on who reads just then, up to a bound
  * of its own. They are judged by that bound, and apart from what must stay flat.
  */
-import { maxOpenSegments } from '../../workers/read/segment-reader.js'
+import { maxOpenSegments } from '#workers/read/segment-reader.js'
 import type { OpenFile } from '../support/open-files.js'
 
 export interface Sample {

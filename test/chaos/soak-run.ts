@@ -6,7 +6,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
-import { type Client, connect } from '../../src/client/index.js'
+import { type Client, connect } from '#src/client/index.js'
 import { RawWebSocket } from '../fuzz/raw-web-socket.js'
 import { Ledger } from '../support/ledger.js'
 import { openFilesOf } from '../support/open-files.js'

@@ -9,7 +9,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
-import { type Client, connect, StreamBusError } from '../../src/client/index.js'
+import { type Client, connect, StreamBusError } from '#src/client/index.js'
 import { Ledger } from '../support/ledger.js'
 import { type ProcessFacts, processFacts } from '../support/process-facts.js'
 import { Random } from '../support/random.js'

@@ -9,7 +9,7 @@
  *   - counts of the other producer's acknowledged records rise,
  *   - records that were deleted stay deleted, and retention by size leaves at least that size.
  */
-import { type Client, type ConsumedRecord, connect, type Producer, StreamBusError } from '../../src/client/index.js'
+import { type Client, type ConsumedRecord, connect, type Producer, StreamBusError } from '#src/client/index.js'
 import type { Random } from '../support/random.js'
 
 interface TopicPlan {

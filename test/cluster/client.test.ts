@@ -5,14 +5,14 @@
 import { resolve } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
 import { expect } from 'chai'
-import { groupPartitionOf } from '../../native-free-core/coordinator/group-partition.js'
-import type { PartitionInfo } from '../../native-free-core/protocol/codecs.generated.js'
-import { runLoad } from '../../src/bench/run-load.js'
-import { type Client, connect } from '../../src/client/index.js'
-import { fetchOffsets } from '../../src/client/processing/group-calls.js'
-import { metadataCall } from '../../src/client/topics.js'
-import type { LocalBroker } from '../../src/cluster/local/local-broker.js'
-import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
+import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
+import type { PartitionInfo } from '#core/wire/protocol/codecs.generated.js'
+import { runLoad } from '#src/tools/bench/run-load.js'
+import { type Client, connect } from '#src/client/index.js'
+import { fetchOffsets } from '#src/client/processing/group-calls.js'
+import { metadataCall } from '#src/client/topics.js'
+import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 
 const partitions = 6
 

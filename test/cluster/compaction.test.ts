@@ -3,7 +3,7 @@
  * Runs on: the test process. Touches: three brokers in it.
  */
 import { expect } from 'chai'
-import { type Client, connect, type Producer } from '../../src/client/index.js'
+import { type Client, connect, type Producer } from '#src/client/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { consumeAll, KeyedHistory, type KeyedRecord, recordsOnDisk } from '../support/keyed-history.js'
 

@@ -4,7 +4,7 @@
  * Runs on: the test process, with three brokers in it.
  */
 import { expect } from 'chai'
-import { type Client, connect } from '../../src/index.js'
+import { type Client, connect } from '#src/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { askBroker } from '../support/console-client.js'
 import { byName, fetchRequest, KafkaClient, produceRequest } from '../support/kafka-client.js'

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { WebSocket } from 'ws'
-import { leadersPushOf } from '../../native-free-core/frontend/partition-leaders.js'
+import { leadersPushOf } from '#core/frontend/requests/partition-leaders.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
 import { KafkaClient } from '../support/kafka-client.js'

@@ -5,7 +5,7 @@
 import { renameSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import { type Client, connect } from '../../src/client/index.js'
+import { type Client, connect } from '#src/client/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 

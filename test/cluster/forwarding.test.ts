@@ -3,7 +3,7 @@
  * Runs on: the test process, with three brokers in it. Touches: a temporary folder, loopback.
  */
 import { expect } from 'chai'
-import { type Client, connect } from '../../src/client/index.js'
+import { type Client, connect } from '#src/client/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { JsonSocket } from '../support/json-socket.js'
 

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path'
 import { expect } from 'chai'
-import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { until } from '../support/cluster-fixture.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
 

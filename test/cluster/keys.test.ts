@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { connect } from '../../src/client/index.js'
+import { connect } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process, with three brokers in it.
  */
 import { expect } from 'chai'
-import { connect } from '../../src/client/index.js'
+import { connect } from '#src/client/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { largestLimit, largestValue, summariesIn, summaryOf } from '../support/large-records.js'
 

@@ -4,9 +4,9 @@
  */
 import { cpSync, renameSync } from 'node:fs'
 import { expect } from 'chai'
-import { brokerOfCopy } from '../../native-free-core/cluster/cluster-image.js'
-import type { BrokerOptions } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
+import type { BrokerOptions } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 

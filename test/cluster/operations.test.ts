@@ -4,8 +4,8 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import type { RecoveryList } from '../../native-free-core/cluster/management.js'
-import { type Client, connect } from '../../src/client/index.js'
+import type { RecoveryList } from '#core/cluster/status/management.js'
+import { type Client, connect } from '#src/client/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 

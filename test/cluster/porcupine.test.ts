@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { exportHistories, type Operation } from '../../src/chaos/history.js'
+import { exportHistories, type Operation } from '#src/tools/chaos/history.js'
 import { judgeHistories, withoutGo } from '../support/porcupine.js'
 
 /** Record n is sent at 10 n, and acknowledged at offset n at 10 n + 25. */

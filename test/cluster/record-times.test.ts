@@ -3,7 +3,7 @@
  * Runs on: the test process. Touches: three brokers in it.
  */
 import { expect } from 'chai'
-import { type Client, connect } from '../../src/client/index.js'
+import { type Client, connect } from '#src/client/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 
 describe('the times of records in a cluster', () => {

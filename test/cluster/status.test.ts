@@ -3,8 +3,8 @@
  * Runs on: the test process with three brokers in it.
  */
 import { expect } from 'chai'
-import { freePort } from '../../src/bench/free-port.js'
-import { addressChecks } from '../../src/cli/doctor/address-check.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { addressChecks } from '#src/cli/doctor/address-check.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 

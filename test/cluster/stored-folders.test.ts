@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { connect } from '../../src/client/index.js'
+import { connect } from '#src/client/index.js'
 import { TestCluster } from '../support/cluster-fixture.js'
 import { unpack } from '../support/stored-folder.js'
 import { root } from '../tidy/source-tree.js'

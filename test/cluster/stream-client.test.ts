@@ -4,8 +4,8 @@
  */
 import { resolve } from 'node:path'
 import { expect } from 'chai'
-import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
-import { connect, streamClient } from '../../src/index.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { connect, streamClient } from '#src/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { collect, numbers } from '../support/stream-client-tools.js'
 import { TcpProxy } from '../support/tcp-proxy.js'

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Api } from '../../native-free-core/protocol/codecs.generated.js'
-import { Poller } from '../../src/cli/top/poller.js'
-import { type Client, connect } from '../../src/index.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
+import { Poller } from '#src/cli/top/poller.js'
+import { type Client, connect } from '#src/index.js'
 import { TestCluster, until } from '../support/cluster-fixture.js'
 import { askBroker } from '../support/console-client.js'
 

@@ -3,7 +3,7 @@
  * Runs on: a worker of the doorbell test. Touches: the shared word, both doorbells.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
 
 export interface DoorbellRun {
   readonly side: 0 | 1

@@ -5,7 +5,7 @@
  * Runs on: the test process and two workers.
  */
 import { expect } from 'chai'
-import { createDoorbell } from '../../native-free-core/ring/doorbell.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import type { DoorbellRun } from './doorbell-worker.js'
 import { longFactor, runWorkers } from './worker-run.js'
 

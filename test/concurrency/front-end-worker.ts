@@ -3,16 +3,16 @@
  * Runs on: a worker of second-front-end.test.ts. Imports the core only, as a worker of the product would.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import type { Block } from '../../native-free-core/frontend/block-pool.js'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import { FrontEndMetrics } from '../../native-free-core/frontend/front-end-metrics.js'
-import type { ReadRings } from '../../native-free-core/frontend/read-proxy.js'
-import { Router } from '../../native-free-core/frontend/router.js'
-import type { ProduceOutcome } from '../../native-free-core/frontend/shard-proxy.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
-import type { ShardChannel } from '../../native-free-core/mailbox/control.js'
-import { createMetricsMemory } from '../../native-free-core/metrics/shared-metrics.js'
+import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
+import { Router } from '#core/frontend/shards/router.js'
+import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import type { ShardChannel } from '#core/threads/mailbox/control.js'
+import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 
 export interface FrontEndRun {
   readonly shards: readonly ShardChannel[]

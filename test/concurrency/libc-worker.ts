@@ -3,7 +3,7 @@
  * Runs on: a worker thread.
  */
 import { parentPort } from 'node:worker_threads'
-import { pinThread } from '../../workers/shared/pin-thread.js'
+import { pinThread } from '#workers/shared/pin-thread.js'
 
 parentPort!.postMessage('loading')
 // No machine has this core, so the thread stays where it is.

@@ -3,8 +3,8 @@
  * Runs on: a worker of the ring test. Touches: the ring, both doorbells.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
-import { RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { Random } from '../support/random.js'
 
 export interface RingRun {

@@ -13,9 +13,9 @@
  * Runs on: the test process and two workers.
  */
 import { expect } from 'chai'
-import { createDoorbell } from '../../native-free-core/ring/doorbell.js'
-import { createRing, largestBodyBytes } from '../../native-free-core/ring/ring.js'
-import { ringHeadIndex, ringTailIndex } from '../../native-free-core/ring/ring-layout.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, largestBodyBytes } from '#core/threads/ring/ring.js'
+import { ringHeadIndex, ringTailIndex } from '#core/threads/ring/ring-layout.js'
 import { seedOfRun } from '../support/random.js'
 import type { RingRun } from './ring-worker.js'
 import { longFactor, runWorkers } from './worker-run.js'

@@ -3,10 +3,10 @@
  * Runs on: a worker of the tail-read test. Touches: the journal's memory, its floor, the list of what was committed.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { JournalReader } from '../../native-free-core/journal/journal-reader.js'
-import { Journal } from '../../workers/shared/journal.js'
-import { createJournalFile } from '../../workers/shared/journal-file.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
+import { JournalReader } from '#core/storage/journal/journal-reader.js'
+import { Journal } from '#workers/shared/journal.js'
+import { createJournalFile } from '#workers/shared/journal-file.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { MemoryDisk } from '../support/memory-disk.js'
 import { Random } from '../support/random.js'
 

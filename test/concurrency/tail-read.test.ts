@@ -5,7 +5,7 @@
  * Runs on: the test process, one writing and two reading workers.
  */
 import { expect } from 'chai'
-import { journalPositionsBytes } from '../../native-free-core/journal/journal-reader.js'
+import { journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
 import { seedOfRun } from '../support/random.js'
 import type { TailReadRun } from './tail-read-worker.js'
 import { longFactor, runWorkers } from './worker-run.js'

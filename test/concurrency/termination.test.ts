@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { spawnSync } from 'node:child_process'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { TerminationLock } from '../../native-free-core/mailbox/termination-lock.js'
+import { TerminationLock } from '#core/threads/mailbox/termination-lock.js'
 
 const folder = dirname(fileURLToPath(new URL('./libc-worker.js', import.meta.url)))
 

@@ -16,7 +16,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { freePort } from '../../src/bench/free-port.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { root } from '../tidy/source-tree.js'
 
 export interface Outcome {

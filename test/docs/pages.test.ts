@@ -14,14 +14,14 @@ type Language = (typeof languages)[number]
 const needsBroker: readonly string[] = ['sh', 'console', 'js', 'ts'] satisfies Language[]
 
 /** Decision records describe their time; they don't change when commands do. */
-const pages = listFiles(['.md']).filter((path) => !/^(docs\/decisions|test\/vectors)\//.test(path))
+const pages = listFiles(['.md']).filter((path) => !/^(docs\/internals\/decisions|test\/vectors)\//.test(path))
 
 /** What a newcomer follows one after the other, in this order, on one broker: a page may not trip over another. */
 const firstHour = [
   'README.md',
   'docs/getting-started.md',
-  'docs/client.md',
-  'docs/browser.md',
+  'docs/using/client.md',
+  'docs/using/browser.md',
   'packages/streambus-client/README.md',
 ]
 const journeys = [firstHour, ...pages.filter((page) => !firstHour.includes(page)).map((page) => [page])]

@@ -7,12 +7,12 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, watch, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connect } from '../../src/client/index.js'
+import { connect } from '#src/client/index.js'
 import { FakeBroker } from '../support/fake-broker.js'
 import { readText, root } from '../tidy/source-tree.js'
 import { blocksOf } from './page-blocks.js'
 
-const page = 'docs/client.md'
+const page = 'docs/using/client.md'
 const kills = 5
 const recordsPerCustomer = 2000
 

@@ -1,16 +1,16 @@
 /**
- * docs/tickets.md from top to bottom, against the broker that it starts.
+ * docs/using/tickets.md from top to bottom, against the broker that it starts.
  * Runs on: the test process; the broker and the commands as processes of their own.
  */
 import { expect } from 'chai'
-import { freePort } from '../../src/bench/free-port.js'
-import { signTicket } from '../../src/client/index.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { signTicket } from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { readText } from '../tidy/source-tree.js'
 import { blocksOf } from './page-blocks.js'
 import { PageRoom } from './page-room.js'
 
-describe('docs/tickets.md', () => {
+describe('docs/using/tickets.md', () => {
   let room: PageRoom
   let port: number
   let blocks: string[]
@@ -20,8 +20,8 @@ describe('docs/tickets.md', () => {
   before(async () => {
     room = await PageRoom.open()
     port = await freePort()
-    const page = readText('docs/tickets.md').replaceAll('9410', String(port))
-    blocks = blocksOf('docs/tickets.md', page).map(({ text }) => text)
+    const page = readText('docs/using/tickets.md').replaceAll('9410', String(port))
+    blocks = blocksOf('docs/using/tickets.md', page).map(({ text }) => text)
     await room.run(`unset STREAMBUS_PORT STREAMBUS_DATA_FOLDER\n${blocks[0]!.trimEnd()} &\n`)
     await until('the broker is ready', async () => (await get('/health/ready').catch(() => undefined))?.ok)
   })

@@ -17,19 +17,19 @@ import { connect as connectTcp } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
-import { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { errorTable } from '#core/base/errors/error-table.js'
 import {
   readErrorBody,
   readFailurePush,
   readInitTransactionsResponse,
   writeInitTransactionsRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { MessageFlag, readFrame } from '../../native-free-core/protocol/frame.js'
-import { messageRows } from '../../native-free-core/protocol/message-table.js'
-import { connect } from '../../src/client/index.js'
-import { closeCodes } from '../../src/gateway/front-door.js'
-import { createToken } from '../../src/gateway/token-hashing.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
+import { messageRows } from '#core/wire/protocol/message-table.js'
+import { connect } from '#src/client/index.js'
+import { closeCodes } from '#src/broker/gateway/front-door.js'
+import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { Ledger } from '../support/ledger.js'
 import { processFacts } from '../support/process-facts.js'

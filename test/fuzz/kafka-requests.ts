@@ -2,7 +2,7 @@
  * Random requests of any Kafka API and version: its codec reads from a reader that makes everything up.
  * Runs on: a process of its own. Touches: nothing.
  */
-import { KafkaReader, noBytes, zeroUuid } from '../../native-free-core/kafka/kafka-wire.js'
+import { KafkaReader, noBytes, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import { batchOf } from '../support/kafka-fixture.js'
 import type { Random } from '../support/random.js'
 

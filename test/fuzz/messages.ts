@@ -6,13 +6,13 @@
  * make the run itself slow, a topic of thousands of partitions, is kept out.
  */
 import { gzipSync } from 'node:zlib'
-import { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { BatchLayout } from '../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { readCreateTopicRequest } from '../../native-free-core/protocol/codecs.generated.js'
-import { type FieldRow, messageRows, structRows } from '../../native-free-core/protocol/message-table.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { BatchLayout } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { readCreateTopicRequest } from '#core/wire/protocol/codecs.generated.js'
+import { type FieldRow, messageRows, structRows } from '#core/wire/protocol/message-table.js'
 import type { Random } from '../support/random.js'
 import { joined, mutated, mutatedText, oddNumber, oddValue } from './mutate.js'
 

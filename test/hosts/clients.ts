@@ -3,8 +3,8 @@
  * Runs on: the clients' host. Touches: topics of its own, two kcat processes.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Append } from '../../src/chaos/history.js'
-import { type Client, type ConsumedRecord, connect, StreamBusError, streamClient } from '../../src/client/index.js'
+import type { Append } from '#src/tools/chaos/history.js'
+import { type Client, type ConsumedRecord, connect, StreamBusError, streamClient } from '#src/client/index.js'
 import type { Program } from '../kafka/program.js'
 import { type HostedCluster, serverOf } from './hosted-cluster.js'
 import { startKcat } from './kcat.js'

@@ -3,8 +3,8 @@
  * Runs on: the clients' host. Touches: the network, broker processes.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { LinkFault } from '../../native-free-core/cluster/peers.js'
-import { troubleIn } from '../../src/chaos/cluster-health.js'
+import type { LinkFault } from '#core/cluster/reports/peers.js'
+import { troubleIn } from '#src/tools/chaos/cluster-health.js'
 import type { HostedCluster } from './hosted-cluster.js'
 import type { Cut, Host } from './network.js'
 import { waitFor } from './wait-for.js'

@@ -2,7 +2,7 @@
  * Compares what the clients wrote and read with what each broker holds in the end.
  * Runs on: the clients' host. Touches: connections to the brokers.
  */
-import { damageOf } from '../../src/chaos/history.js'
+import { damageOf } from '#src/tools/chaos/history.js'
 import { type Clients, idOf, partitionCount } from './clients.js'
 import type { HostedCluster } from './hosted-cluster.js'
 import { brokerIds } from './network.js'

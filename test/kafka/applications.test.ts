@@ -5,7 +5,7 @@
  */
 import { expect } from 'chai'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
-import { freePort } from '../../src/bench/free-port.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { until } from '../support/cluster-fixture.js'
 import { KafkaClient } from '../support/kafka-client.js'
 import { consumeAll } from '../support/keyed-history.js'

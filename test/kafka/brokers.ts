@@ -3,9 +3,9 @@
  * Runs on: the test process. Touches: temporary folders, free ports.
  */
 import { resolve } from 'node:path'
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
-import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
-import { type BrokerOptions, type Client, connect, startBroker } from '../../src/index.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { type BrokerOptions, type Client, connect, startBroker } from '#src/index.js'
 import { killPrograms } from './program.js'
 
 export interface KafkaBrokers {

@@ -4,9 +4,9 @@
  * Runs on: the test process, three broker processes, the programs.
  */
 import { expect } from 'chai'
-import { groupPartitionOf } from '../../native-free-core/coordinator/group-partition.js'
-import { internalTopicTable } from '../../native-free-core/metadata/internal-topics.js'
-import type { GroupDescription } from '../../src/index.js'
+import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
+import { internalTopicTable } from '#core/cluster/metadata/internal-topics.js'
+import type { GroupDescription } from '#src/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { KafkaClient } from '../support/kafka-client.js'
 import { type KafkaBrokers, threeBrokers } from './brokers.js'

@@ -4,7 +4,7 @@
  * Runs on: the test process, a broker in it, Java programs.
  */
 import { expect } from 'chai'
-import type { GroupDescription } from '../../src/index.js'
+import type { GroupDescription } from '#src/index.js'
 import { type KafkaBrokers, oneBroker } from './brokers.js'
 import { examples, withKip848 } from './examples.js'
 import { skipWithout } from './program.js'

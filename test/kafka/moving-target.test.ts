@@ -4,8 +4,8 @@
  */
 import { resolve } from 'node:path'
 import { expect } from 'chai'
-import { LocalCluster } from '../../src/cluster/local/local-cluster.js'
-import { Migration } from '../../src/migrate/migration.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { Migration } from '#src/tools/migrate/migration.js'
 import { until } from '../support/cluster-fixture.js'
 import { ForeignLog } from '../support/foreign-log.js'
 import { KafkaFixture } from '../support/kafka-fixture.js'

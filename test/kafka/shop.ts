@@ -2,7 +2,7 @@
  * The topics that the programs of examples/kafka work on, and groups of such programs.
  * Runs on: the test process. Touches: brokers, child processes.
  */
-import type { GroupDescription } from '../../src/index.js'
+import type { GroupDescription } from '#src/index.js'
 import { until } from '../support/cluster-fixture.js'
 import type { KafkaBrokers } from './brokers.js'
 import type { Example } from './examples.js'

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
 import { until } from '../support/cluster-fixture.js'
 import { KafkaClient } from '../support/kafka-client.js'
 import { batchOf } from '../support/kafka-fixture.js'

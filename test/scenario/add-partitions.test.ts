@@ -3,10 +3,10 @@
  * Runs on: the test process. Touches: a broker with a temporary folder.
  */
 import { expect } from 'chai'
-import { checkFeatureLevel, inKnownSpelling } from '../../native-free-core/metadata/feature-level.js'
-import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { checkFeatureLevel, inKnownSpelling } from '#core/cluster/metadata/feature-level.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 
 describe('adding partitions', () => {
   let broker: Broker

@@ -3,8 +3,8 @@
  * Runs on: the test process, with a broker in it.
  */
 import { expect } from 'chai'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 
 describe('a topic that gets more partitions', () => {
   let broker: Broker

@@ -9,12 +9,12 @@ import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { superblockBytes } from '../../native-free-core/journal/superblock.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { releaseVersion } from '../../native-free-core/version.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { connect } from '../../src/client/index.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { superblockBytes } from '#core/storage/journal/superblock.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { releaseVersion } from '#core/version.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { connect } from '#src/client/index.js'
 import { frontEnds } from '../support/gateway-fixture.js'
 import { type CliOptions, runCli } from '../support/run-cli.js'
 
@@ -78,7 +78,7 @@ describe('bad input', function () {
     for (const [what, yaml, expected] of table) {
       it(`${what} is told with its place`, async () => {
         writeFileSync(join(folder, 'c.yaml'), yaml)
-        await expectFailure(['broker', '--config', 'c.yaml'], [...expected, 'docs/configuration.md'], 2, {
+        await expectFailure(['broker', '--config', 'c.yaml'], [...expected, 'docs/reference/configuration.md'], 2, {
           cwd: folder,
         })
       })

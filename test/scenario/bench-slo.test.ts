@@ -7,7 +7,7 @@ import { expect } from 'chai'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { SloReport } from '../../src/bench/slo/slo-report.js'
+import type { SloReport } from '#src/tools/bench/slo/slo-report.js'
 import { runCli } from '../support/run-cli.js'
 import { elementsOf } from '../support/xml-check.js'
 

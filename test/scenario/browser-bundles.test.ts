@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { expect } from 'chai'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
 
 const program = `
   import WebSocket from 'ws'

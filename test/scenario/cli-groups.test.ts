@@ -8,8 +8,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect, type ConsumedRecord } from '../../src/client/index.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect, type ConsumedRecord } from '#src/client/index.js'
 import { type CliOptions, type CliResult, runCli } from '../support/run-cli.js'
 
 const small = { journalMemoryBytes: 8 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const

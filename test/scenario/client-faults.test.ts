@@ -15,8 +15,8 @@ import {
   type RecordMetadata,
   startBroker,
   StreamBusError,
-} from '../../src/index.js'
-import { freePort } from '../../src/bench/free-port.js'
+} from '#src/index.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
 import { type ConnectionPlan, TcpProxy } from '../support/tcp-proxy.js'

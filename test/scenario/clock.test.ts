@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { type Client, connect } from '../../src/client/index.js'
+import { type Client, connect } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { JsonSocket } from '../support/json-socket.js'
 

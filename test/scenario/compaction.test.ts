@@ -4,9 +4,9 @@
  */
 import { expect } from 'chai'
 import { readSpans } from '../../console/topic/read-spans.js'
-import { codecNames, forEachBatch } from '../../native-free-core/log/record-batch.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { codecNames, forEachBatch } from '#core/storage/log/record-batch.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { fetchRequest, KafkaClient } from '../support/kafka-client.js'
 import { consumeAll, KeyedHistory, recordsIn, recordsOnDisk } from '../support/keyed-history.js'

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { type Broker, type Client, connect, startBroker } from '../../src/index.js'
+import { type Broker, type Client, connect, startBroker } from '#src/index.js'
 
 describe('deleting records', () => {
   let folder: string

@@ -18,10 +18,10 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { type Client, connect, startBroker, StreamBusError } from '../../src/index.js'
-import type { BrokerOptions } from '../../src/broker/start-broker.js'
-import { scrub } from '../../workers/jobs/scrub.js'
-import { createDisk } from '../../workers/shared/disk.js'
+import { type Client, connect, startBroker, StreamBusError } from '#src/index.js'
+import type { BrokerOptions } from '#src/broker/start-broker.js'
+import { scrub } from '#workers/jobs/scrub.js'
+import { createDisk } from '#workers/shared/disk.js'
 import { runCli } from '../support/run-cli.js'
 
 const MiB = 2 ** 20

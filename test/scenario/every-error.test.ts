@@ -8,21 +8,21 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
-import { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import { type ErrorName, errorNameOf, errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { BatchLayout } from '../../native-free-core/log/record-batch.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { BatchLayout } from '#core/storage/log/record-batch.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 import {
   readInitProducerIdResponse,
   writeDescribeBrokerConfigRequest,
   writeHelloRequest,
   writeSubscribeRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter } from '../../native-free-core/protocol/frame.js'
-import type { MetadataHandle } from '../../src/broker/metadata-handle.js'
-import { type Broker, type BrokerOptions, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
+import type { MetadataHandle } from '#src/broker/threads/metadata-handle.js'
+import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 import { batchAround, recordsOf } from '../support/faulty-batches.js'
 import { batchOf, RawClient } from '../support/gateway-fixture.js'
 import { listFiles, readText, root } from '../tidy/source-tree.js'

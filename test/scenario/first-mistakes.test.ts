@@ -4,9 +4,9 @@
  */
 import { rejects } from 'node:assert/strict'
 import { expect } from 'chai'
-import { configFileOf } from '../../src/broker/config-file.js'
-import { startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { configFileOf } from '#src/broker/config/config-file.js'
+import { startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 import { runCli } from '../support/run-cli.js'
 
 describe('first mistakes', () => {

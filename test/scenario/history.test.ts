@@ -7,9 +7,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { GetHistoryResponse } from '../../native-free-core/protocol/codecs.generated.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import type { GetHistoryResponse } from '#core/wire/protocol/codecs.generated.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 import { askBroker } from '../support/console-client.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const

@@ -3,7 +3,7 @@
  * Runs on: the test process, with the broker's workers.
  */
 import { expect } from 'chai'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
 import { savedForms, utf16, utf32 } from '../support/saved-text.js'
 

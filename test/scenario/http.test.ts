@@ -3,10 +3,10 @@
  * Runs on: the test process, with the broker's workers.
  */
 import { expect } from 'chai'
-import { RouteFinder } from '../../native-free-core/http/route-finder.js'
-import { routeTable } from '../../native-free-core/http/route-table.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { RouteFinder } from '#core/frontend/http/route-finder.js'
+import { routeTable } from '#core/frontend/http/route-table.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { chunkedLines, HttpClient, valuesOf } from '../support/http-client.js'
 

@@ -3,9 +3,9 @@
  * Runs on: the test process, with a broker in it.
  */
 import { expect } from 'chai'
-import { InternalTopics } from '../../native-free-core/frontend/internal-topics.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { InternalTopics } from '#core/frontend/requests/internal-topics.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect } from '#src/client/index.js'
 
 const name = '__consumer_offsets'
 

@@ -3,8 +3,8 @@
  * Runs on: the test process, with a broker in it.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { type Broker, type Client, connect, startBroker } from '../../src/index.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { type Broker, type Client, connect, startBroker } from '#src/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { askBroker } from '../support/console-client.js'
 

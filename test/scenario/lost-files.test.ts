@@ -18,8 +18,8 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { BrokerOptions } from '../../src/broker/start-broker.js'
-import { type Client, connect, StreamBusError } from '../../src/client/index.js'
+import type { BrokerOptions } from '#src/broker/start-broker.js'
+import { type Client, connect, StreamBusError } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { JsonSocket } from '../support/json-socket.js'
 

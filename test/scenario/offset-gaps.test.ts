@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Client, connect, type ConsumerOptions } from '../../src/client/index.js'
+import { type Client, connect, type ConsumerOptions } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { compacted } from '../support/compaction.js'
 

@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
-import { freePort } from '../../src/bench/free-port.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { blocksOf, consoleStepsOf } from '../docs/page-blocks.js'
 
 interface Outcome {
@@ -113,8 +113,8 @@ describe('what the pages print', () => {
     expect(outputs).to.deep.equal(['created topic my-topic with 10 partitions\n', '', 'Hello, StreamBus!\n'])
   })
 
-  it('the wscat session of docs/protocol-json.md goes as printed', async () => {
-    const block = textsOf('docs/protocol-json.md', 'text').find((text) => text.includes('npx wscat'))!
+  it('the wscat session of docs/reference/protocol-json.md goes as printed', async () => {
+    const block = textsOf('docs/reference/protocol-json.md', 'text').find((text) => text.includes('npx wscat'))!
     const lines = block.split('\n').filter((line) => /^[<>] /.test(line))
     const socket = new WebSocket(`ws://${environment['STREAMBUS_SERVER']}`, 'streambus.json.v1')
     const answers = on(socket, 'message')

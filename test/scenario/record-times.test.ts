@@ -4,8 +4,8 @@
  */
 import { gzipSync } from 'node:zlib'
 import { expect } from 'chai'
-import { BatchAttribute, RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import { type Client, connect } from '../../src/client/index.js'
+import { BatchAttribute, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { type Client, connect } from '#src/client/index.js'
 import { baseTimestamp, batchAround, recordsOf } from '../support/faulty-batches.js'
 import type { KafkaClient } from '../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../support/kafka-fixture.js'

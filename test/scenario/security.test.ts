@@ -1,5 +1,5 @@
 /**
- * The door of a whole broker, as an operator meets it: the commands of docs/security.md, starts that are refused, and
+ * The door of a whole broker, as an operator meets it: the commands of docs/operating/security.md, starts that are refused, and
  * certificates and tokens that change while records flow.
  * Runs on: the test process, with brokers and commands as processes of their own.
  */
@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect as connectTls } from 'node:tls'
 import { expect } from 'chai'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { connect } from '../../src/client/index.js'
-import { createToken } from '../../src/gateway/token-hashing.js'
-import { freePort } from '../../src/bench/free-port.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { connect } from '#src/client/index.js'
+import { createToken } from '#src/broker/gateway/token-hashing.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { blocksOf } from '../docs/page-blocks.js'
 import { Authority, type Certificate } from '../support/certificates.js'
 import { frontEnds } from '../support/gateway-fixture.js'
@@ -35,7 +35,7 @@ describe('the door', function () {
     return join(folder, name)
   }
 
-  describe('set up as docs/security.md says', () => {
+  describe('set up as docs/operating/security.md says', () => {
     let broker: ChildProcess | undefined
     let log = ''
 
@@ -61,7 +61,7 @@ describe('the door', function () {
 
     it('serves those who have a token, writes down what they change, renews at SIGHUP', async () => {
       const port = await freePort()
-      const blocks = blocksOf('docs/security.md', readText('docs/security.md')).filter(
+      const blocks = blocksOf('docs/operating/security.md', readText('docs/operating/security.md')).filter(
         ({ language }) => language === 'sh',
       )
       const [server, client] = blocks.map(({ text }) => text.replaceAll('9443', String(port)))

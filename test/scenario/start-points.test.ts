@@ -6,8 +6,8 @@ import { expect } from 'chai'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect, type StartPoint } from '../../src/client/index.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect, type StartPoint } from '#src/client/index.js'
 
 const partitionCount = 3
 const recordCount = 300

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Settler } from '../../workers/shard/settler.js'
-import { Journal } from '../../workers/shared/journal.js'
+import { Settler } from '#workers/shard/settler.js'
+import { Journal } from '#workers/shared/journal.js'
 import { patch, patchGetter } from '../simulation/canaries.js'
 import { Random, seedOfRun, withSeed } from '../support/random.js'
 import { type HistoryOptions, StorageHistory } from '../simulation/storage-history.js'

@@ -8,13 +8,13 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { WebSocket } from 'ws'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import {
   type ClientMessage,
   readTunnelFrame,
   tunnelFrame,
   tunnelSubprotocol,
-} from '../../native-free-core/protocol/tunnel-frame.js'
+} from '#core/wire/protocol/tunnel-frame.js'
 import {
   type Broker,
   type Client,
@@ -24,7 +24,7 @@ import {
   startBroker,
   streamClient,
   type StreamClientOptions,
-} from '../../src/index.js'
+} from '#src/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { collect, failureOf, numbers, signers, smallBroker, writeSigners } from '../support/stream-client-tools.js'
 import { TcpProxy } from '../support/tcp-proxy.js'

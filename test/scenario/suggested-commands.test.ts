@@ -5,8 +5,8 @@
  */
 import { execFileSync } from 'node:child_process'
 import { expect } from 'chai'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { type Client, connect, type StreamBusError } from '../../src/client/index.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { type Client, connect, type StreamBusError } from '#src/client/index.js'
 import { runCli } from '../support/run-cli.js'
 
 function failureOf(work: Promise<unknown>): Promise<StreamBusError> {

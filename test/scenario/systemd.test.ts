@@ -10,8 +10,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { brokerConfigOf } from '../../native-free-core/config/broker-config.js'
-import { connect } from '../../src/client/index.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { connect } from '#src/client/index.js'
 import { DatagramSocket } from '../support/datagram-socket.js'
 import { endPtys, Pty, whyNoPty } from '../support/pty.js'
 import { readText, root } from '../tidy/source-tree.js'
@@ -280,14 +280,14 @@ describe('deploy/systemd/streambus.service', () => {
     expect(Number(valueOf('LimitNOFILE'))).to.be.greaterThan(brokerConfigOf().maxConnections)
   })
 
-  it('has the exposure that docs/operations.md quotes, and systemd understands every line', function () {
+  it('has the exposure that docs/operating/operations.md quotes, and systemd understands every line', function () {
     if (!hasAnalyze) this.skip()
     const { stdout, stderr } = spawnSync('systemd-analyze', ['security', '--offline=true', '--no-pager', unit], {
       encoding: 'utf8',
       cwd: root,
     })
     const score = /Overall exposure level for \S+: ([\d.]+)/.exec(stdout)?.[1]
-    const quoted = /exposure level of ([\d.]+)/.exec(readText('docs/operations.md'))?.[1]
+    const quoted = /exposure level of ([\d.]+)/.exec(readText('docs/operating/operations.md'))?.[1]
     expect(score, `${stdout}${stderr}`).to.equal(quoted)
     expect(Number(score)).to.be.at.most(2)
     expect(stderr).not.to.match(/streambus\.service:\d+:/)

@@ -6,9 +6,9 @@ import { expect } from 'chai'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { startBroker } from '../../src/broker/start-broker.js'
-import { DeletedFolders, isDeletedFolder } from '../../workers/shared/deleted-folders.js'
-import { createDisk } from '../../workers/shared/disk.js'
+import { startBroker } from '#src/broker/start-broker.js'
+import { DeletedFolders, isDeletedFolder } from '#workers/shared/deleted-folders.js'
+import { createDisk } from '#workers/shared/disk.js'
 
 const longest = 'n'.repeat(249)
 

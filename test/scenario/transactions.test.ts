@@ -8,10 +8,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { silentLog } from '../../src/broker/log-sink.js'
-import { type Broker, startBroker } from '../../src/broker/start-broker.js'
-import { askBroker, transactionsCheck } from '../../src/cli/doctor/broker-checks.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { silentLog } from '#src/broker/process/log-sink.js'
+import { type Broker, startBroker } from '#src/broker/start-broker.js'
+import { askBroker, transactionsCheck } from '#src/cli/doctor/broker-checks.js'
 import {
   type Client,
   connect,
@@ -19,7 +19,7 @@ import {
   type Producer,
   type ProducerRecord,
   type UnfinishedTransaction,
-} from '../../src/client/index.js'
+} from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
 import { HttpClient, valuesOf } from '../support/http-client.js'
 import { TcpProxy } from '../support/tcp-proxy.js'

@@ -3,7 +3,7 @@
  * and was not told, it looks up.
  * Runs on: the process that simulates.
  */
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
 import {
   readDeleteRecordsResponse,
   readListOffsetsResponse,
@@ -14,7 +14,7 @@ import {
   writeDeleteTopicRequest,
   writeListOffsetsRequest,
   writeMetadataRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import { checkExcuse, SimPartition, Violation } from './registry.js'
 import { type ClientOptions, SimClient } from './sim-client.js'
 

@@ -3,7 +3,7 @@
  * what a power cut can lose: a journal, and a partition's log.
  * Runs on: a process of its own.
  */
-import { installNativeCrc32c } from '../../workers/shared/native-crc32c.js'
+import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { Random, seedOfRun } from '../support/random.js'
 import { runJournalHistory } from './journal-history.js'

@@ -9,13 +9,13 @@
  * |                            | one that a lost connection may have brought late; and one that was sent       |
  * | an error                   | one that what happened to the broker, or to the topic, explains               |
  */
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
 import {
   readCommitOffsetsResponse,
   readFetchOffsetsResponse,
   writeCommitOffsetsRequest,
   writeFetchOffsetsRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import { checkExcuse, type SimPartition, Violation } from './registry.js'
 import { type ClientOptions, SimClient } from './sim-client.js'
 

@@ -3,7 +3,7 @@
  * Runs on: the test process, inline. Touches: memory only.
  */
 import { deepStrictEqual } from 'node:assert'
-import { scrub } from '../../workers/jobs/scrub.js'
+import { scrub } from '#workers/jobs/scrub.js'
 import { CompactingTopic } from '../support/compacting-topic.js'
 import { type Fault, PowerCut } from '../support/memory-disk.js'
 

@@ -3,9 +3,9 @@
  * after every end exactly where it was. Without a gap, nothing twice, nothing beyond its credit.
  * Runs on: the process that simulates.
  */
-import type { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
-import { forEachBatch } from '../../native-free-core/log/record-batch.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
 import {
   readDeliveryPush,
   readFetchResponse,
@@ -16,7 +16,7 @@ import {
   writeFetchRequest,
   writeListOffsetsRequest,
   writeSubscribeRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import { checkExcuse, isRetriable, type SimPartition, Violation } from './registry.js'
 import { apiOf, type ClientOptions, SimClient } from './sim-client.js'
 

@@ -3,9 +3,9 @@
  * answer said must still be true after each crash; so must what a reader saw.
  * Runs on: the test process. Touches: memory only.
  */
-import { Checkpoint } from '../../workers/shard/checkpoint.js'
-import { CoordinatorHost } from '../../workers/shard/coordinator-host.js'
-import type { Partition } from '../../workers/shard/partition.js'
+import { Checkpoint } from '#workers/shard/checkpoint.js'
+import { CoordinatorHost } from '#workers/shard/coordinator-host.js'
+import type { Partition } from '#workers/shard/partition.js'
 import { CoordinatorFixture } from '../support/coordinator-fixture.js'
 import { Random } from '../support/random.js'
 import { patch, patchGetter } from './canaries.js'

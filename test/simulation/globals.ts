@@ -19,7 +19,7 @@ import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 import perfHooks from 'node:perf_hooks'
 import v8 from 'node:v8'
-import { LoopDelay } from '../../src/gateway/loop-delay.js'
+import { LoopDelay } from '#src/broker/gateway/loop-delay.js'
 import type { SimTimer, World } from './world.js'
 
 let active: World | undefined

@@ -3,15 +3,15 @@
  * time and an order of turns that a seed decides. Speaks to the shards as a front end does: through rings.
  * Runs on: the test process. Touches: the disk that it is given.
  */
-import type { Holder } from '../../native-free-core/cluster/holding.js'
-import { brokerConfigOf } from '../../native-free-core/config/broker-config.js'
-import { JournalReader, journalPositionsBytes } from '../../native-free-core/journal/journal-reader.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { createAppendCounter } from '../../native-free-core/mailbox/append-counter.js'
-import { type RingPair, type ShardSettings, shardOf } from '../../native-free-core/mailbox/control.js'
-import { createDeletionProgress } from '../../native-free-core/mailbox/deletion-progress.js'
-import { createRewriteCounter } from '../../native-free-core/mailbox/rewrite-counter.js'
-import { createBoard } from '../../native-free-core/mailbox/partition-board.js'
+import type { Holder } from '#core/cluster/placement/holding.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { JournalReader, journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { createAppendCounter } from '#core/threads/mailbox/append-counter.js'
+import { type RingPair, type ShardSettings, shardOf } from '#core/threads/mailbox/control.js'
+import { createDeletionProgress } from '#core/threads/mailbox/deletion-progress.js'
+import { createRewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
+import { createBoard } from '#core/threads/mailbox/partition-board.js'
 import {
   ColdReadReply,
   ColdReadRequest,
@@ -34,23 +34,23 @@ import {
   TakeAnswerRequest,
   segmentGone,
   segmentRewritten,
-} from '../../native-free-core/mailbox/shard-frames.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import { createMetricsMemory } from '../../native-free-core/metrics/shared-metrics.js'
-import { createDoorbell } from '../../native-free-core/ring/doorbell.js'
-import { createRing, RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
-import { ReadLoop } from '../../workers/read/read-loop.js'
-import type { MachineMakers } from '../../workers/shard/coordinators.js'
-import type { Completion } from '../../native-free-core/replica/completions.js'
-import { IncomingBatch } from '../../workers/shard/incoming-batch.js'
-import { type OpenedShard, openShard } from '../../workers/shard/open-shard.js'
-import { noRoom, Origin } from '../../workers/shard/partition.js'
-import type { Replication } from '../../workers/shard/sets/set-context.js'
-import { recoverDataFolder } from '../../workers/shared/recovery.js'
-import { SyncLoop } from '../../workers/sync/sync-loop.js'
+} from '#core/threads/mailbox/shard-frames.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
+import { ReadLoop } from '#workers/read/read-loop.js'
+import type { MachineMakers } from '#workers/shard/coordinators.js'
+import type { Completion } from '#core/storage/replica/completions.js'
+import { IncomingBatch } from '#workers/shard/incoming-batch.js'
+import { type OpenedShard, openShard } from '#workers/shard/open-shard.js'
+import { noRoom, Origin } from '#workers/shard/partition.js'
+import type { Replication } from '#workers/shard/sets/set-context.js'
+import { recoverDataFolder } from '#workers/shared/recovery.js'
+import { SyncLoop } from '#workers/sync/sync-loop.js'
 import type { MemoryDisk } from '../support/memory-disk.js'
 import type { Random } from '../support/random.js'
-import type { RouterOptions } from '../../native-free-core/frontend/router.js'
+import type { RouterOptions } from '#core/frontend/shards/router.js'
 
 const defaultRingBytes = 256 * 1024
 /** For some hundred files. The MiB of a real one takes longer to allocate than the rest of such a broker. */

@@ -3,25 +3,25 @@
  * finds after each. What is judged: all that was acknowledged above the head is found, in order, whole commits only.
  * Runs on: the test process.
  */
-import { walkChain } from '../../native-free-core/journal/chain.js'
-import { commitAlignment } from '../../native-free-core/journal/commit-format.js'
+import { walkChain } from '#core/storage/journal/chain.js'
+import { commitAlignment } from '#core/storage/journal/commit-format.js'
 import {
   EntryType,
   entryBytes,
   entryHeaderBytes,
   readEntries,
   writeEntryHeader,
-} from '../../native-free-core/journal/entry-format.js'
-import { JournalReader, journalPositionsBytes } from '../../native-free-core/journal/journal-reader.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { Journal } from '../../workers/shared/journal.js'
+} from '#core/storage/journal/entry-format.js'
+import { JournalReader, journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { Journal } from '#workers/shared/journal.js'
 import {
   chainSourceOf,
   createJournalFile,
   emptyJournal,
   folderOf,
   loadSuperblock,
-} from '../../workers/shared/journal-file.js'
+} from '#workers/shared/journal-file.js'
 import { MemoryDisk, type MemoryDiskOptions, PowerCut } from '../support/memory-disk.js'
 import type { Random } from '../support/random.js'
 

@@ -2,14 +2,14 @@
  * Reads every partition from its start to its end and holds it against the model. Comes when all is quiet.
  * Runs on: the process that simulates.
  */
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 import {
   readFetchResponse,
   readListOffsetsResponse,
   writeFetchRequest,
   writeListOffsetsRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import { batchesOf, type FoundBatch } from './partition-model.js'
 import type { SimPartition } from './registry.js'
 import { type ClientOptions, SimClient } from './sim-client.js'

@@ -5,9 +5,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ProducerState } from '../../native-free-core/log/producer-state.js'
-import { forEachBatch } from '../../native-free-core/log/record-batch.js'
-import { SegmentedLog } from '../../workers/shared/segmented-log/segmented-log.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
+import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { damagesOn, logFolder, makeBatch, newLog, readAll, smallConfig } from '../support/log-fixture.js'
 import { MemoryDisk } from '../support/memory-disk.js'
 import { Random } from '../support/random.js'

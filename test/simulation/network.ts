@@ -4,7 +4,7 @@
  * Runs on: the process that simulates. Touches: its world.
  */
 import type { Random } from '../support/random.js'
-import type { Socket, SocketHandler, Transport, TransportOptions } from '../../src/gateway/transport.js'
+import type { Socket, SocketHandler, Transport, TransportOptions } from '#src/broker/gateway/transport.js'
 import type { SimProcess, World } from './world.js'
 
 export interface ClientHandler {

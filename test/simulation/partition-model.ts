@@ -9,7 +9,7 @@
  * | acknowledged without being synced       | as acknowledged; after a power cut the last ones may be gone |
  * | any                                     | in the order sent by its producer, offsets dense             |
  */
-import { BatchLayout, forEachBatch } from '../../native-free-core/log/record-batch.js'
+import { BatchLayout, forEachBatch } from '#core/storage/log/record-batch.js'
 
 export interface SentBatch {
   /** In the order of sending, from 0. */

@@ -3,14 +3,14 @@
  * and sequence until they are acknowledged; plain ones, sent once; and now and then one that was acknowledged already.
  * Runs on: the process that simulates.
  */
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import {
   readInitProducerIdResponse,
   readProduceResponse,
   writeInitProducerIdRequest,
   writeProduceRequest,
-} from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { SentBatch } from './partition-model.js'
 import { checkExcuse, isRetriable, type SimPartition, Violation } from './registry.js'
 import { type Answer, type ClientOptions, SimClient } from './sim-client.js'

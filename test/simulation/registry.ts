@@ -14,9 +14,9 @@
  * |                                | but what was old by its own time stamp                                     |
  * | an error                       | one that what happened to the broker, or to the topic, explains            |
  */
-import { errorNameOf, errorTable } from '../../native-free-core/errors/error-table.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { BatchLayout } from '../../native-free-core/log/record-batch.js'
+import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { BatchLayout } from '#core/storage/log/record-batch.js'
 import { BelievedClock } from './believed-clock.js'
 import { batchesOf, type FoundBatch, PartitionModel, type SentBatch } from './partition-model.js'
 

@@ -2,7 +2,7 @@
  * The command line of a simulation whose histories are asynchronous: plays seeds, or searches for each canary.
  * Runs on: a process of its own.
  */
-import { installNativeCrc32c } from '../../workers/shared/native-crc32c.js'
+import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../support/random.js'
 

@@ -8,7 +8,7 @@
  */
 import { EventEmitter } from 'node:events'
 import type { WorkerOptions } from 'node:worker_threads'
-import { type BrokerConfig, brokerConfigOf } from '../../native-free-core/config/broker-config.js'
+import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-config.js'
 import type {
   FromRead,
   FromShard,
@@ -19,26 +19,26 @@ import type {
   ToRead,
   ToShard,
   ToSync,
-} from '../../native-free-core/mailbox/control.js'
-import { encodeChanges } from '../../native-free-core/metadata/metadata-change.js'
-import { encodeCommand } from '../../native-free-core/metadata/metadata-command.js'
-import type { FromMetadata, ToMetadata } from '../../native-free-core/metadata/metadata-control.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import { MetadataState } from '../../native-free-core/metadata/metadata-state.js'
-import { createDoorbell } from '../../native-free-core/ring/doorbell.js'
+} from '#core/threads/mailbox/control.js'
+import { encodeChanges } from '#core/cluster/metadata/metadata-change.js'
+import { encodeCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { FromMetadata, ToMetadata } from '#core/cluster/metadata/metadata-control.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
 // A broker loads it when it needs it; in a simulation nothing can be loaded, only be there already.
-import '../../src/gateway/gateway.js'
-import type { Broker } from '../../src/broker/start-broker.js'
-import { startLoaded } from '../../src/broker/start-broker.js'
-import type { LoadedConfig } from '../../src/broker/config-layers.js'
-import { type Log } from '../../src/broker/log-sink.js'
-import type { Seams, WorkerThread } from '../../src/broker/surroundings.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { ReadThread } from '../../workers/read/read-thread.js'
-import { ShardThread } from '../../workers/shard/shard-thread.js'
-import type { Disk } from '../../workers/shared/disk.js'
-import type { ThreadPort } from '../../workers/shared/thread-port.js'
-import { SyncThread } from '../../workers/sync/sync-thread.js'
+import '#src/broker/gateway/gateway.js'
+import type { Broker } from '#src/broker/start-broker.js'
+import { startLoaded } from '#src/broker/start-broker.js'
+import type { LoadedConfig } from '#src/broker/config/config-layers.js'
+import { type Log } from '#src/broker/process/log-sink.js'
+import type { Seams, WorkerThread } from '#src/broker/surroundings.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { ReadThread } from '#workers/read/read-thread.js'
+import { ShardThread } from '#workers/shard/shard-thread.js'
+import type { Disk } from '#workers/shared/disk.js'
+import type { ThreadPort } from '#workers/shared/thread-port.js'
+import { SyncThread } from '#workers/sync/sync-thread.js'
 import type { Network } from './network.js'
 import type { SimProcess, SimThread, World } from './world.js'
 

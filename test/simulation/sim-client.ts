@@ -3,11 +3,11 @@
  * Runs on: the process that simulates. Touches: its world's network.
  * They speak the protocol frame by frame, not through `src/client`: they also do what a good client does not.
  */
-import { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { type ErrorBody, readErrorBody, writeHelloRequest } from '../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter, MessageFlag, readFrame } from '../../native-free-core/protocol/frame.js'
-import { messageRows } from '../../native-free-core/protocol/message-table.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { type ErrorBody, readErrorBody, writeHelloRequest } from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
+import { messageRows } from '#core/wire/protocol/message-table.js'
 import type { Random } from '../support/random.js'
 import type { Connection, Network } from './network.js'
 import type { Excuses, Registry } from './registry.js'

@@ -2,7 +2,7 @@
  * Histories of replica sets: several brokers' storage with real raft, in one thread.
  * Runs on: a process of its own.
  */
-import { installNativeCrc32c } from '../../workers/shared/native-crc32c.js'
+import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../support/random.js'
 import { clockCanaries } from './sets/clock-canaries.js'

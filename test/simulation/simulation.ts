@@ -6,8 +6,8 @@
  *   start -> steps with faults (crash and recover, stop and start, cut, ...) -> faults end -> everything is answered
  *   -> judged -> crash -> recover -> judged again
  */
-import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { type Fault, MemoryDisk, type MemoryDiskOptions, type Operation } from '../support/memory-disk.js'
 import { Random } from '../support/random.js'
 import { AdminClient } from './admin-client.js'

@@ -3,13 +3,13 @@
  * numbers of shards after each restart. Judged after every recovery.
  * Runs on: the test process.
  */
-import { decodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { parsePartitionMetadata } from '../../native-free-core/log/partition-metadata.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { type ImageContent, MetadataImage, type TopicImage } from '../../native-free-core/metadata/metadata-image.js'
-import { readWhole } from '../../workers/shared/segmented-log/replaced-files.js'
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { parsePartitionMetadata } from '#core/storage/log/partition-metadata.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { type ImageContent, MetadataImage, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { readWhole } from '#workers/shared/segmented-log/replaced-files.js'
 import { type Fault, MemoryDisk, type MemoryDiskOptions, type Operation, PowerCut } from '../support/memory-disk.js'
 import type { Random } from '../support/random.js'
 import { type Answer, type FetchAnswer, InlineBroker } from './inline-shard.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process. Touches: connections to brokers.
  */
 import { ok } from 'node:assert/strict'
-import { connect } from '../../src/client/index.js'
+import { connect } from '#src/client/index.js'
 import { until } from '../support/cluster-fixture.js'
 import type { Workload } from './workload.js'
 

@@ -4,7 +4,7 @@
  * Runs on: a worker thread.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { Api } from '../../native-free-core/protocol/codecs.generated.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { FakeBroker } from './fake-broker.js'
 
 interface BrokerThreadData {

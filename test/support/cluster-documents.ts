@@ -2,7 +2,7 @@
  * What ClusterStatus reports of three brokers, for those who show it.
  * Runs on: the test process.
  */
-import type { ClusterDocument } from '../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 
 const ids = [0, 1, 2]
 

@@ -5,9 +5,9 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { freePort } from '../../src/bench/free-port.js'
-import { type Broker, type BrokerOptions, startBroker } from '../../src/broker/start-broker.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
 
 export interface TestClusterOptions {
   readonly size?: number

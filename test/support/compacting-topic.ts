@@ -3,10 +3,10 @@
  * Runs on: the test process. Touches: memory only.
  */
 import { ok, strictEqual } from 'node:assert'
-import { forEachBatch } from '../../native-free-core/log/record-batch.js'
-import { type BatchOptions, RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { compact, type Compaction } from '../../workers/jobs/compaction/compact.js'
-import { Compactor } from '../../workers/shard/compaction/compactor.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
+import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { compact, type Compaction } from '#workers/jobs/compaction/compact.js'
+import { Compactor } from '#workers/shard/compaction/compactor.js'
 import type { FetchAnswer } from '../simulation/inline-shard.js'
 import { KeyedHistory, type KeyedRecord, recordsIn } from './keyed-history.js'
 import { PowerCut } from './memory-disk.js'

@@ -11,8 +11,8 @@ import {
   forEachBatch,
   RecordBatchView,
   RecordReader,
-} from '../../native-free-core/log/record-batch.js'
-import { VarintCursor } from '../../native-free-core/log/varint.js'
+} from '#core/storage/log/record-batch.js'
+import { VarintCursor } from '#core/storage/log/varint.js'
 
 export function compacted(segment: Uint8Array, isKept: (offset: number) => boolean): Uint8Array {
   const batches: Uint8Array[] = []

@@ -2,11 +2,11 @@
  * Asks a broker as the console does: any message of the protocol table, over the connection of a client.
  * Runs on: the test process.
  */
-import type { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { Api, type ApiName, codecs } from '../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../src/client/index.js'
-import type { Connection } from '../../src/client/connection.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { Api, type ApiName, codecs } from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/index.js'
+import type { Connection } from '#src/client/connection.js'
 
 type Codecs = typeof codecs
 type RequestOf<Name extends ApiName> = Codecs[Name]['request'] extends { read: (reader: ByteReader) => infer Request }

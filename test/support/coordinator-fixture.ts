@@ -2,11 +2,11 @@
  * One partition of `__consumer_offsets` with a small coordinator, its broker inline on a disk in memory.
  * Runs on: the test process. Touches: memory only.
  */
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import type { CoordinatorHost } from '../../workers/shard/coordinator-host.js'
-import type { Partition } from '../../workers/shard/partition.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { CoordinatorHost } from '#workers/shard/coordinator-host.js'
+import type { Partition } from '#workers/shard/partition.js'
 import { type Answer, type Coordinated, InlineBroker } from '../simulation/inline-shard.js'
 import { KeyValueMachine, type KeyValueRequest } from './key-value-machine.js'
 import { type Fault, MemoryDisk, type Operation } from './memory-disk.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process. Touches: the socket, through koffi, as Node.js has none of the kind.
  */
 import { createRequire } from 'node:module'
-import { socketAddress } from '../../src/broker/notify-systemd.js'
+import { socketAddress } from '#src/broker/process/notify-systemd.js'
 
 interface Libc {
   func(signature: string): (...args: unknown[]) => number

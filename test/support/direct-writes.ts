@@ -2,8 +2,8 @@
  * Whether a file system lets files be written past the page cache.
  * Runs on: the test process. Touches: one read of a file.
  */
-import { pageAlignedMemory } from '../../native-free-core/bytes/page-aligned-memory.js'
-import { RealDisk } from '../../workers/shared/disk.js'
+import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
+import { RealDisk } from '#workers/shared/disk.js'
 
 /** Of a file with at least one block. */
 export function canWriteDirectly(path: string): boolean {

@@ -3,12 +3,12 @@
  * clock that tests set forward.
  * Runs on: the test process. Touches: a timer.
  */
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
-import type { MachineEvent, MachineReply, TopicView } from '../../native-free-core/coordinator/machine.js'
-import { brokerConfigOf } from '../../native-free-core/config/broker-config.js'
-import { SharedRoom } from '../../native-free-core/coordinator/shared-room.js'
-import { GroupCoordinator } from '../../native-free-core/group/group-coordinator.js'
-import type { PartitionImage, TopicImage } from '../../native-free-core/metadata/metadata-image.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { MachineEvent, MachineReply, TopicView } from '#core/coordinators/common/machine.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
+import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 
 const tickMs = 5
 

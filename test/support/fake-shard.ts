@@ -18,14 +18,14 @@ import {
   ReplyType,
   requestIdAt,
   RequestType,
-} from '../../native-free-core/mailbox/shard-frames.js'
-import { floorIndex, floorUnitBytes, journalPositionsBytes } from '../../native-free-core/journal/journal-reader.js'
-import { assignBatch, batchRecordCount } from '../../native-free-core/log/record-batch.js'
-import { createBoard } from '../../native-free-core/mailbox/partition-board.js'
-import { createMetricsMemory } from '../../native-free-core/metrics/shared-metrics.js'
-import { createDoorbell, Doorbell } from '../../native-free-core/ring/doorbell.js'
-import { createRing, RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
-import { latestStable } from '../../native-free-core/transaction/committed-reads.js'
+} from '#core/threads/mailbox/shard-frames.js'
+import { floorIndex, floorUnitBytes, journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
+import { assignBatch, batchRecordCount } from '#core/storage/log/record-batch.js'
+import { createBoard } from '#core/threads/mailbox/partition-board.js'
+import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
+import { createDoorbell, Doorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
+import { latestStable } from '#core/storage/transactions/committed-reads.js'
 
 interface Extent {
   readonly baseOffset: number

@@ -3,9 +3,9 @@
  * Runs on: the test process. Touches: nothing.
  */
 import { gzipSync } from 'node:zlib'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { batchHeaderBytes, BatchLayout, type BatchProblem } from '../../native-free-core/log/record-batch.js'
-import { writeVarint64 } from '../../native-free-core/log/varint.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { batchHeaderBytes, BatchLayout, type BatchProblem } from '#core/storage/log/record-batch.js'
+import { writeVarint64 } from '#core/storage/log/varint.js'
 
 export interface FaultyBatch {
   readonly name: string

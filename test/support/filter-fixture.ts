@@ -2,13 +2,13 @@
  * Record batches, and what a filter finds in them.
  * Runs on: the test process. Touches: nothing.
  */
-import { headroomBytes } from '../../native-free-core/frontend/block-pool.js'
-import { RecordBatchView, RecordReader, validateBatch } from '../../native-free-core/log/record-batch.js'
-import { type BatchOptions, RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { BatchSearch } from '../../workers/filter/batch-search.js'
-import { compileFilter } from '../../workers/filter/compile-filter.js'
-import { FoundBatches } from '../../workers/filter/found-batches.js'
-import { UnpackedBatches } from '../../workers/filter/unpacked-batches.js'
+import { headroomBytes } from '#core/frontend/shards/block-pool.js'
+import { RecordBatchView, RecordReader, validateBatch } from '#core/storage/log/record-batch.js'
+import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { BatchSearch } from '#workers/filter/batch-search.js'
+import { compileFilter } from '#workers/filter/compile-filter.js'
+import { FoundBatches } from '#workers/filter/found-batches.js'
+import { UnpackedBatches } from '#workers/filter/unpacked-batches.js'
 
 export interface TestRecord {
   readonly key?: string | null

@@ -2,8 +2,8 @@
  * Random logs as Kafka holds them: all codecs, transactions that commit or abort, append times, and compacted gaps.
  * Runs on: the test process. Touches: nothing.
  */
-import { writeInt64 } from '../../native-free-core/bytes/int64.js'
-import * as kafka from '../../native-free-core/kafka/messages.generated.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
 import {
   BatchAttribute,
   BatchLayout,
@@ -11,10 +11,10 @@ import {
   forEachBatch,
   RecordBatchView,
   RecordReader,
-} from '../../native-free-core/log/record-batch.js'
-import { compressWith } from '../../src/client/compression.js'
-import { nodePlatform } from '../../src/client/platform/node-platform.js'
-import { decompress } from '../../src/migrate/records.js'
+} from '#core/storage/log/record-batch.js'
+import { compressWith } from '#src/client/compression.js'
+import { nodePlatform } from '#src/client/platform/node-platform.js'
+import { decompress } from '#src/tools/migrate/records.js'
 import { batchAround, type RawRecord, recordsOf } from './faulty-batches.js'
 import type { Random } from './random.js'
 

@@ -4,30 +4,25 @@
  * Runs on: the test process. Touches: nothing.
  */
 import { expect } from 'chai'
-import { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
 import {
   type Answered,
   type Asked,
   type KafkaMessageName,
   kafkaMessageRows,
-} from '../../native-free-core/coordinator/kafka-messages.js'
-import type {
-  MachineEvent,
-  MachineRecord,
-  MachineReply,
-  TopicView,
-} from '../../native-free-core/coordinator/machine.js'
-import { brokerConfigOf } from '../../native-free-core/config/broker-config.js'
-import { SharedRoom } from '../../native-free-core/coordinator/shared-room.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { GroupCoordinator } from '../../native-free-core/group/group-coordinator.js'
-import { encodeSubscription } from '../../native-free-core/kafka/consumer-protocol.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import type { PartitionImage, TopicImage } from '../../native-free-core/metadata/metadata-image.js'
-import { Api, codecs, type JoinGroupRequest } from '../../native-free-core/protocol/codecs.generated.js'
+} from '#core/coordinators/common/kafka-messages.js'
+import type { MachineEvent, MachineRecord, MachineReply, TopicView } from '#core/coordinators/common/machine.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
+import { encodeSubscription } from '#core/wire/kafka/consumer-protocol.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { Api, codecs, type JoinGroupRequest } from '#core/wire/protocol/codecs.generated.js'
 
 export type GroupApi =
   | 'JoinGroup'

@@ -5,10 +5,10 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
-import { KafkaReader, KafkaWriter, zeroUuid } from '../../native-free-core/kafka/kafka-wire.js'
-import * as kafka from '../../native-free-core/kafka/messages.generated.js'
-import { apiTable } from '../../workers/kafka/api-table.js'
-import { Frames } from '../../workers/kafka/frames.js'
+import { KafkaReader, KafkaWriter, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import { apiTable } from '#workers/kafka/api-table.js'
+import { Frames } from '#workers/kafka/frames.js'
 
 type Codecs = typeof kafka
 export type ApiName = {

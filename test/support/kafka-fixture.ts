@@ -3,9 +3,9 @@
  * Runs on: the test's main thread. Touches: a temporary folder, free ports.
  */
 import type { ConnectionOptions } from 'node:tls'
-import { type BatchOptions, RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { forEachBatch, RecordReader } from '../../native-free-core/log/record-batch.js'
-import { type Broker, type BrokerOptions, startBroker } from '../../src/broker/start-broker.js'
+import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { forEachBatch, RecordReader } from '#core/storage/log/record-batch.js'
+import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
 import { KafkaClient } from './kafka-client.js'
 
 export const firstTimestamp = Date.now()

@@ -9,8 +9,8 @@ import type {
   MachineReply,
   MachineRequest,
   WalkedSlice,
-} from '../../native-free-core/coordinator/machine.js'
-import { type RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
+} from '#core/coordinators/common/machine.js'
+import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 
 export interface KeyValueRequest {
   readonly put?: Readonly<Record<string, string | null>>

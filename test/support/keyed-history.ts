@@ -4,9 +4,9 @@
  */
 import { deepStrictEqual, ok } from 'node:assert'
 import { readdirSync, readFileSync } from 'node:fs'
-import { forEachBatch, RecordReader } from '../../native-free-core/log/record-batch.js'
-import type { Client, ConsumerOptions } from '../../src/client/index.js'
-import { unpack } from '../../workers/shared/unpack.js'
+import { forEachBatch, RecordReader } from '#core/storage/log/record-batch.js'
+import type { Client, ConsumerOptions } from '#src/client/index.js'
+import { unpack } from '#workers/shared/unpack.js'
 
 export interface KeyedRecord {
   readonly offset: number

@@ -2,9 +2,9 @@
  * Values that fill the largest batch.
  * Runs on: the test process. Touches: nothing.
  */
-import { largestBatchBytes } from '../../native-free-core/config/batch-limits.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import type { Client } from '../../src/client/index.js'
+import { largestBatchBytes } from '#core/base/config/batch-limits.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import type { Client } from '#src/client/index.js'
 
 export const largestLimit = { 'max.message.bytes': String(largestBatchBytes) }
 

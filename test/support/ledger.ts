@@ -4,7 +4,7 @@
  * Runs on: the process of a long run. Touches: connections to the broker.
  */
 import { setTimeout as pass } from 'node:timers/promises'
-import { type Client, connect, type Producer } from '../../src/client/index.js'
+import { type Client, connect, type Producer } from '#src/client/index.js'
 
 export interface LedgerOptions {
   readonly server: string

@@ -2,13 +2,13 @@
  * Partition logs for tests: batches with chosen offsets and times, small segments, and a model to compare with.
  * Runs on: the test process. Touches: the disk that it is given.
  */
-import { forEachBatch, RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { scrub } from '../../workers/jobs/scrub.js'
-import { SegmentReader } from '../../workers/read/segment-reader.js'
-import type { Disk } from '../../workers/shared/disk.js'
-import { SegmentedLog, type SegmentedLogConfig } from '../../workers/shared/segmented-log/segmented-log.js'
-import type { Damage } from '../../workers/shared/segmented-log/verify.js'
+import { forEachBatch, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { scrub } from '#workers/jobs/scrub.js'
+import { SegmentReader } from '#workers/read/segment-reader.js'
+import type { Disk } from '#workers/shared/disk.js'
+import { SegmentedLog, type SegmentedLogConfig } from '#workers/shared/segmented-log/segmented-log.js'
+import type { Damage } from '#workers/shared/segmented-log/verify.js'
 import { MemoryDisk } from './memory-disk.js'
 import { Random } from './random.js'
 

@@ -18,9 +18,9 @@
  * A write to the page cache is not under way on the medium by itself, so only durable writes destroy blocks.
  */
 import { constants } from 'node:os'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type Disk, type FileHandle, type OpenMode, writeInParts } from '../../workers/shared/disk.js'
-import type { WholeFileSystem } from '../../workers/shared/whole-file-system.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type Disk, type FileHandle, type OpenMode, writeInParts } from '#workers/shared/disk.js'
+import type { WholeFileSystem } from '#workers/shared/whole-file-system.js'
 import type { Random } from './random.js'
 
 export const blockBytes = 4096

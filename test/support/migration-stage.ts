@@ -3,13 +3,13 @@
  * Runs on: the test process. Touches: the brokers that it is given.
  */
 import { expect } from 'chai'
-import { exactBatches } from '../../src/migrate/exact-batches.js'
-import { alterSettings, createTopics, type Settings } from '../../src/migrate/kafka/admin.js'
-import { addressOf, KafkaCluster, type Place } from '../../src/migrate/kafka/cluster.js'
-import { committedIn } from '../../src/migrate/kafka/fetch.js'
-import { allBoundsOf, deleteRecords, produce } from '../../src/migrate/kafka/partitions.js'
-import { LogReader } from '../../src/migrate/log-reader.js'
-import { Throttle } from '../../src/migrate/throttle.js'
+import { exactBatches } from '#src/tools/migrate/exact-batches.js'
+import { alterSettings, createTopics, type Settings } from '#src/tools/migrate/kafka/admin.js'
+import { addressOf, KafkaCluster, type Place } from '#src/tools/migrate/kafka/cluster.js'
+import { committedIn } from '#src/tools/migrate/kafka/fetch.js'
+import { allBoundsOf, deleteRecords, produce } from '#src/tools/migrate/kafka/partitions.js'
+import { LogReader } from '#src/tools/migrate/log-reader.js'
+import { Throttle } from '#src/tools/migrate/throttle.js'
 import { type ForeignLog, recordsIn, type SeenRecord } from './foreign-log.js'
 import type { Random } from './random.js'
 

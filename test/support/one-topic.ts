@@ -2,8 +2,8 @@
  * One topic with one partition, its broker inline on a disk in memory: for tests that cut the power at a chosen moment.
  * Runs on: the test process. Touches: memory only.
  */
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { type Answer, type FetchAnswer, InlineBroker } from '../simulation/inline-shard.js'
 import { type Fault, MemoryDisk, type MemoryDiskOptions, type Operation } from './memory-disk.js'
 import { Random } from './random.js'

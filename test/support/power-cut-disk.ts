@@ -26,8 +26,8 @@ import {
   writeSync,
 } from 'node:fs'
 import { threadId } from 'node:worker_threads'
-import { type DirectMode, type FileHandle, type OpenMode, RealDisk } from '../../workers/shared/disk.js'
-import type { WholeFileSystem } from '../../workers/shared/whole-file-system.js'
+import { type DirectMode, type FileHandle, type OpenMode, RealDisk } from '#workers/shared/disk.js'
+import type { WholeFileSystem } from '#workers/shared/whole-file-system.js'
 
 export interface DataRecord {
   readonly kind: 'write' | 'truncate'

@@ -3,7 +3,7 @@
  * Runs on: a child process of a test.
  */
 export const load = {
-  cli: () => import('../../src/cli/main.js'),
-  startBroker: () => import('../../src/broker/start-broker.js'),
-  runBroker: () => import('../../src/broker/run-broker.js'),
+  cli: () => import('#src/cli/main.js'),
+  startBroker: () => import('#src/broker/start-broker.js'),
+  runBroker: () => import('#src/broker/run-broker.js'),
 }

@@ -2,9 +2,9 @@
  * etcd's raft for tests: compiled once a process, instances with a seeded stream of election timeouts.
  * Runs on: the test process. Touches: the module's file.
  */
-import { RaftInstance } from '../../native-free-core/metadata/raft/raft-instance.js'
-import type { FillRandom } from '../../native-free-core/metadata/raft/wasi.js'
-import { loadRaftModule } from '../../workers/shared/raft-module.js'
+import { RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
+import type { FillRandom } from '#core/cluster/metadata/raft/wasi.js'
+import { loadRaftModule } from '#workers/shared/raft-module.js'
 import { Random } from './random.js'
 
 let compiled: WebAssembly.Module | undefined

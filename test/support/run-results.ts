@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { build, encodeIntoCompressedBase64 } from 'hdr-histogram-js'
-import type { LatencyResult, Load, RunResult, TimelinePoint } from '../../src/bench/run-result.js'
+import type { LatencyResult, Load, RunResult, TimelinePoint } from '#src/tools/bench/run-result.js'
 import { Random } from './random.js'
 
 /** From 0 to 1. */

@@ -1,21 +1,21 @@
 /**
- * A small client that does what docs/writing-a-client.md says, for the program of the conformance run: it copies
+ * A small client that does what docs/reference/writing-a-client.md says, for the program of the conformance run: it copies
  * `tasks` to `results`. On demand it makes one mistake, which the run must find.
  * Runs on: the test process.
  */
 import { WebSocket } from 'ws'
-import type { ByteReader } from '../../native-free-core/bytes/byte-reader.js'
-import type { ByteWriter } from '../../native-free-core/bytes/byte-writer.js'
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import { partitionForKey } from '../../native-free-core/log/murmur2.js'
-import { RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import * as codecs from '../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter, MessageFlag, readFrame } from '../../native-free-core/protocol/frame.js'
-import { decompressWith } from '../../src/client/compression.js'
-import { nodePlatform } from '../../src/client/platform/node-platform.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
+import { decompressWith } from '#src/client/compression.js'
+import { nodePlatform } from '#src/client/platform/node-platform.js'
 
 const { Api } = codecs
 const decompress = decompressWith(nodePlatform)

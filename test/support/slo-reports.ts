@@ -2,11 +2,11 @@
  * Reports to look at and to check: one as it should be, and one whose every text is hostile.
  * Runs on: the test process.
  */
-import type { RunResult } from '../../src/bench/run-result.js'
-import { judge, slownessOf } from '../../src/bench/slo/load-objectives.js'
-import type { Profile } from '../../src/bench/slo/profile.js'
-import { parseProfile } from '../../src/bench/slo/profile-file.js'
-import type { SloReport } from '../../src/bench/slo/slo-report.js'
+import type { RunResult } from '#src/tools/bench/run-result.js'
+import { judge, slownessOf } from '#src/tools/bench/slo/load-objectives.js'
+import type { Profile } from '#src/tools/bench/slo/profile.js'
+import { parseProfile } from '#src/tools/bench/slo/profile-file.js'
+import type { SloReport } from '#src/tools/bench/slo/slo-report.js'
 import { latencyResult, plainLoad, runResult } from './run-results.js'
 
 const profileText = `

@@ -3,7 +3,7 @@
  * known, and small enough for one machine to offer many times of it.
  * Runs on: every worker of a broker that is given it as diskModule.
  */
-import { type DirectMode, type Disk, type FileHandle, type OpenMode, RealDisk } from '../../workers/shared/disk.js'
+import { type DirectMode, type Disk, type FileHandle, type OpenMode, RealDisk } from '#workers/shared/disk.js'
 
 const bytesPerSecond = Number(process.env['STREAMBUS_TEST_BYTES_PER_SECOND'] ?? Number.POSITIVE_INFINITY)
 const word = new Int32Array(new SharedArrayBuffer(4))

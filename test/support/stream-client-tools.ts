@@ -3,8 +3,8 @@
  * Runs on: the test process. Touches: the given file.
  */
 import { writeFileSync } from 'node:fs'
-import { ticketKeyOf } from '../../src/client/sign-ticket.js'
-import { createToken } from '../../src/gateway/token-hashing.js'
+import { ticketKeyOf } from '#src/client/sign-ticket.js'
+import { createToken } from '#src/broker/gateway/token-hashing.js'
 
 export const smallBroker = { port: 0, shards: 1, journalMemoryBytes: 4 << 20 }
 export const signers = { app: createToken(), other: createToken() }

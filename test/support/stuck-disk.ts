@@ -3,7 +3,7 @@
  * Runs on: every worker of a broker that is given it as diskModule.
  */
 import { existsSync } from 'node:fs'
-import { createDisk as createRealDisk, type Disk } from '../../workers/shared/disk.js'
+import { createDisk as createRealDisk, type Disk } from '#workers/shared/disk.js'
 
 const path = process.env['STREAMBUS_TEST_STUCK'] ?? ''
 const word = new Int32Array(new SharedArrayBuffer(4))

@@ -3,7 +3,7 @@
  * commander and cli-progress write; any other is an error, so that nothing is overlooked.
  * Runs on: the test process.
  */
-import { widthOf } from '../../src/cli/terminal/text-width.js'
+import { widthOf } from '#src/terminal/text-width.js'
 
 const graphemes = new Intl.Segmenter()
 const sequence = new RegExp(`${'\\x1b'}(?:\\[([?0-9;]*)([@-~])|([78=>]))`, 'y')

@@ -4,8 +4,8 @@
  * Runs on: the test process. Touches: nothing.
  */
 import { gzipSync } from 'node:zlib'
-import { batchHeaderBytes, BatchLayout } from '../../native-free-core/log/record-batch.js'
-import { nodePacker } from '../../src/client/platform/node-packers.js'
+import { batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'
+import { nodePacker } from '#src/client/platform/node-packers.js'
 import { batchAround, faultyPlainBatches, type RawRecord, recordsOf } from './faulty-batches.js'
 
 interface Named {

@@ -9,6 +9,7 @@ import { exists, listFiles, readText, resolveFrom } from './source-tree.js'
 const relativeFilePattern = /['"`]((?:\.{1,2}\/)[^'"`\s$]+?)\.(?:js|tsx?)['"`]/g
 const rootedFilePattern =
   /['"`]((?:native-free-core|workers|src|console|test|bench|examples)\/[^'"`\s$]+?)\.(?:js|tsx?)['"`]/g
+const subpathPattern = /'#(core|src|workers)(\/[^'\s]+)\.js'/g
 /** What an npm script runs. */
 const builtFilePattern = /\bbuild\/((?:test|bench|examples)\/[^'"`\s$]+?)\.js\b/g
 
@@ -18,7 +19,10 @@ function namedSources(path: string): string[] {
   const near = [...text.matchAll(relativeFilePattern)].map(([, name]) => resolveFrom(path, name!))
   const rootedNames = [...text.matchAll(rootedFilePattern), ...text.matchAll(builtFilePattern)]
   const rooted = rootedNames.map(([, name]) => name!)
-  return [...near, ...rooted].flatMap((name) => [`${name}.ts`, `${name}.tsx`]).filter(exists)
+  const subpaths = [...text.matchAll(subpathPattern)].map(
+    ([, top, rest]) => top!.replace('core', 'native-free-core') + rest,
+  )
+  return [...near, ...rooted, ...subpaths].flatMap((name) => [`${name}.ts`, `${name}.tsx`]).filter(exists)
 }
 
 function reachedFrom(starts: readonly string[]): Set<string> {

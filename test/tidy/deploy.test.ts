@@ -5,9 +5,9 @@
  */
 import { expect } from 'chai'
 import { parse } from 'yaml'
-import { brokerConfigOf, brokerConfigRows } from '../../native-free-core/config/broker-config.js'
-import { type MetricRow, metricRows } from '../../native-free-core/metrics/metric-table.js'
-import { environmentNameOf } from '../../src/broker/config-variables.js'
+import { brokerConfigOf, brokerConfigRows } from '#core/base/config/broker-config.js'
+import { type MetricRow, metricRows } from '#core/threads/metrics/metric-table.js'
+import { environmentNameOf } from '#src/broker/config/config-variables.js'
 import { readText } from './source-tree.js'
 
 interface Rule {

@@ -6,9 +6,10 @@ import { expect } from 'chai'
 import { differencesAsMarkdown } from '../kafka/comparison/differences.js'
 import { readText } from './source-tree.js'
 
-describe('docs/kafka.md', () => {
+describe('docs/kafka/compatibility.md', () => {
   it('prints the differences from Kafka as test/kafka/comparison/differences.ts has them', () => {
-    const [, table] = /^## Differences from Kafka\n.*?^(\|.*?\n)\n/ms.exec(readText('docs/kafka.md')) ?? []
+    const [, table] =
+      /^## Differences from Kafka\n.*?^(\|.*?\n)\n/ms.exec(readText('docs/kafka/compatibility.md')) ?? []
     expect(table, `its table must be:\n${differencesAsMarkdown()}`).to.equal(differencesAsMarkdown())
   })
 })

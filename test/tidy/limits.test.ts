@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { brokerConfigRows } from '../../native-free-core/config/broker-config.js'
-import { limitTable } from '../../native-free-core/config/limit-table.js'
-import { topicConfigRows } from '../../native-free-core/config/topic-config.js'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
+import { limitTable } from '../../tools/docs/limit-table.js'
+import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { exists, readText } from './source-tree.js'
 
 describe('the table of limits', () => {

@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { brokerConfigRows } from '../../native-free-core/config/broker-config.js'
-import { topicConfigRows } from '../../native-free-core/config/topic-config.js'
-import { errorRows } from '../../native-free-core/errors/error-table.js'
-import { messageRows } from '../../native-free-core/protocol/message-table.js'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
+import { topicConfigRows } from '#core/base/config/topic-config.js'
+import { errorRows } from '#core/base/errors/error-table.js'
+import { messageRows } from '#core/wire/protocol/message-table.js'
 import { exists, readText, root } from './source-tree.js'
 
 interface DocsTool {
@@ -21,10 +21,12 @@ function expectNamed(page: string, names: readonly string[]): void {
 }
 
 describe('reference pages', () => {
-  it('name every error', () => expectNamed('docs/errors.md', Object.keys(errorRows)))
-  it('name every broker configuration key', () => expectNamed('docs/configuration.md', Object.keys(brokerConfigRows)))
-  it('name every topic configuration key', () => expectNamed('docs/configuration.md', Object.keys(topicConfigRows)))
-  it('name every message', () => expectNamed('docs/protocol-messages.md', Object.keys(messageRows)))
+  it('name every error', () => expectNamed('docs/reference/errors.md', Object.keys(errorRows)))
+  it('name every broker configuration key', () =>
+    expectNamed('docs/reference/configuration.md', Object.keys(brokerConfigRows)))
+  it('name every topic configuration key', () =>
+    expectNamed('docs/reference/configuration.md', Object.keys(topicConfigRows)))
+  it('name every message', () => expectNamed('docs/reference/protocol-messages.md', Object.keys(messageRows)))
 
   it('are what npm run docs writes from the tables', async () => {
     const tool = (await import(`${root}/tools/generate-docs.mjs`)) as DocsTool

@@ -24,7 +24,7 @@ export function renderErrors({ errorRows, clientActions, clientActionRows, messa
     '',
     'This part is for authors of clients; [Writing a client](writing-a-client.md) explains it. Programs that use the',
     'StreamBus client get errors only after it has done all this. The same table as JSON:',
-    '[protocol/errors.json](protocol/errors.json).',
+    '[protocol/errors.json](../protocol/errors.json).',
     '',
     '| Action | Meaning |',
     '|---|---|',
@@ -57,8 +57,8 @@ export function renderMessages({ messageRows, structRows, scalarRows, errorsOf, 
     '# Protocol messages',
     '',
     `This page lists every message of protocol version ${protocolVersion}. [protocol.md](protocol.md) explains frames,`,
-    'flags and the order of messages. The same tables as JSON are in [protocol/messages.json](protocol/messages.json),',
-    'and [protocol/frames.json](protocol/frames.json) has an example of each message, as bytes and as fields.',
+    'flags and the order of messages. The same tables as JSON are in [protocol/messages.json](../protocol/messages.json),',
+    'and [protocol/frames.json](../protocol/frames.json) has an example of each message, as bytes and as fields.',
     '',
     'The fields follow each other in the order of the table, without padding. Integers are big-endian.',
     '',
@@ -114,7 +114,8 @@ function fieldTable(fields) {
 
 export function renderMessagesJson({ messageRows, structRows, scalarRows, errorsOf, protocolVersion }) {
   return jsonFile({
-    about: 'Every message of the protocol streambus.v1. docs/protocol.md explains frames and the order of messages.',
+    about:
+      'Every message of the protocol streambus.v1. docs/reference/protocol.md explains frames and the order of messages.',
     protocolVersion,
     types: scalarRows,
     structures: structRows,
@@ -135,7 +136,8 @@ export function renderMessagesJson({ messageRows, structRows, scalarRows, errors
 export function renderErrorsJson(tables) {
   const { errorRows, clientActions, clientActionRows, closeCodeRows, messageRows, errorsOf } = tables
   return jsonFile({
-    about: 'Every error of StreamBus and what a client does about it. docs/writing-a-client.md explains the actions.',
+    about:
+      'Every error of StreamBus and what a client does about it. docs/reference/writing-a-client.md explains the actions.',
     actions: clientActions,
     errors: errorsByCode(errorRows).map(([name, row]) => {
       const { action, note = '' } = clientActionRows[name]

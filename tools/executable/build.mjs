@@ -28,7 +28,7 @@ const entryPoints = {
   'workers/peer': 'workers/peer/main.ts',
   'workers/metadata': 'workers/metadata/main.ts',
   'workers/jobs': 'workers/jobs/main.ts',
-  'workers/load': 'src/bench/thread/main.ts',
+  'workers/load': 'src/tools/bench/thread/main.ts',
 }
 
 /** Node.js finds the code by this mark in its own file. */
@@ -52,7 +52,7 @@ export async function buildExecutable(folder = join(root, 'release')) {
   delete assets[mainScript]
   put(
     'workers/raft.wasm',
-    brotliDecompressSync(readFileSync(join(root, 'native-free-core/metadata/raft/raft.wasm.br'))),
+    brotliDecompressSync(readFileSync(join(root, 'native-free-core/cluster/metadata/raft/raft.wasm.br'))),
   )
   for (const name of readdirSync(join(root, 'dist/console'))) {
     put(`console/${name}`, readFileSync(join(root, 'dist/console', name)))

@@ -1,5 +1,5 @@
 /**
- * Writes the codecs in native-free-core/kafka from Apache Kafka's definitions: records in message/, requests in api/.
+ * Writes the codecs in native-free-core/wire/kafka from Apache Kafka's definitions: records in message/, requests in api/.
  * Usage: node tools/kafka/generate-codecs.mjs [--check]   (--check only compares; exit code 1 when they differ)
  *
  * For each message: an interface, `defaultX()`, `readX(reader, version)` and `writeX(writer, version, message)`. One
@@ -321,7 +321,7 @@ function generate({ folder, about }) {
 }
 
 for (const output of outputs) {
-  const target = pathOf(`../../native-free-core/kafka/${output.file}.generated.ts`)
+  const target = pathOf(`../../native-free-core/wire/kafka/${output.file}.generated.ts`)
   if (!process.argv.includes('--check')) writeFileSync(target, generate(output))
   else if (readFileSync(target, 'utf8') !== generate(output)) {
     console.error(`${target} differs from its definitions; run: node tools/kafka/generate-codecs.mjs`)

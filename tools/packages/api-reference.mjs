@@ -1,5 +1,5 @@
 /**
- * Writes docs/api-reference.md from the packages' declarations and their comments, which typedoc reads. `--check`
+ * Writes docs/reference/api-reference.md from the packages' declarations and their comments, which typedoc reads. `--check`
  * writes nothing and fails if the page differs, or if something that programs can use has no comment.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ import { assembledDeclarations } from './assemble.mjs'
 import { packages } from './package-list.mjs'
 import { renderApi } from './render-api.mjs'
 
-const page = 'docs/api-reference.md'
+const page = 'docs/reference/api-reference.md'
 const workFolder = join(root, 'build/api')
 
 /** What tables tell on pages of their own; their members are left out here. */

@@ -45,7 +45,7 @@ export async function assembledDeclarations() {
 
 /** Comments for the members of types that are made from tables: what the table says of each row. */
 async function docsFromTables() {
-  const entryPoints = [join(root, 'native-free-core/config/broker-config.ts')]
+  const entryPoints = [join(root, 'native-free-core/base/config/broker-config.ts')]
   const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', write: false })
   const code = Buffer.from(outputFiles[0].contents).toString('base64')
   const { brokerConfigRows } = await import(`data:text/javascript;base64,${code}`)

@@ -31,7 +31,7 @@ const baseOptions = {
  */
 export function emitDeclarations(entries, rootDir = root, folder = join(root, 'build/declarations')) {
   rmSync(folder, { recursive: true, force: true })
-  const options = { ...baseOptions, declaration: true, emitDeclarationOnly: true, rootDir, outDir: folder }
+  const options = { ...optionsBelow(rootDir), declaration: true, emitDeclarationOnly: true, rootDir, outDir: folder }
   const source = ts.createProgram(
     entries.map((entry) => join(rootDir, entry)),
     options,
@@ -47,7 +47,12 @@ export function emitDeclarations(entries, rootDir = root, folder = join(root, 'b
   )
   if (diagnostics.length > 0) throw new Error(messageOf(diagnostics))
   const written = entries.map((entry) => declarationPath(folder, entry))
-  return { program: ts.createProgram(written, baseOptions), folder }
+  return { program: ts.createProgram(written, optionsBelow(folder)), folder }
+}
+
+function optionsBelow(folder) {
+  const paths = { '#core/*': [join(folder, 'native-free-core/*')], '#src/*': [join(folder, 'src/*')] }
+  return { ...baseOptions, paths }
 }
 
 function declarationPath(folder, entry) {

@@ -1,5 +1,5 @@
 // Judges histories of partitions with Porcupine: go run . FILE...
-// The exit code is 0 if all are linearizable, 1 if not, and 2 if a file can't be judged. docs/chaos.md has the format.
+// The exit code is 0 if all are linearizable, 1 if not, and 2 if a file can't be judged. docs/operating/chaos.md has the format.
 package main
 
 import (

@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib'
 
 const here = dirname(fileURLToPath(import.meta.url))
-const artifact = join(here, '../../native-free-core/metadata/raft/raft.wasm.br')
+const artifact = join(here, '../../native-free-core/cluster/metadata/raft/raft.wasm.br')
 const hashFile = artifact.replace(/\.br$/, '.sha256')
 const conformancePackages = ['.', './confchange', './quorum', './tracker', './rafttest']
 

@@ -2,8 +2,8 @@
  * Looks for records that match in one batch after another.
  * Runs on: filter worker. Touches: the bytes it is given.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { RecordBatchView } from '../../native-free-core/log/record-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { Candidate } from './candidate.js'
 import type { Filter } from './filter.js'
 import type { FoundBatches } from './found-batches.js'

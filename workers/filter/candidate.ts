@@ -3,7 +3,7 @@
  * cost.
  * Runs on: filter worker. Touches: the bytes it is given.
  */
-import { type RecordBatchView, maxRecordHeaders, RecordReader } from '../../native-free-core/log/record-batch.js'
+import { type RecordBatchView, maxRecordHeaders, RecordReader } from '#core/storage/log/record-batch.js'
 import { FilterError } from './filter.js'
 
 /** `super.next` costs more per record. */

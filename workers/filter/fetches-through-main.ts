@@ -3,8 +3,8 @@
  * where a partition is, and whether the copy here still follows its leader.
  * Runs on: filter worker. Touches: its router's fetches, main's port.
  */
-import type { Detour, Fetch } from '../../native-free-core/frontend/fetch.js'
-import type { FetchedForFilter, FetchForFilter } from '../../native-free-core/mailbox/filter-messages.js'
+import type { Detour, Fetch } from '#core/frontend/reads/fetch.js'
+import type { FetchedForFilter, FetchForFilter } from '#core/frontend/workers/filter-messages.js'
 
 export class FetchesThroughMain {
   private readonly send: (message: FetchForFilter) => void

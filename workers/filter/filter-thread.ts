@@ -2,9 +2,9 @@
  * What the filter worker's thread does: a front end whose subscribers are filters.
  * Runs on: filter worker. Touches: its rings, journals' memory (reads).
  */
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import { FrontEndMetrics } from '../../native-free-core/frontend/front-end-metrics.js'
-import { Router } from '../../native-free-core/frontend/router.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { Router } from '#core/frontend/shards/router.js'
 import {
   type FetchedForFilter,
   type FetchForFilter,
@@ -12,7 +12,7 @@ import {
   type FilterSettings,
   type FromFilter,
   type ToFilter,
-} from '../../native-free-core/mailbox/filter-messages.js'
+} from '#core/frontend/workers/filter-messages.js'
 import { BatchSearch } from './batch-search.js'
 import { compileFilter } from './compile-filter.js'
 import { FetchesThroughMain } from './fetches-through-main.js'

@@ -3,9 +3,9 @@
  * records and uncompressed. Offsets keep their gaps. A batch without records says how far the broker has looked.
  * Runs on: filter worker. Touches: its own memory, which goes to the main thread as it is.
  */
-import { writeInt64 } from '../../native-free-core/bytes/int64.js'
-import { headroomBytes } from '../../native-free-core/frontend/block-pool.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
+import { headroomBytes } from '#core/frontend/shards/block-pool.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 import {
   BatchAttribute,
   BatchLayout,
@@ -13,7 +13,7 @@ import {
   batchMagic,
   batchPrefixBytes,
   type RecordBatchView,
-} from '../../native-free-core/log/record-batch.js'
+} from '#core/storage/log/record-batch.js'
 import type { Candidate } from './candidate.js'
 
 const firstBytes = 4096

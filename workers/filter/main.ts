@@ -3,8 +3,8 @@
  * Runs on: filter worker. Touches: its port; the priority of its thread.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { FilterSettings, ToFilter } from '../../native-free-core/mailbox/filter-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FilterSettings, ToFilter } from '#core/frontend/workers/filter-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
 import { giveWay } from '../shared/give-way.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'

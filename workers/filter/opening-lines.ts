@@ -2,8 +2,8 @@
  * New filters of one principal wait while it has had more than its share of the thread for compiling them.
  * Runs on: filter worker. Touches: nothing. The gateway bounds how many a principal has, waiting or not.
  */
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import type { ToFilter } from '../../native-free-core/mailbox/filter-messages.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import type { ToFilter } from '#core/frontend/workers/filter-messages.js'
 
 /** Usual filters take a fraction of this. */
 const cheapMs = 2

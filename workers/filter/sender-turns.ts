@@ -3,7 +3,7 @@
  * for those of others.
  * Runs on: filter worker. Touches: nothing.
  */
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
 
 /** While one waits for its records, the others work. */
 const defaultTurns = 4

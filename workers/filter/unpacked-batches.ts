@@ -2,8 +2,9 @@
  * The records of batches, unpacked: once for all filters that watch a partition.
  * Runs on: filter worker. Touches: its own memory, which is bounded.
  */
-import { defaultMaxDecompressedBytes, type RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import { batchHeaderBytes } from '../../native-free-core/log/record-batch.js'
+import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
+import { type RecordBatchView } from '#core/storage/log/record-batch.js'
+import { batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import { unpack } from '../shared/unpack.js'
 
 /** What is kept, besides the newest. */

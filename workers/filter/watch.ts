@@ -6,18 +6,13 @@
  * says now and then how far it has looked. Long work is cut: the rest is fetched again in a later turn, after others
  * had theirs.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Block } from '../../native-free-core/frontend/block-pool.js'
-import { ConnectionTraffic } from '../../native-free-core/frontend/connection-traffic.js'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import type { Subscriber, Subscription, Subscriptions } from '../../native-free-core/frontend/subscriptions.js'
-import {
-  batchBaseOffset,
-  batchLastOffset,
-  batchSizeBytes,
-  RecordBatchView,
-} from '../../native-free-core/log/record-batch.js'
-import type { FromFilter, ToFilter } from '../../native-free-core/mailbox/filter-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Block } from '#core/frontend/shards/block-pool.js'
+import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import type { Subscriber, Subscription, Subscriptions } from '#core/frontend/reads/subscriptions.js'
+import { batchBaseOffset, batchLastOffset, batchSizeBytes, RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { FromFilter, ToFilter } from '#core/frontend/workers/filter-messages.js'
 import type { BatchSearch } from './batch-search.js'
 import { FilterError } from './filter.js'
 import { FoundBatches } from './found-batches.js'

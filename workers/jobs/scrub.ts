@@ -5,8 +5,8 @@
  * The shards go on meanwhile: what retention or a deletion took away is left out, and what looks damaged is looked at
  * once more, if it is still there as it was.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { parseSegmentFileName, segmentFileName } from '../../native-free-core/log/index-format.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { parseSegmentFileName, segmentFileName } from '#core/storage/log/index-format.js'
 import { isDeletedFolder } from '../shared/deleted-folders.js'
 import { type Disk, systemErrorCode } from '../shared/disk.js'
 import { isSwapping } from '../shared/segmented-log/segment-swap.js'

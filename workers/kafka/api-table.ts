@@ -4,11 +4,11 @@
  *
  * Each has all the versions that Kafka 4.3 has. Don't narrow them: old librdkafka detects features by exact versions.
  */
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import * as kafka from '../../native-free-core/kafka/messages.generated.js'
-import { hasTransactions } from '../../native-free-core/metadata/feature-level.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { type ListenerApi, listenerApi } from './api.js'
 import { alterConfigs, describeConfigs, incrementalAlterConfigs } from './apis/configs.js'
 import { electLeaders } from './apis/elections.js'
@@ -64,7 +64,8 @@ const byKey = new Map(apiTable.map((api) => [api.message.key, api]))
 /** Throws UNSUPPORTED_VERSION. */
 export function apiFor(key: number, version: number): ListenerApi {
   const api = byKey.get(key)
-  if (api === undefined) throw new StreamBusError('UNSUPPORTED_VERSION', `API ${key} is not served; see docs/kafka.md`)
+  if (api === undefined)
+    throw new StreamBusError('UNSUPPORTED_VERSION', `API ${key} is not served; see docs/kafka/compatibility.md`)
   const { name, low, high } = api.message
   if (version >= low && version <= high) return api
   if (api === apiVersions) return newerApiVersions

@@ -2,12 +2,12 @@
  * One API of Kafka's protocol, and what its handler gets.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import type { Block } from '../../native-free-core/frontend/block-pool.js'
-import type { GroupAsker } from '../../native-free-core/frontend/group-proxy.js'
-import type { BaseGuard } from '../../native-free-core/frontend/guard.js'
-import type { InternalTopics } from '../../native-free-core/frontend/internal-topics.js'
-import type { KafkaReader, KafkaWriter } from '../../native-free-core/kafka/kafka-wire.js'
-import type { MetadataImage, PartitionPlace } from '../../native-free-core/metadata/metadata-image.js'
+import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { GroupAsker } from '#core/frontend/groups/group-proxy.js'
+import type { BaseGuard } from '#core/frontend/requests/guard.js'
+import type { InternalTopics } from '#core/frontend/requests/internal-topics.js'
+import type { KafkaReader, KafkaWriter } from '#core/wire/kafka/kafka-wire.js'
+import type { MetadataImage, PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type { KafkaConnection } from './connection.js'
 import type { KafkaThread } from './kafka-thread.js'
 
@@ -24,7 +24,7 @@ export interface KafkaMessage<Request, Response> {
 
 export interface KafkaApi<Request = unknown, Response = unknown> {
   readonly message: KafkaMessage<Request, Response>
-  /** For the table in docs/kafka.md: what differs from Kafka. */
+  /** For the table in docs/kafka/compatibility.md: what differs from Kafka. */
   readonly note?: string
   /**
    * Errors belong in the response: see kafka-errors.ts. If this throws or rejects, the connection is closed. Shards are

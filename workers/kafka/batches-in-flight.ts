@@ -2,13 +2,13 @@
  * The record batches of one connection on their way to the shards. They pass the same checks as those of any client.
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
-import { errorNameOf, errorTable } from '../../native-free-core/errors/error-table.js'
-import type { Principal } from '../../native-free-core/frontend/principal.js'
-import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../../native-free-core/frontend/shard-proxy.js'
-import { errorCodeIn } from '../../native-free-core/log/batch-refusal.js'
-import { BatchLayout } from '../../native-free-core/log/record-batch.js'
-import { anySequenceAcks } from '../../native-free-core/mailbox/shard-frames.js'
-import { isTransactional } from '../../native-free-core/transaction/transactional-writes.js'
+import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import type { Principal } from '#core/frontend/auth/principal.js'
+import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '#core/frontend/shards/shard-proxy.js'
+import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
+import { BatchLayout } from '#core/storage/log/record-batch.js'
+import { anySequenceAcks } from '#core/threads/mailbox/shard-frames.js'
+import { isTransactional } from '#core/frontend/transactions/transactional-writes.js'
 import type { KafkaBroker, KafkaCaller } from './api.js'
 import { ProducerStarts, type Start } from './producer-starts.js'
 import { codeInProduce } from './transactions/codes.js'

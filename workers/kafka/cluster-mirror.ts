@@ -3,11 +3,11 @@
  * Runs on: Kafka worker. Touches: the port to main.
  */
 import { randomBytes } from 'node:crypto'
-import { type Uuid, uuidFromRandom } from '../../native-free-core/bytes/uuid.js'
-import type { KafkaAddresses } from '../../native-free-core/cluster/broker-report.js'
-import type { Leaders, SetLeader } from '../../native-free-core/cluster/leaders.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { TopicAccess } from '../../native-free-core/frontend/cluster-access.js'
+import { type Uuid, uuidFromRandom } from '#core/base/bytes/uuid.js'
+import type { KafkaAddresses } from '#core/cluster/reports/broker-report.js'
+import type { Leaders, SetLeader } from '#core/cluster/reports/leaders.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicAccess } from '#core/frontend/cluster-access.js'
 import type {
   ClusterView,
   FromKafka,
@@ -15,13 +15,13 @@ import type {
   KafkaQuestion,
   KafkaSettings,
   ToKafka,
-} from '../../native-free-core/mailbox/kafka-messages.js'
-import { decodeChanges } from '../../native-free-core/metadata/metadata-change.js'
-import type { MetadataCommand } from '../../native-free-core/metadata/metadata-command.js'
-import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import type { CommandValue } from '../../native-free-core/metadata/metadata-state.js'
-import type { QuorumProgress } from '../../native-free-core/quorum/quorum-progress.js'
-import type { SendToCoordinator } from '../../native-free-core/transaction/transaction-proxy.js'
+} from '#core/frontend/workers/kafka-messages.js'
+import { decodeChanges } from '#core/cluster/metadata/metadata-change.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
+import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
+import type { SendToCoordinator } from '#core/frontend/transactions/transaction-proxy.js'
 import type { KafkaCaller, KafkaNode } from './api.js'
 
 type News = Extract<ToKafka, { kind: 'changes' | 'image' | 'view' | 'answer' | 'refusal' }>

@@ -6,7 +6,7 @@
  * have no sequence number, so such a late commit would replace newer ones that were acknowledged.
  */
 import { createHash } from 'node:crypto'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 
 export interface CommitConnection {
   readonly principal: { readonly name: string }

@@ -3,9 +3,9 @@
  * Runs on: Kafka worker. Touches: nothing.
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { Authenticator } from '../../native-free-core/frontend/authenticator.js'
-import type { Principal } from '../../native-free-core/frontend/principal.js'
-import { type TokenEntry, type TokenHashing, TokenTable } from '../../native-free-core/frontend/token-table.js'
+import { Authenticator } from '#core/frontend/auth/authenticator.js'
+import type { Principal } from '#core/frontend/auth/principal.js'
+import { type TokenEntry, type TokenHashing, TokenTable } from '#core/frontend/auth/token-table.js'
 import { eventLoop } from '../shared/event-loop.js'
 
 const key = randomBytes(32)

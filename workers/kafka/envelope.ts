@@ -2,11 +2,11 @@
  * Reads a request from its frame, and writes the frame of a response.
  * Runs on: Kafka worker. Touches: one writer for all responses.
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { KafkaReader } from '../../native-free-core/kafka/kafka-wire.js'
-import { apiVersionsMessage } from '../../native-free-core/kafka/messages.generated.js'
-import { PartsWriter } from '../../native-free-core/kafka/parts-writer.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { KafkaReader } from '#core/wire/kafka/kafka-wire.js'
+import { apiVersionsMessage } from '#core/wire/kafka/messages.generated.js'
+import { PartsWriter } from '#core/wire/kafka/parts-writer.js'
 import type { ListenerApi } from './api.js'
 import { apiFor } from './api-table.js'
 

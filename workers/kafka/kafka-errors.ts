@@ -2,8 +2,8 @@
  * The error codes that Kafka clients receive. Ours below 1000 are Kafka's; the others never leave the listener.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { type ErrorName, errorNameOf, errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Codes that only this listener sends. */
 export const kafkaOnly = {

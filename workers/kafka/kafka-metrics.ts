@@ -2,9 +2,9 @@
  * The listener's counters, besides those of every front end.
  * Runs on: Kafka worker. Touches: its counters.
  */
-import { errorNameOf } from '../../native-free-core/errors/error-table.js'
-import { FrontEndMetrics } from '../../native-free-core/frontend/front-end-metrics.js'
-import { kafkaCloseLabels, kafkaRequestLabels } from '../../native-free-core/metrics/metric-table.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { kafkaCloseLabels, kafkaRequestLabels } from '#core/threads/metrics/metric-table.js'
 
 export type CloseReason = (typeof kafkaCloseLabels)[number]
 

@@ -3,8 +3,8 @@
  * Runs on: Kafka worker. Touches: its port.
  */
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { KafkaSettings, ToKafka } from '../../native-free-core/mailbox/kafka-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { KafkaSettings, ToKafka } from '#core/frontend/workers/kafka-messages.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { KafkaThread } from './kafka-thread.js'
 

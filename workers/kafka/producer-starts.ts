@@ -5,8 +5,8 @@
  * Kafka takes every such batch. But if one of several batches under way is refused for a passing reason, the next would
  * be stored ahead of it. So only the oldest batch that a producer has yet to get through may begin anywhere.
  */
-import { readInt64 } from '../../native-free-core/bytes/int64.js'
-import { batchHeaderBytes, BatchLayout } from '../../native-free-core/log/record-batch.js'
+import { readInt64 } from '#core/base/bytes/int64.js'
+import { batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'
 
 export interface Start {
   readonly partitionId: number

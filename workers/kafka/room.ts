@@ -3,8 +3,8 @@
  * waits for a client may never drain, so above its limit the worst connections are closed.
  * Runs on: Kafka worker. Touches: connections, a timer.
  */
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
-import type { WaitingBudget } from '../../native-free-core/frontend/shard-proxy.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import type { WaitingBudget } from '#core/frontend/shards/shard-proxy.js'
 import type { KafkaConnection } from './connection.js'
 import { LargeRequests } from './large-requests.js'
 

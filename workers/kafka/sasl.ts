@@ -3,14 +3,9 @@
  * Runs on: Kafka worker. Touches: the system's generator of random numbers.
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Principal } from '../../native-free-core/frontend/principal.js'
-import {
-  scramIterations,
-  type ScramMechanism,
-  scramMechanisms,
-  scramSalt,
-} from '../../native-free-core/kafka/scram-keys.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Principal } from '#core/frontend/auth/principal.js'
+import { scramIterations, type ScramMechanism, scramMechanisms, scramSalt } from '#core/wire/kafka/scram-keys.js'
 import type { Credentials } from './credentials.js'
 
 /** Answers one message of the client. Throws SASL_AUTHENTICATION_FAILED. */

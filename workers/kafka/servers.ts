@@ -5,10 +5,10 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import { type SecureContextOptions, Server as TlsServer } from 'node:tls'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { Newcomers } from '../../native-free-core/frontend/newcomers.js'
-import type { KafkaPorts, KafkaTls } from '../../native-free-core/mailbox/kafka-messages.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Newcomers } from '#core/frontend/connections/newcomers.js'
+import type { KafkaPorts, KafkaTls } from '#core/frontend/workers/kafka-messages.js'
 
 type ListenerName = keyof KafkaPorts
 

@@ -3,12 +3,12 @@
  * the record only if the key has none from that offset on. If the shard can't be sure, both try again.
  * Runs on: keys worker. Touches: the index, the log.
  */
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type KeyRecord, keyRecordsIn } from '../../native-free-core/keys/key-index.js'
-import { Expected, type KeyQuery } from '../../native-free-core/keys/key-query.js'
-import { errorCodeIn, problemIn } from '../../native-free-core/log/batch-refusal.js'
-import { batchError, RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type KeyRecord, keyRecordsIn } from '#core/frontend/keys/key-index.js'
+import { Expected, type KeyQuery } from '#core/frontend/keys/key-query.js'
+import { errorCodeIn, problemIn } from '#core/storage/log/batch-refusal.js'
+import { batchError, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import type { Indexer, IndexerContext } from './indexer.js'
 import type { Appended } from './logs.js'
 import type { Queries } from './queries.js'

@@ -4,11 +4,11 @@
  *
  * Whenever the index is in doubt, it is closed and opened again, as after a restart.
  */
-import type { ErrorName } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import { forEachBatch, type RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import type { IndexedPartition } from '../../native-free-core/mailbox/key-messages.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import { forEachBatch, type RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { IndexedPartition } from '#core/frontend/workers/key-messages.js'
 import { markOf } from '../shared/key-runs/entry.js'
 import type { RunCache } from '../shared/key-runs/run-cache.js'
 import { DamagedRun } from '../shared/key-runs/run.js'

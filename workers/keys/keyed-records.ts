@@ -2,8 +2,8 @@
  * Walks the records of a stored batch that have a key.
  * Runs on: keys worker. Touches: the bytes it is given.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { bufferOf, nameOfKey } from '../shared/key-runs/entry.js'
 import { unpack } from '../shared/unpack.js'
 

@@ -2,13 +2,13 @@
  * What the keys worker does with the messages of main.
  * Runs on: keys worker. Touches: the indexes of all partitions.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import { decodeQuery, encodeAnswer, type KeyAnswer, type KeyQuery } from '../../native-free-core/keys/key-query.js'
-import type { FromKeys, IndexedPartition, ToKeys } from '../../native-free-core/mailbox/key-messages.js'
-import type { MetricsWriter } from '../../native-free-core/metrics/shared-metrics.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import { decodeQuery, encodeAnswer, type KeyAnswer, type KeyQuery } from '#core/frontend/keys/key-query.js'
+import type { FromKeys, IndexedPartition, ToKeys } from '#core/frontend/workers/key-messages.js'
+import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import type { Disk } from '../shared/disk.js'
 import { RunCache } from '../shared/key-runs/run-cache.js'
 import { writeIfExpected } from './conditional-write.js'

@@ -2,22 +2,17 @@
  * This broker's copies of the logs, as the key index reads and writes them.
  * Runs on: keys worker. Touches: its rings, journals' memory (reads).
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import type { FetchResult } from '../../native-free-core/frontend/fetch.js'
-import type { FrontEndMetrics } from '../../native-free-core/frontend/front-end-metrics.js'
-import { Router } from '../../native-free-core/frontend/router.js'
-import { ShardQuestions } from '../../native-free-core/frontend/shard-questions.js'
-import { noBytes } from '../../native-free-core/keys/key-query.js'
-import type { KeysSettings } from '../../native-free-core/mailbox/key-messages.js'
-import {
-  errorCodeAt,
-  ProduceIfRequest,
-  ProduceReply,
-  RequestType,
-} from '../../native-free-core/mailbox/shard-frames.js'
-import type { RingConsumer } from '../../native-free-core/ring/ring.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import type { FetchResult } from '#core/frontend/reads/fetch.js'
+import type { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { Router } from '#core/frontend/shards/router.js'
+import { ShardQuestions } from '#core/frontend/shards/shard-questions.js'
+import { noBytes } from '#core/frontend/keys/key-query.js'
+import type { KeysSettings } from '#core/frontend/workers/key-messages.js'
+import { errorCodeAt, ProduceIfRequest, ProduceReply, RequestType } from '#core/threads/mailbox/shard-frames.js'
+import type { RingConsumer } from '#core/threads/ring/ring.js'
 
 export interface PendingFetch {
   readonly result: Promise<FetchResult>

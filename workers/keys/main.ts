@@ -3,9 +3,9 @@
  * Runs on: keys worker. Touches: its port.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { FrontEndMetrics } from '../../native-free-core/frontend/front-end-metrics.js'
-import type { FromKeys, KeysSettings, ToKeys } from '../../native-free-core/mailbox/key-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import type { FromKeys, KeysSettings, ToKeys } from '#core/frontend/workers/key-messages.js'
 import { createDisk } from '../shared/disk.js'
 import { eventLoop } from '../shared/event-loop.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'

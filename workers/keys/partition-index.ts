@@ -5,8 +5,8 @@
  *   log start                            storedOffset     endOffset
  *   ----+-------- run ---------+-- run --+--- memory -----+
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { IndexedPartition } from '../../native-free-core/mailbox/key-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { IndexedPartition } from '#core/frontend/workers/key-messages.js'
 import { isTombstone, markOf, offsetOf, type SortedEntries } from '../shared/key-runs/entry.js'
 import { MemoryRun } from '../shared/key-runs/memory-run.js'
 import { MergedEntries } from '../shared/key-runs/merge.js'

@@ -2,10 +2,10 @@
  * Answers the queries that read: the index names offsets, and the log has the last word on what is there.
  * Runs on: keys worker. Touches: indexes, logs (reads).
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type KeyAnswer, type KeyQuery, noBytes } from '../../native-free-core/keys/key-query.js'
-import { RecordBatchView } from '../../native-free-core/log/record-batch.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type KeyAnswer, type KeyQuery, noBytes } from '#core/frontend/keys/key-query.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { bufferOf, isTombstone, markOf, nameOfKey, offsetOf } from '../shared/key-runs/entry.js'
 import type { Indexer } from './indexer.js'
 import type { Logs } from './logs.js'

@@ -3,13 +3,13 @@
  * and fetches neighbours together.
  * Runs on: keys worker. Touches: the log (reads).
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { type KeyQuery, noBytes } from '../../native-free-core/keys/key-query.js'
-import { RecordBatchBuilder } from '../../native-free-core/log/record-batch-builder.js'
-import { assignBatch, forEachBatch, type RecordBatchView } from '../../native-free-core/log/record-batch.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type KeyQuery, noBytes } from '#core/frontend/keys/key-query.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { assignBatch, forEachBatch, type RecordBatchView } from '#core/storage/log/record-batch.js'
 import { KeyedRecords } from './keyed-records.js'
 import type { Logs } from './logs.js'
 

@@ -5,9 +5,9 @@
  * A log can lose an unsynced end and get other records at the same offsets. So each run notes the CRC of the last batch
  * that it covers. If the log still has that batch, it also has what came before.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import type { IndexedPartition } from '../../native-free-core/mailbox/key-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { IndexedPartition } from '#core/frontend/workers/key-messages.js'
 import { type Disk, systemErrorCode } from '../shared/disk.js'
 import { bufferOf } from '../shared/key-runs/entry.js'
 import type { RunCache } from '../shared/key-runs/run-cache.js'

@@ -2,12 +2,12 @@
  * Decides when entries leave memory and when runs are merged, for all partitions together, and reports how it goes.
  * Runs on: keys worker. Touches: the indexes, metrics.
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
-import type { IndexedPartition } from '../../native-free-core/mailbox/key-messages.js'
-import type { MetricName } from '../../native-free-core/metrics/metric-table.js'
-import type { MetricsWriter } from '../../native-free-core/metrics/shared-metrics.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import type { IndexedPartition } from '#core/frontend/workers/key-messages.js'
+import type { MetricName } from '#core/threads/metrics/metric-table.js'
+import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { DamagedRun } from '../shared/key-runs/run.js'
 import type { Indexer } from './indexer.js'
 

@@ -2,10 +2,10 @@
  * Keeps the time that the broker trusts in the data folder, and runs the hold on expiry that rests on it.
  * Runs on: metadata worker. Touches: broker.clock, the broker's clock, the times of the journals (reads).
  */
-import type { BrokerClock } from '../../native-free-core/clock/broker-clock.js'
-import { holdProblem, leapBackText } from '../../native-free-core/clock/clock-problems.js'
-import { type ClockMark, ExpiryHold, isClockMark } from '../../native-free-core/clock/expiry-hold.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import type { BrokerClock } from '#core/base/clock/broker-clock.js'
+import { holdProblem, leapBackText } from '#core/cluster/status/clock-problems.js'
+import { type ClockMark, ExpiryHold, isClockMark } from '#core/base/clock/expiry-hold.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Disk } from '../shared/disk.js'
 import { publishFile } from '../shared/publish-file.js'
 import { readIfThere, writeText } from '../shared/small-files.js'

@@ -10,20 +10,20 @@
  * - Each start writes what it found into a new file and renames it over the old: a run has its own chain.
  * Damage below the last commit, and a missing snapshot, refuse the start: a node that forgot its vote must not vote.
  */
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
-import { assert } from '../../native-free-core/errors/assert.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { walkChain } from '../../native-free-core/journal/chain.js'
-import type { Crc32c, RunId } from '../../native-free-core/journal/commit-format.js'
-import { metadataJournal } from '../../native-free-core/journal/superblock.js'
-import { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import { raftIdOf, type MetadataWork, type RestoredRaft } from '../../native-free-core/metadata/metadata-node.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { assert } from '#core/base/errors/assert.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { walkChain } from '#core/storage/journal/chain.js'
+import type { Crc32c, RunId } from '#core/storage/journal/commit-format.js'
+import { metadataJournal } from '#core/storage/journal/superblock.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { raftIdOf, type MetadataWork, type RestoredRaft } from '#core/cluster/metadata/metadata-node.js'
 import {
   confStateOf,
   type HardState,
   type RaftEntry,
   type RaftSnapshot,
-} from '../../native-free-core/metadata/raft/raft-types.js'
+} from '#core/cluster/metadata/raft/raft-types.js'
 import {
   entryRecord,
   hardStateRecord,
@@ -33,14 +33,14 @@ import {
   snapshotRecord,
   truncateRecord,
   writeRaftRecord,
-} from '../../native-free-core/metadata/raft-log-format.js'
-import { RaftLogReplay } from '../../native-free-core/metadata/raft-log-replay.js'
+} from '#core/cluster/metadata/raft-log-format.js'
+import { RaftLogReplay } from '#core/cluster/metadata/raft-log-replay.js'
 import {
   readSnapshot,
   snapshotFileName,
   snapshotIndexOf,
   writeSnapshot,
-} from '../../native-free-core/metadata/snapshot-format.js'
+} from '#core/cluster/metadata/snapshot-format.js'
 import type { Disk } from '../shared/disk.js'
 import { Journal } from '../shared/journal.js'
 import {

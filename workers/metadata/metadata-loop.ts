@@ -2,14 +2,14 @@
  * What the metadata worker does with ticks, proposals and the end: one round after the other until nothing waits.
  * Runs on: the metadata worker. Touches: the node, the log, main's port.
  */
-import { brokerOfCopy } from '../../native-free-core/cluster/cluster-image.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { FromMetadata, ToMetadata } from '../../native-free-core/metadata/metadata-control.js'
-import { encodeChanges } from '../../native-free-core/metadata/metadata-change.js'
-import type { MetadataCommand } from '../../native-free-core/metadata/metadata-command.js'
-import type { MetadataNode } from '../../native-free-core/metadata/metadata-node.js'
-import type { RaftMessage } from '../../native-free-core/metadata/raft/raft-types.js'
-import type { Contact, QuorumProgress } from '../../native-free-core/quorum/quorum-progress.js'
+import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FromMetadata, ToMetadata } from '#core/cluster/metadata/metadata-control.js'
+import { encodeChanges } from '#core/cluster/metadata/metadata-change.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { MetadataNode } from '#core/cluster/metadata/metadata-node.js'
+import type { RaftMessage } from '#core/cluster/metadata/raft/raft-types.js'
+import type { Contact, QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import { systemErrorCode } from '../shared/disk.js'
 import type { MetadataLog } from './metadata-log.js'
 

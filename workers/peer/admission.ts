@@ -3,8 +3,8 @@
  * Runs on: peer worker. Touches: connections that are refused.
  */
 import { randomUUID } from 'node:crypto'
-import type { FromPeerWorker, PeerSettings } from '../../native-free-core/mailbox/peer-messages.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import type { FromPeerWorker, PeerSettings } from '#core/threads/mailbox/peer-messages.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Connection } from './connection.js'
 import { type HandshakeHost, type Introduction, wrongSecret } from './handshake.js'
 import type { Peer } from './peer.js'

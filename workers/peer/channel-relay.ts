@@ -8,9 +8,9 @@
  *   through the tunnel:  the dialler sends `move`, and the other side answers `move`
  *   directly:            the dialler sends `resume`, and the other side answers `resume`
  */
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
-import type { FromPeerWorker } from '../../native-free-core/mailbox/peer-messages.js'
-import { visibleInLine } from '../../native-free-core/text/safe-text.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import type { FromPeerWorker } from '#core/threads/mailbox/peer-messages.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { Connection } from './connection.js'
 import type { Peer } from './peer.js'
 import type { Warnings } from './warnings.js'

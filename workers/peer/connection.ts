@@ -3,7 +3,7 @@
  * Runs on: peer worker. Touches: its socket.
  */
 import type { OnReadOpts, Socket } from 'node:net'
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
 import { FrameReader } from './frame-reader.js'
 import { noBytes, wireBytesOf, wireHeadBytes } from './wire.js'
 

@@ -3,8 +3,8 @@
  * Runs on: peer worker. Touches: timers, the resolver, its connections.
  */
 import { isIP } from 'node:net'
-import type { LinkFault } from '../../native-free-core/cluster/peers.js'
-import { DialPlan, recheckMs } from '../../native-free-core/links/dial-plan.js'
+import type { LinkFault } from '#core/cluster/reports/peers.js'
+import { DialPlan, recheckMs } from '#core/cluster/links/dial-plan.js'
 import type { Connection } from './connection.js'
 import type { Introduction } from './handshake.js'
 import { NameLookup } from './name-lookup.js'

@@ -2,8 +2,8 @@
  * Injected faults between two brokers: in each direction, frames are dropped, or delayed in their order.
  * Runs on: peer worker. Touches: a timer.
  */
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
-import type { Disturbance } from '../../native-free-core/mailbox/peer-messages.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import type { Disturbance } from '#core/threads/mailbox/peer-messages.js'
 
 interface Delayed {
   readonly dueMs: number

@@ -2,7 +2,7 @@
  * Cuts a socket's bytes into frames. The socket reads straight into this memory where Node.js allows it.
  * Runs on: peer worker. Touches: its buffer.
  */
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
 import { wireBytesOf, wireHeadBytes } from './wire.js'
 
 const leastBytes = 4096

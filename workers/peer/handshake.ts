@@ -11,8 +11,8 @@
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
-import type { PeerIdentity } from '../../native-free-core/mailbox/peer-messages.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import type { PeerIdentity } from '#core/threads/mailbox/peer-messages.js'
 import type { Connection } from './connection.js'
 import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, tunnelLane } from './wire.js'
 

@@ -2,7 +2,7 @@
  * What a broker sends on each route's control lane, two and a half times a second. It needs no answer.
  * Runs on: peer worker. Touches: nothing.
  */
-import { isCount, isFlag, listOf, maybe, objectOf } from '../../native-free-core/cluster/json-shape.js'
+import { isCount, isFlag, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
 import { objectIn } from './wire.js'
 
 export interface Heartbeat {

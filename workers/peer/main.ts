@@ -3,8 +3,8 @@
  * Runs on: peer worker. Touches: its port.
  */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { PeerSettings, ToPeerWorker } from '../../native-free-core/mailbox/peer-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { PeerSettings, ToPeerWorker } from '#core/threads/mailbox/peer-messages.js'
 import { PeerThread } from './peer-thread.js'
 
 const port = parentPort

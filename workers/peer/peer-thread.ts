@@ -3,15 +3,15 @@
  * Runs on: peer worker. Touches: sockets, the shards' peer rings, the ports of main and the metadata worker.
  */
 import type { MessagePort } from 'node:worker_threads'
-import type { LinkFault, PeerLink } from '../../native-free-core/cluster/peers.js'
-import { ReplyPump, type ReplySource } from '../../native-free-core/frontend/reply-pump.js'
-import { PeerFrame, PeerFrameType, type PeerRings } from '../../native-free-core/mailbox/peer-frames.js'
+import type { LinkFault, PeerLink } from '#core/cluster/reports/peers.js'
+import { ReplyPump, type ReplySource } from '#core/frontend/shards/reply-pump.js'
+import { PeerFrame, PeerFrameType, type PeerRings } from '#core/threads/mailbox/peer-frames.js'
 import type {
   MetadataPacket,
   PeerSettings,
   RegisteredBroker,
   ToPeerWorker,
-} from '../../native-free-core/mailbox/peer-messages.js'
+} from '#core/threads/mailbox/peer-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
 import { Admission } from './admission.js'
 import { ChannelRelay, type Say } from './channel-relay.js'

@@ -2,9 +2,9 @@
  * One process of another broker: the routes to it, and which of them carries the traffic.
  * Runs on: peer worker. Touches: its routes. Frames are accepted from all of them.
  */
-import type { PeerLink } from '../../native-free-core/cluster/peers.js'
-import { RouteChoice } from '../../native-free-core/links/route-choice.js'
-import type { Health } from '../../native-free-core/links/route-health.js'
+import type { PeerLink } from '#core/cluster/reports/peers.js'
+import { RouteChoice } from '#core/cluster/links/route-choice.js'
+import type { Health } from '#core/cluster/links/route-health.js'
 import type { Connection } from './connection.js'
 import type { FaultyLinks } from './faulty-line.js'
 import type { Introduction } from './handshake.js'

@@ -5,14 +5,8 @@
  *
  * Both brokers may dial, so a lane can have two connections. Both stay open, and frames are accepted from either.
  */
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
-import {
-  downAfterMs,
-  type Health,
-  heartbeatMs,
-  RouteHealth,
-  suspectAfterMs,
-} from '../../native-free-core/links/route-health.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import { downAfterMs, type Health, heartbeatMs, RouteHealth, suspectAfterMs } from '#core/cluster/links/route-health.js'
 import type { Connection } from './connection.js'
 import type { FaultyLink } from './faulty-line.js'
 import { type Heartbeat, heartbeatIn } from './heartbeat.js'

@@ -2,10 +2,10 @@
  * Moves frames between one shard's peer rings and the sockets. It never waits: what doesn't fit is dropped.
  * Runs on: peer worker. Touches: the shard's peer rings and its doorbell.
  */
-import type { ReplySource } from '../../native-free-core/frontend/reply-pump.js'
-import { PeerFrame, PeerFrameType, type PeerRings } from '../../native-free-core/mailbox/peer-frames.js'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
-import { largestBodyBytes, RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
+import type { ReplySource } from '#core/frontend/shards/reply-pump.js'
+import { PeerFrame, PeerFrameType, type PeerRings } from '#core/threads/mailbox/peer-frames.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import type { Peer } from './peer.js'
 import { Kind, Lane } from './wire.js'
 

@@ -3,8 +3,8 @@
  * Runs on: peer worker, at each tick. Touches: the shards' peer rings, the metadata worker's port, the control lanes.
  */
 import type { MessagePort } from 'node:worker_threads'
-import { PeerFrame, PeerFrameType } from '../../native-free-core/mailbox/peer-frames.js'
-import type { MetadataPacket } from '../../native-free-core/mailbox/peer-messages.js'
+import { PeerFrame, PeerFrameType } from '#core/threads/mailbox/peer-frames.js'
+import type { MetadataPacket } from '#core/threads/mailbox/peer-messages.js'
 import type { Peer } from './peer.js'
 import { tickMs } from './route.js'
 import type { ShardRelay } from './shard-relay.js'

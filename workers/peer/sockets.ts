@@ -4,9 +4,9 @@
  */
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { connect as connectTls, createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
-import { isLoopbackAddress, networkOf } from '../../native-free-core/frontend/addresses.js'
-import type { PeerSettings, PeerTls } from '../../native-free-core/mailbox/peer-messages.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import { isLoopbackAddress, networkOf } from '#core/frontend/connections/addresses.js'
+import type { PeerSettings, PeerTls } from '#core/threads/mailbox/peer-messages.js'
 import { Connection } from './connection.js'
 
 export interface Endpoint {

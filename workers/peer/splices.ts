@@ -2,7 +2,7 @@
  * The third broker's part of a tunnel: it dials the far end, and then copies bytes between the two connections.
  * Runs on: peer worker. Touches: those connections.
  */
-import { peerLimits } from '../../native-free-core/config/peer-limits.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
 import type { Connection } from './connection.js'
 import type { FaultyLinks } from './faulty-line.js'
 import type { Peer } from './peer.js'

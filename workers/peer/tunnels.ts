@@ -8,7 +8,7 @@
  *        |<------ spliced --------|---------- spliced --------->|
  *        |-------------- handshake, then one lane ------------->|
  */
-import { RelaySearch } from '../../native-free-core/links/relay-search.js'
+import { RelaySearch } from '#core/cluster/links/relay-search.js'
 import type { Admission } from './admission.js'
 import type { ChannelRelay } from './channel-relay.js'
 import type { Connection } from './connection.js'

@@ -5,9 +5,9 @@
  * shard again. One that is open stays readable until it is closed. It also asks again if compaction has replaced
  * files meanwhile, whatever was read: the segment, its index and the limit may not belong together.
  */
-import { decodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { FrontEndChange, RingPair } from '../../native-free-core/mailbox/control.js'
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FrontEndChange, RingPair } from '#core/threads/mailbox/control.js'
 import {
   ColdReadReply,
   ColdReadRequest,
@@ -17,10 +17,10 @@ import {
   requestIdAt,
   segmentGone,
   segmentRewritten,
-} from '../../native-free-core/mailbox/shard-frames.js'
-import { RewriteCounter } from '../../native-free-core/mailbox/rewrite-counter.js'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
-import { RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
+} from '#core/threads/mailbox/shard-frames.js'
+import { RewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { type Disk, systemErrorCode } from '../shared/disk.js'
 import { type FoundRange, SegmentReader } from './segment-reader.js'
 

@@ -2,8 +2,8 @@
  * What the read worker's thread does, a step at a time: cold reads. Only the sleep between steps is not in here.
  * Runs on: read worker. Touches: segment files (read only), the front ends' rings.
  */
-import type { FromRead, ReadSettings, ToRead } from '../../native-free-core/mailbox/control.js'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
+import type { FromRead, ReadSettings, ToRead } from '#core/threads/mailbox/control.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
 import type { Disk } from '../shared/disk.js'
 import { ended, type ThreadPort } from '../shared/thread-port.js'
 import { ReadLoop } from './read-loop.js'

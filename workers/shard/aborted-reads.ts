@@ -2,13 +2,13 @@
  * Finds the aborted transactions that a fetch has to leave out, as many as fit into its reply.
  * Runs on: shard worker. Touches: the partition's .aborted files (reads), rarely a batch.
  */
-import { maxFetchAborted } from '../../native-free-core/transaction/committed-reads.js'
+import { maxFetchAborted } from '#core/storage/transactions/committed-reads.js'
 import {
   type AbortedTransaction,
   type AbortedWindow,
   abortedWindow,
   countAbortedBelow,
-} from '../../native-free-core/transaction/aborted.js'
+} from '#core/storage/transactions/aborted.js'
 import { LogReplay } from './log-replay.js'
 import type { Partition } from './partition.js'
 

@@ -2,8 +2,8 @@
  * Completions that answer the requests of one front end: a ticket is the id of its request.
  * Runs on: shard worker. Touches: the front end's reply port.
  */
-import type { Completion } from '../../native-free-core/replica/completions.js'
-import type { Replica } from '../../native-free-core/replica/replica.js'
+import type { Completion } from '#core/storage/replica/completions.js'
+import type { Replica } from '#core/storage/replica/replica.js'
 import type { ReplyPort } from './reply-port.js'
 import type { ShardMetrics } from './shard-metrics.js'
 

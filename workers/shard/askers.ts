@@ -3,7 +3,7 @@
  * decoded once.
  * Runs on: shard worker. Touches: nothing.
  */
-import { decodeUtf8 } from '../../native-free-core/bytes/utf8.js'
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 
 export interface Asker {
   readonly principal: string

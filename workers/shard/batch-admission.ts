@@ -3,11 +3,11 @@
  * Runs on: shard worker, once per batch. Touches: the request ring's bytes (reads).
  * Free functions on primitives and one reused result: nothing is allocated.
  */
-import { readInt64 } from '../../native-free-core/bytes/int64.js'
-import type { TopicConfig } from '../../native-free-core/config/topic-config.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { refusalCode } from '../../native-free-core/log/batch-refusal.js'
-import { checkCopiedBatch, isCopied, missingRecordsOf } from '../../native-free-core/log/copied-batch.js'
+import { readInt64 } from '#core/base/bytes/int64.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { refusalCode } from '#core/storage/log/batch-refusal.js'
+import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
 import {
   BatchAttribute,
   BatchLayout,
@@ -15,8 +15,8 @@ import {
   batchSizeBytes,
   checkProducedBatch,
   validateBatch,
-} from '../../native-free-core/log/record-batch.js'
-import { RecordCheck } from '../../native-free-core/log/record-check.js'
+} from '#core/storage/log/record-batch.js'
+import { RecordCheck } from '#core/storage/log/record-check.js'
 
 /** Filled by `admitBatch` when it returns 0. */
 export interface BatchFacts {

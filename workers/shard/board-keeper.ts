@@ -2,7 +2,7 @@
  * Keeps the shard's board up to date: partitions that changed soon, the others one after another.
  * Runs on: shard worker. Touches: the board, partitions (reads).
  */
-import { PartitionBoard } from '../../native-free-core/mailbox/partition-board.js'
+import { PartitionBoard } from '#core/threads/mailbox/partition-board.js'
 import type { Partition } from './partition.js'
 
 /** A step runs ten times a second and takes up to 0.3 ms. */

@@ -10,7 +10,7 @@
  * From S on the log always has the whole state: what changed after S has its latest value there, and the slices have
  * the rest. A crash before the log start moves leaves both copies, which load to the same state.
  */
-import type { Machine, MachineRecord } from '../../native-free-core/coordinator/machine.js'
+import type { Machine, MachineRecord } from '#core/coordinators/common/machine.js'
 import type { Partition } from './partition.js'
 
 /** Checkpoints are not worth their writes before the log has grown by this. */

@@ -3,9 +3,9 @@
  * folders of deleted partitions, files of idle ones.
  * Runs on: shard worker. Touches: its partitions and their folders.
  */
-import type { BrokerClock } from '../../native-free-core/clock/broker-clock.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { ShardLiveSettings, ShardSettings } from '../../native-free-core/mailbox/control.js'
+import type { BrokerClock } from '#core/base/clock/broker-clock.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ShardLiveSettings, ShardSettings } from '#core/threads/mailbox/control.js'
 import { openBrokerClock } from '../shared/broker-clock.js'
 import { ClockWatch, jumpText } from './clock-watch.js'
 import { Compactor, type CompactorPort } from './compaction/compactor.js'

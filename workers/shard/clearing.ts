@@ -12,7 +12,7 @@
  * | what an earlier run left          | recovery is over: journals empty, folders renamed, names synced        |
  * | what a failed write or sync left  | the next start: a shard that is offline says nothing                   |
  */
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Shard } from './shard.js'
 
 /** A place behind every entry of topics that this image or an earlier one deleted. */

@@ -4,7 +4,7 @@
  * it was, and takes over the step little by little.
  * Runs on: shard worker. Touches: nothing; both clocks are arguments.
  */
-import { trueTimeOr } from '../../native-free-core/chaos/true-time.js'
+import { trueTimeOr } from '#core/base/chaos/true-time.js'
 
 /** Clocks that are kept by slewing drift apart by far less between two looks. */
 const leastJumpMs = 60_000

@@ -2,13 +2,13 @@
  * Which coordinators a shard runs: by the topic that holds their state.
  * Runs on: shard worker. Touches: nothing.
  */
-import type { BrokerConfig } from '../../native-free-core/config/broker-config.js'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import type { TopicView } from '../../native-free-core/coordinator/machine.js'
-import { SharedRoom } from '../../native-free-core/coordinator/shared-room.js'
-import { GroupCoordinator } from '../../native-free-core/group/group-coordinator.js'
-import { TransactionBudget } from '../../native-free-core/transaction/transaction-budget.js'
-import { TransactionCoordinator } from '../../native-free-core/transaction/transaction-coordinator.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { TopicView } from '#core/coordinators/common/machine.js'
+import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
+import { TransactionBudget } from '#core/coordinators/transaction/transaction-budget.js'
+import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'
 import type { MachineMakers } from './coordinators.js'
 
 /** The metadata in force: a snapshot may replace the image, and a machine lives longer. */

@@ -2,11 +2,11 @@
  * The coordinators of a shard: one for each partition of the topics that hold coordinators' state.
  * Runs on: shard worker. Touches: its hosts, reply ports.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import type { Machine, TopicView } from '../../native-free-core/coordinator/machine.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { InternalTopicName } from '../../native-free-core/metadata/internal-topics.js'
-import type { MetadataImage, TopicImage } from '../../native-free-core/metadata/metadata-image.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { Machine, TopicView } from '#core/coordinators/common/machine.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { InternalTopicName } from '#core/cluster/metadata/internal-topics.js'
+import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { type CoordinatorClock, CoordinatorHost, type HostRequest } from './coordinator-host.js'
 import { MemberEvents } from './member-events.js'
 import type { Partition, PartitionHost } from './partition.js'

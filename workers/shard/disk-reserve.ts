@@ -8,8 +8,8 @@
  * Runs on: shard worker. Touches: a counter of all shards; asks the file system for free space, the more often the less
  * there is.
  */
-import { diskReserveBytesOf } from '../../native-free-core/bytes/disk-space.js'
-import type { AppendCounter } from '../../native-free-core/mailbox/append-counter.js'
+import { diskReserveBytesOf } from '#core/base/bytes/disk-space.js'
+import type { AppendCounter } from '#core/threads/mailbox/append-counter.js'
 import type { Disk } from '../shared/disk.js'
 
 const checkIntervalMs = 1000

@@ -3,7 +3,7 @@
  * Runs on: shard worker. Touches: nothing but its own arrays.
  * Circular typed arrays, because a shard holds up to some hundred thousand of them and adds one per batch.
  */
-import { assert } from '../../native-free-core/errors/assert.js'
+import { assert } from '#core/base/errors/assert.js'
 
 const initialSize = 8
 /** Shared until the first batch, because most of very many partitions are idle. */

@@ -2,9 +2,9 @@
  * A batch on its way into a partition: where its bytes are, and what its header says.
  * Runs on: shard worker. Touches: nothing. One object is used for batch after batch, so nothing is allocated.
  */
-import { readInt64 } from '../../native-free-core/bytes/int64.js'
-import { BatchAttribute, BatchLayout } from '../../native-free-core/log/record-batch.js'
-import { type Marker, markerAt } from '../../native-free-core/transaction/marker.js'
+import { readInt64 } from '#core/base/bytes/int64.js'
+import { BatchAttribute, BatchLayout } from '#core/storage/log/record-batch.js'
+import { type Marker, markerAt } from '#core/storage/transactions/marker.js'
 import type { BatchFacts } from './batch-admission.js'
 
 export class IncomingBatch implements BatchFacts {

@@ -5,8 +5,8 @@
  * Runs on: shard worker. Touches: the sync thread's mailbox.
  * Invariant: no commit is written into a part of the file that is being filled: zeros would overwrite it.
  */
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { roundUpToCommit } from '../../native-free-core/journal/commit-format.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { roundUpToCommit } from '#core/storage/journal/commit-format.js'
 import { storageErrorOf } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import type { SyncPort } from './sync-port.js'

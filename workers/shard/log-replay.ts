@@ -3,8 +3,8 @@
  * is checked, and none may be missing unless the log is compacted: neither may go on from a part of it.
  * Runs on: shard worker. Touches: segment files (reads), the journal's memory.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { RecordBatchView } from '../../native-free-core/log/record-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Partition } from './partition.js'
 
 export class LogReplay {

@@ -3,9 +3,9 @@
  * one is, and takes it in parts.
  * Runs on: shard worker. Touches: nothing.
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { nobodyKnown, SharedRoom } from '../../native-free-core/coordinator/shared-room.js'
-import { assert } from '../../native-free-core/errors/assert.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { nobodyKnown, SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { assert } from '#core/base/errors/assert.js'
 
 interface KeptAnswer {
   readonly bytes: Uint8Array

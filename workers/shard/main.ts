@@ -5,8 +5,8 @@
  * The event loop has a turn each second, for the one observer that there is; nothing that matters may wait for it.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { FromShard, ShardSettings, ToShard } from '../../native-free-core/mailbox/control.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FromShard, ShardSettings, ToShard } from '#core/threads/mailbox/control.js'
 import { loadDisk } from '../shared/disk.js'
 import { installNativeCopy } from '../shared/native-copy.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'

@@ -3,8 +3,8 @@
  * front end keeps one request waiting here.
  * Runs on: shard worker. Touches: reply ports.
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import type { MachineEvent } from '../../native-free-core/coordinator/machine.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { MachineEvent } from '#core/coordinators/common/machine.js'
 import { portIdOf, type ReplyPort } from './reply-port.js'
 
 interface Box {

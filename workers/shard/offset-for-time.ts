@@ -5,10 +5,10 @@
  * tells of those.
  * Meaning as Kafka's ListOffsets: the first record whose time is at or after the one asked for.
  */
-import { RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import { findInBatch, largestTime, type TimestampOffset } from '../../native-free-core/log/time-in-batch.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { latestStable } from '../../native-free-core/transaction/committed-reads.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { latestStable } from '#core/storage/transactions/committed-reads.js'
 import { newerOf } from '../shared/segmented-log/timestamp-search.js'
 import type { Partition } from './partition.js'
 

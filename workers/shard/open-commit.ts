@@ -3,16 +3,11 @@
  * Runs on: shard worker. Touches: the journal and the volatile ring.
  * Invariant: nothing is readable, and nobody gets an answer, before the write that holds it has returned.
  */
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import {
-  entryBytes,
-  entryHeaderBytes,
-  EntryType,
-  writeEntryHeader,
-} from '../../native-free-core/journal/entry-format.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { entryBytes, entryHeaderBytes, EntryType, writeEntryHeader } from '#core/storage/journal/entry-format.js'
 import type { Journal } from '../shared/journal.js'
-import { Completions } from '../../native-free-core/replica/completions.js'
+import { Completions } from '#core/storage/replica/completions.js'
 import type { JournalFiller } from './journal-filler.js'
 import type { Partition } from './partition.js'
 import type { Settler } from './settler.js'

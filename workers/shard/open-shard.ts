@@ -2,12 +2,12 @@
  * Puts a shard together: journal file and memory, settler, ports, partitions.
  * Runs on: shard worker, at its start, after recovery emptied the journals. Touches: the journal file, partitions.
  */
-import { assert } from '../../native-free-core/errors/assert.js'
-import type { Crc32c, RunId } from '../../native-free-core/journal/commit-format.js'
-import { ringFilePosition } from '../../native-free-core/journal/superblock.js'
-import type { ShardSettings } from '../../native-free-core/mailbox/control.js'
-import { DeletionProgress } from '../../native-free-core/mailbox/deletion-progress.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { Crc32c, RunId } from '#core/storage/journal/commit-format.js'
+import { ringFilePosition } from '#core/storage/journal/superblock.js'
+import type { ShardSettings } from '#core/threads/mailbox/control.js'
+import { DeletionProgress } from '#core/threads/mailbox/deletion-progress.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Disk } from '../shared/disk.js'
 import { Journal } from '../shared/journal.js'
 import { createJournalFile, filledBytes, folderOf, loadSuperblock } from '../shared/journal-file.js'

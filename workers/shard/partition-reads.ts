@@ -2,14 +2,14 @@
  * Reads of one partition: ranges of the journal's memory, names of segments, and fetches that wait for more records.
  * Runs on: shard worker. Touches: reply ports. Front ends copy the records from memory, the read thread from files.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { FetchFlag } from '../../native-free-core/transaction/committed-reads.js'
-import type { AbortedRange, AbortedWindow } from '../../native-free-core/transaction/aborted.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { FetchFlag } from '#core/storage/transactions/committed-reads.js'
+import type { AbortedRange, AbortedWindow } from '#core/storage/transactions/aborted.js'
 import { abortedBetween } from './aborted-reads.js'
 import type { ChangeFeed } from './change-feed.js'
-import type { RewriteCounter } from '../../native-free-core/mailbox/rewrite-counter.js'
+import type { RewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
 import type { DeadlineHeap, ParkedFetch } from './parked-fetches.js'
 import type { Partition } from './partition.js'
 import { maxFetchRanges, maxFetchRangesBesideAborted, type ReplyPort } from './reply-port.js'

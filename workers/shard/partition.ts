@@ -9,14 +9,14 @@
  * In a replica set, what lies beyond the high watermark is in the set's log. The partition learns where a batch is only
  * when it is agreed, so it can neither show nor settle one that may disappear.
  */
-import { assert } from '../../native-free-core/errors/assert.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { writeUint64LE } from '../../native-free-core/bytes/int64.js'
-import { type Uuid, uuidToBytes } from '../../native-free-core/bytes/uuid.js'
-import type { TopicConfig } from '../../native-free-core/config/topic-config.js'
-import { EntryType } from '../../native-free-core/journal/entry-format.js'
-import { refusalCode } from '../../native-free-core/log/batch-refusal.js'
-import type { ProducerState } from '../../native-free-core/log/producer-state.js'
+import { assert } from '#core/base/errors/assert.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { writeUint64LE } from '#core/base/bytes/int64.js'
+import { type Uuid, uuidToBytes } from '#core/base/bytes/uuid.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
+import { EntryType } from '#core/storage/journal/entry-format.js'
+import { refusalCode } from '#core/storage/log/batch-refusal.js'
+import type { ProducerState } from '#core/storage/log/producer-state.js'
 import {
   assignBatch,
   BatchAttribute,
@@ -24,14 +24,14 @@ import {
   BatchLayout,
   batchMaxTimestamp,
   correctMaxTimestamp,
-} from '../../native-free-core/log/record-batch.js'
+} from '#core/storage/log/record-batch.js'
 import type { Journal } from '../shared/journal.js'
-import type { PartitionFigures } from '../../native-free-core/mailbox/partition-board.js'
+import type { PartitionFigures } from '#core/threads/mailbox/partition-board.js'
 import type { SegmentedLog } from '../shared/segmented-log/segmented-log.js'
-import { type Completion, refusalOnceAgreed } from '../../native-free-core/replica/completions.js'
-import { Replica } from '../../native-free-core/replica/replica.js'
-import type { Leadership } from '../../native-free-core/replica-set/leadership.js'
-import { encodeMarker, type Marker, markerBytes } from '../../native-free-core/transaction/marker.js'
+import { type Completion, refusalOnceAgreed } from '#core/storage/replica/completions.js'
+import { Replica } from '#core/storage/replica/replica.js'
+import type { Leadership } from '#core/cluster/replica-set/leadership.js'
+import { encodeMarker, type Marker, markerBytes } from '#core/storage/transactions/marker.js'
 import { admitBatch } from './batch-admission.js'
 import type { BoardKeeper } from './board-keeper.js'
 import { ExtentIndex } from './extent-index.js'

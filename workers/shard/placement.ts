@@ -9,23 +9,23 @@
  * Only the first few partitions are opened here and now. The others wait in UnopenedPartitions, and own their folders'
  * names just as open ones do.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
-import { writeUint64LE } from '../../native-free-core/bytes/int64.js'
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { type TopicConfig, topicConfigOf } from '../../native-free-core/config/topic-config.js'
-import { holdingOf } from '../../native-free-core/cluster/holding.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { EntryType } from '../../native-free-core/journal/entry-format.js'
-import { shardOf } from '../../native-free-core/mailbox/control.js'
-import type { DeletionProgress } from '../../native-free-core/mailbox/deletion-progress.js'
-import { ProducerState } from '../../native-free-core/log/producer-state.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { writeUint64LE } from '#core/base/bytes/int64.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { type TopicConfig, topicConfigOf } from '#core/base/config/topic-config.js'
+import { holdingOf } from '#core/cluster/placement/holding.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { EntryType } from '#core/storage/journal/entry-format.js'
+import { shardOf } from '#core/threads/mailbox/control.js'
+import type { DeletionProgress } from '#core/threads/mailbox/deletion-progress.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
 import type {
   MetadataImage,
   PartitionImage,
   PartitionPlace,
   TopicImage,
-} from '../../native-free-core/metadata/metadata-image.js'
+} from '#core/cluster/metadata/metadata-image.js'
 import type { Disk } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import { PartitionFolders } from '../shared/partition-folders.js'

@@ -10,7 +10,7 @@
  * A partition may have as many producers as the shard still has room for. So one with few gets new ones even while a
  * client fills others, and many partitions together use nearly all the room.
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { Partition } from './partition.js'
 
 const { activeProducerMs, heapBytesPerProducer, producersOfPartition } = fixedLimits

@@ -2,13 +2,13 @@
  * The shard's end of one front-end thread's rings: takes requests, puts replies, rings that thread's bell once a round.
  * Runs on: shard worker. Touches: its two rings, the front end's doorbell.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import type { MachineEvent } from '../../native-free-core/coordinator/machine.js'
-import { nobodyKnown } from '../../native-free-core/coordinator/shared-room.js'
-import { assert } from '../../native-free-core/errors/assert.js'
-import type { RingPair } from '../../native-free-core/mailbox/control.js'
-import type { ProducerFacts } from '../../native-free-core/log/producer-state.js'
-import type { AbortedRange, AbortedWindow } from '../../native-free-core/transaction/aborted.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { MachineEvent } from '#core/coordinators/common/machine.js'
+import { nobodyKnown } from '#core/coordinators/common/shared-room.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { RingPair } from '#core/threads/mailbox/control.js'
+import type { ProducerFacts } from '#core/storage/log/producer-state.js'
+import type { AbortedRange, AbortedWindow } from '#core/storage/transactions/aborted.js'
 import {
   abortedBytes,
   CoordinateReply,
@@ -29,9 +29,9 @@ import {
   requestIdAt,
   shortAnswerBytes,
   UnreadReply,
-} from '../../native-free-core/mailbox/shard-frames.js'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
-import { largestBodyBytes, RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
+} from '#core/threads/mailbox/shard-frames.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import type { Journal } from '../shared/journal.js'
 import type { ExtentIndex } from './extent-index.js'
 import { LongAnswers } from './long-answers.js'
@@ -42,7 +42,7 @@ export {
   mostSurveyed,
   type PartitionEnd,
   shortAnswerBytes,
-} from '../../native-free-core/mailbox/shard-frames.js'
+} from '#core/threads/mailbox/shard-frames.js'
 
 const connections = 2 ** 32
 let nextPortId = 1

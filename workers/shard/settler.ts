@@ -8,11 +8,11 @@
  * A round settles all entries below the commit boundary where it began, bounded by settleBytesInFlight. One with very
  * many logs goes in parts, back from syncing to writing, so that few files are open and no turn is long.
  */
-import { assert } from '../../native-free-core/errors/assert.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Crc32c } from '../../native-free-core/journal/commit-format.js'
-import type { SetLog } from '../../native-free-core/replica-set/set-log.js'
-import type { SetPoint } from '../../native-free-core/replica-set/set-point.js'
+import { assert } from '#core/base/errors/assert.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Crc32c } from '#core/storage/journal/commit-format.js'
+import type { SetLog } from '#core/cluster/replica-set/set-log.js'
+import type { SetPoint } from '#core/cluster/replica-set/set-point.js'
 import type { Disk } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import { encodeRecoveryPoints, type RecoveryPoint } from '../shared/recovery-point.js'

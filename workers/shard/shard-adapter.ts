@@ -2,9 +2,9 @@
  * Turns frames in the request rings into calls of partitions. Nothing else in a shard reads them.
  * Runs on: shard worker. Touches: request rings, reply ports. Nothing is allocated per request.
  */
-import { assert } from '../../native-free-core/errors/assert.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { assert } from '#core/base/errors/assert.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   anySequenceAcks,
   CoordinateRequest,
@@ -22,8 +22,8 @@ import {
   StreamFrame,
   TakeAnswerRequest,
   UnreadRequest,
-} from '../../native-free-core/mailbox/shard-frames.js'
-import { latestStable } from '../../native-free-core/transaction/committed-reads.js'
+} from '#core/threads/mailbox/shard-frames.js'
+import { latestStable } from '#core/storage/transactions/committed-reads.js'
 import { OffsetAnswer, ProduceAnswer, StableOffsetAnswer } from './answers.js'
 import { Askers } from './askers.js'
 import { ChangeFeed } from './change-feed.js'
@@ -35,8 +35,8 @@ import type { Shard } from './shard.js'
 import { timeOfUnread } from './time-of-unread.js'
 import { abortMarkerFor, producersOf } from './transactions.js'
 import { WriteConditions } from './write-conditions.js'
-import type { Replica } from '../../native-free-core/replica/replica.js'
-import type { Marker } from '../../native-free-core/transaction/marker.js'
+import type { Replica } from '#core/storage/replica/replica.js'
+import type { Marker } from '#core/storage/transactions/marker.js'
 
 /** A commit is written when it has grown to this, though requests wait: bounds the latency of those in it. */
 const commitBudgetBytes = 1 << 20

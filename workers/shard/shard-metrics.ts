@@ -3,11 +3,11 @@
  * Runs on: shard worker. Touches: its metrics memory.
  */
 import { getHeapStatistics } from 'node:v8'
-import { HeapAccount, heapLookIntervalMs } from '../../native-free-core/metrics/heap-account.js'
-import { errandLabels, type MetricName, stageLabels } from '../../native-free-core/metrics/metric-table.js'
-import { sharedClockOffsetMs } from '../../native-free-core/metrics/shared-clock.js'
-import { MetricsWriter } from '../../native-free-core/metrics/shared-metrics.js'
-import { SyncType } from '../../native-free-core/mailbox/sync-frames.js'
+import { HeapAccount, heapLookIntervalMs } from '#core/threads/metrics/heap-account.js'
+import { errandLabels, type MetricName, stageLabels } from '#core/threads/metrics/metric-table.js'
+import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
+import { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
+import { SyncType } from '#core/threads/mailbox/sync-frames.js'
 import type { Journal } from '../shared/journal.js'
 
 export interface ShardGauges {

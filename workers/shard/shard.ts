@@ -8,12 +8,12 @@
  * Who does what: ShardAdapter reads requests, Partition appends, PartitionReads reads, OpenCommit writes the journal,
  * Settler moves records into segments.
  */
-import { assert } from '../../native-free-core/errors/assert.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { AppendCounter } from '../../native-free-core/mailbox/append-counter.js'
-import { RewriteCounter } from '../../native-free-core/mailbox/rewrite-counter.js'
-import type { TopicConfig } from '../../native-free-core/config/topic-config.js'
+import { assert } from '#core/base/errors/assert.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { AppendCounter } from '#core/threads/mailbox/append-counter.js'
+import { RewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
 import type { Disk } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import { Coordinators, type MachineMakers } from './coordinators.js'

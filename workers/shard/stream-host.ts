@@ -3,17 +3,17 @@
  * nothing can take back what they say.
  * Runs on: shard worker. Touches: its partition, reply ports.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Completion } from '../../native-free-core/replica/completions.js'
-import { pack } from '../../native-free-core/streams/packing.js'
-import type { StreamReply, StreamRequest } from '../../native-free-core/streams/stream-commands.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Completion } from '#core/storage/replica/completions.js'
+import { pack } from '#core/coordinators/streams/packing.js'
+import type { StreamReply, StreamRequest } from '#core/coordinators/streams/stream-commands.js'
 import {
   type MachineContext,
   type StreamLog,
   StreamMachine,
   type WriteCause,
-} from '../../native-free-core/streams/stream-machine.js'
-import { replyLayout } from '../../native-free-core/streams/stream-messages.js'
+} from '#core/coordinators/streams/stream-machine.js'
+import { replyLayout } from '#core/coordinators/streams/stream-messages.js'
 import { IncomingBatch } from './incoming-batch.js'
 import { noRoom, Origin, type Partition, type PartitionHost } from './partition.js'
 import type { ReplyPort } from './reply-port.js'

@@ -3,7 +3,7 @@
  * because each of them slows the commits beside it.
  * Runs on: shard worker. Touches: the sync thread's mailbox.
  */
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { storageErrorOf } from '../shared/disk.js'
 import type { SyncWork } from '../shared/segmented-log/sync-list.js'
 import type { SyncPort } from './sync-port.js'

@@ -2,10 +2,10 @@
  * The shard's end of its mailbox to the sync thread: hands out syncs, learns which are done.
  * Runs on: shard worker. Touches: its two rings, the sync thread's doorbell.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { SyncReply, SyncRequest, SyncType } from '../../native-free-core/mailbox/sync-frames.js'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
-import { RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { SyncReply, SyncRequest, SyncType } from '#core/threads/mailbox/sync-frames.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import type { FileHandle } from '../shared/disk.js'
 import type { SyncWork } from '../shared/segmented-log/sync-list.js'
 

@@ -2,8 +2,8 @@
  * When the first record was produced that a consumer has not read: what its lag in seconds counts from.
  * Runs on: shard worker. Touches: the journal's memory; the time index of a segment, reading.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { BatchAttribute, RecordBatchView } from '../../native-free-core/log/record-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { BatchAttribute, RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Partition } from './partition.js'
 
 /** `offset`: the next one to read. -1: there is no such record, it has no time, or the disk doesn't answer. */

@@ -2,11 +2,11 @@
  * A partition's side of transactions: which batches may join one, and what operators see and do.
  * Runs on: shard worker. Touches: nothing.
  */
-import { fixedLimits } from '../../native-free-core/config/fixed-limits.js'
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import type { ProducerFacts } from '../../native-free-core/log/producer-state.js'
-import type { Replica } from '../../native-free-core/replica/replica.js'
-import { type Marker, nextSerial } from '../../native-free-core/transaction/marker.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { ProducerFacts } from '#core/storage/log/producer-state.js'
+import type { Replica } from '#core/storage/replica/replica.js'
+import { type Marker, nextSerial } from '#core/storage/transactions/marker.js'
 import type { IncomingBatch } from './incoming-batch.js'
 
 /** For a client's new batch with a producer id. Returns 0, or an error code. */

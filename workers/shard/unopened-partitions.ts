@@ -5,7 +5,7 @@
  *
  * Nothing is ever answered from here. Whoever needs a partition waits until it is open, and so gets what its files say.
  */
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
 
 export interface UnopenedPartition {
   readonly topicId: Uuid

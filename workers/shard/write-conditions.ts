@@ -6,8 +6,8 @@
  * Only partitions that get conditional writes are watched. A shard doesn't unpack batches, so a compressed one counts
  * as a write to every key. A steady flow of those would starve the conditional write; it may then hold them briefly.
  */
-import { murmur2 } from '../../native-free-core/log/murmur2.js'
-import { RecordBatchView, RecordReader } from '../../native-free-core/log/record-batch.js'
+import { murmur2 } from '#core/storage/log/murmur2.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import type { IncomingBatch } from './incoming-batch.js'
 import type { Partition } from './partition.js'
 

@@ -2,9 +2,9 @@
  * Decides whether a shard takes writes, and from which producers. Answers with codes of the error table; 0: it does.
  * Runs on: shard worker. Touches: nothing; the limits may forget silent producers.
  */
-import { errorTable } from '../../native-free-core/errors/error-table.js'
-import type { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { entryBytes } from '../../native-free-core/journal/entry-format.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { entryBytes } from '#core/storage/journal/entry-format.js'
 import type { DiskReserve } from './disk-reserve.js'
 import type { Partition } from './partition.js'
 import type { ProducerLimits } from './producer-limits.js'

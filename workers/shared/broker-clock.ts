@@ -2,7 +2,7 @@
  * A worker's view of its broker's clock.
  * Runs on: workers. Touches: the machine's clocks, the clock's shared memory.
  */
-import { BrokerClock } from '../../native-free-core/clock/broker-clock.js'
+import { BrokerClock } from '#core/base/clock/broker-clock.js'
 
 /** Without `memory`, it is the machine's wall clock. */
 export function openBrokerClock(memory: SharedArrayBuffer | undefined): BrokerClock {

@@ -3,17 +3,17 @@
  * Runs on: metadata worker, before anything else is read there. Touches: broker.meta, the folder's lock.
  */
 import { randomBytes } from 'node:crypto'
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
 import {
   brokerMetaName,
   type BrokerMeta,
   dataFormat,
   formatBrokerMeta,
   parseBrokerMeta,
-} from '../../native-free-core/config/broker-meta.js'
-import { checkFolderIsUnused, checkFolderOwner } from '../../native-free-core/metadata/data-folder-rules.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { releaseVersion } from '../../native-free-core/version.js'
+} from '#core/base/config/broker-meta.js'
+import { checkFolderIsUnused, checkFolderOwner } from '#core/cluster/metadata/data-folder-rules.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { releaseVersion } from '#core/version.js'
 import { type Disk, systemErrorCode } from './disk.js'
 import { type FolderLock, lockFolder } from './folder-lock.js'
 import { folderOf } from './journal-file.js'

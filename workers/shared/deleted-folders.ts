@@ -3,9 +3,9 @@
  * the same name finds its place free; their space is freed later, a few at a time. A long NAME is cut.
  * Runs on: recovery (sync worker) and shards, never both at a time for one folder. Touches: data/topics.
  */
-import { encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 import type { Disk } from './disk.js'
 
 const suffix = '-deleted'

@@ -7,9 +7,9 @@
  *   |.......####|########|########|########|########|####......|     blocks of 4 KiB
  *          cache|              past it              |cache
  *
- * Nothing is synced by it. docs/decisions/0018 has the reasons and the figures.
+ * Nothing is synced by it. docs/internals/decisions/0018 has the reasons and the figures.
  */
-import { pageAlignedMemory } from '../../native-free-core/bytes/page-aligned-memory.js'
+import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 
 /** No drive or file system asks for more of a write past the page cache. */
 export const directAlignment = 4096

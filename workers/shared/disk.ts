@@ -30,7 +30,7 @@ import {
 import { dirname } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { getSystemErrorMap } from 'node:util'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { BackgroundFreeing } from './background-freeing.js'
 import { DirectAppend, directAlignment, leastDirectBytes } from './direct-append.js'
 import { measureDisk } from './measure-disk.js'

@@ -3,7 +3,7 @@
  * Runs on: workers with an event loop. Touches: timers.
  */
 import { workerData } from 'node:worker_threads'
-import type { EventLoop } from '../../native-free-core/frontend/event-loop.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
 import { openBrokerClock } from './broker-clock.js'
 
 /** Tests load this on their main thread, which has no workerData. */

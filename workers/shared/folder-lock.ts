@@ -1,5 +1,5 @@
 /**
- * The lock of a data folder. docs/storage.md has the table of who is refused, and why.
+ * The lock of a data folder. docs/internals/storage.md has the table of who is refused, and why.
  * Runs on: metadata worker. Touches: broker.lock, broker.lock.held.
  *
  * The operating system holds a lock on broker.lock.held. broker.lock names the holder, for messages, for older releases
@@ -10,8 +10,8 @@
  */
 import { randomBytes } from 'node:crypto'
 import { closeSync, fstatSync, openSync, utimes } from 'node:fs'
-import { brokerLockName, brokerMetaName } from '../../native-free-core/config/broker-meta.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { brokerLockName, brokerMetaName } from '#core/base/config/broker-meta.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Disk, systemErrorCode } from './disk.js'
 import { folderOf } from './journal-file.js'
 import {

@@ -3,9 +3,9 @@
  * Runs on: workers. Touches: the thread's Date.now, its disk.
  */
 import { constants } from 'node:os'
-import { FaultBoard } from '../../native-free-core/chaos/fault-board.js'
-import { keepTrueTime } from '../../native-free-core/chaos/true-time.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { FaultBoard } from '#core/base/chaos/fault-board.js'
+import { keepTrueTime } from '#core/base/chaos/true-time.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Disk } from './disk.js'
 
 const freezePollMs = 10

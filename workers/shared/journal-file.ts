@@ -2,10 +2,10 @@
  * Opens, creates and empties journal files.
  * Runs on: recovery (sync worker), shards, the metadata worker. Touches: journal files.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
-import type { ChainSource } from '../../native-free-core/journal/chain.js'
-import type { Crc32c, RunId } from '../../native-free-core/journal/commit-format.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { ChainSource } from '#core/storage/journal/chain.js'
+import type { Crc32c, RunId } from '#core/storage/journal/commit-format.js'
 import {
   newestSuperblock,
   readSuperblock,
@@ -14,7 +14,7 @@ import {
   superblockBytes,
   superblockVersion,
   writeSuperblock,
-} from '../../native-free-core/journal/superblock.js'
+} from '#core/storage/journal/superblock.js'
 import type { Disk, FileHandle } from './disk.js'
 
 export interface JournalIdentity {

@@ -11,8 +11,8 @@
  * Laps may end before the capacity. Only an entry that has no room otherwise goes beyond, so the rest takes neither
  * memory nor disk space until a large batch comes.
  */
-import type { JournalShape } from '../../native-free-core/config/batch-limits.js'
-import { assert } from '../../native-free-core/errors/assert.js'
+import type { JournalShape } from '#core/base/config/batch-limits.js'
+import { assert } from '#core/base/errors/assert.js'
 import {
   commitAlignment,
   commitHeaderBytes,
@@ -20,14 +20,14 @@ import {
   type RunId,
   roundUpToCommit,
   writeCommitHeader,
-} from '../../native-free-core/journal/commit-format.js'
-import { floorIndex, floorUnitBytes } from '../../native-free-core/journal/journal-reader.js'
+} from '#core/storage/journal/commit-format.js'
+import { floorIndex, floorUnitBytes } from '#core/storage/journal/journal-reader.js'
 import {
   ringFilePosition,
   type Superblock,
   superblockBytes,
   writeSuperblock,
-} from '../../native-free-core/journal/superblock.js'
+} from '#core/storage/journal/superblock.js'
 import type { Disk, FileHandle } from './disk.js'
 
 /** How far the floor is raised at a time, to spare atomic operations. */
@@ -41,7 +41,7 @@ export interface JournalStore {
   readonly superblock: Superblock
   /** Of this run: random. */
   readonly runId: RunId
-  /** Commits go past the page cache where the system can (docs/decisions/0014). */
+  /** Commits go past the page cache where the system can (docs/internals/decisions/0014). */
   readonly isDirect?: boolean
 }
 

@@ -7,7 +7,7 @@
  */
 import { createRequire } from 'node:module'
 import { workerData } from 'node:worker_threads'
-import { TerminationLock } from '../../native-free-core/mailbox/termination-lock.js'
+import { TerminationLock } from '#core/threads/mailbox/termination-lock.js'
 
 interface Koffi {
   load(name: string): { func(signature: string): LibcFunction['call'] }

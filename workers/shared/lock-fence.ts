@@ -3,8 +3,8 @@
  * Runs on: the shard, sync and metadata workers. Touches: broker.lock (reads), the thread's disk.
  */
 import { readFileSync, statSync } from 'node:fs'
-import { brokerLockName } from '../../native-free-core/config/broker-meta.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { brokerLockName } from '#core/base/config/broker-meta.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Disk, systemErrorCode } from './disk.js'
 import { parseHolder, sharesProcessTable } from './lock-holder.js'
 

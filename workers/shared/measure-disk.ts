@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import { statfsSync, statSync } from 'node:fs'
-import { type DiskSpace, diskSpaceOf, frsizeArguments } from '../../native-free-core/bytes/disk-space.js'
+import { type DiskSpace, diskSpaceOf, frsizeArguments } from '#core/base/bytes/disk-space.js'
 
 const frsizeByDevice = new Map<number, number>()
 

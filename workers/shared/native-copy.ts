@@ -2,7 +2,7 @@
  * Gives the core a plain memcpy. Buffer's `fill` is one, on every release of Node.js.
  * Runs on: shards, once at their start. Touches: the core's choice of how to copy.
  */
-import { setNativeCopy } from '../../native-free-core/bytes/copy-bytes.js'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 
 export function installNativeCopy(): void {
   setNativeCopy(

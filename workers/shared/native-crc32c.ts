@@ -3,7 +3,7 @@
  * Runs on: every worker, and the main thread of a broker, once at its start. Touches: the core's CRC choice.
  */
 import { createRequire } from 'node:module'
-import { setNativeCrc32c } from '../../native-free-core/log/crc32c.js'
+import { setNativeCrc32c } from '#core/storage/log/crc32c.js'
 
 /** Returns whether the native one is in use from now on. */
 export function installNativeCrc32c(): boolean {

@@ -4,14 +4,14 @@
  *
  * `NAME-PARTITION` as Kafka names them. See DeletedFolders for what becomes of deleted ones.
  */
-import type { Uuid } from '../../native-free-core/bytes/uuid.js'
-import { decodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import type { TopicConfig } from '../../native-free-core/config/topic-config.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { parsePartitionMetadata } from '../../native-free-core/log/partition-metadata.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { parsePartitionMetadata } from '#core/storage/log/partition-metadata.js'
 import { DeletedFolders, isDeletedFolder } from './deleted-folders.js'
 import { type Disk, systemErrorCode } from './disk.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { RecoveryPoint } from './recovery-point.js'
 import { OpenFiles } from './segmented-log/open-files.js'
 import { SegmentedLog } from './segmented-log/segmented-log.js'

@@ -7,9 +7,9 @@ import { createRequire } from 'node:module'
 import type * as V8 from 'node:v8'
 import type * as Zlib from 'node:zlib'
 import { MessageChannel } from 'node:worker_threads'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-const places = ['./raft.wasm', '../../native-free-core/metadata/raft/raft.wasm.br']
+const places = ['./raft.wasm', '../../native-free-core/cluster/metadata/raft/raft.wasm.br']
 
 /** About 10 ms unpacked, 25 ms compressed. Throws UNSUITABLE_RUNTIME when the file is not there. */
 export function loadRaftModule(base = import.meta.url): WebAssembly.Module {

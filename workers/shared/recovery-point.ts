@@ -16,11 +16,11 @@
  * header's zeros. After them come the ids of partitions that were given up, u32 each. A file with neither is written
  * as version 1, which every release reads.
  */
-import { readUint64LE, writeUint64LE } from '../../native-free-core/bytes/int64.js'
-import { type Uuid, uuidFromBytes, uuidToBytes } from '../../native-free-core/bytes/uuid.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { Crc32c } from '../../native-free-core/journal/commit-format.js'
-import { decodeSetPoints, encodeSetPoints, type SetPoint } from '../../native-free-core/replica-set/set-point.js'
+import { readUint64LE, writeUint64LE } from '#core/base/bytes/int64.js'
+import { type Uuid, uuidFromBytes, uuidToBytes } from '#core/base/bytes/uuid.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Crc32c } from '#core/storage/journal/commit-format.js'
+import { decodeSetPoints, encodeSetPoints, type SetPoint } from '#core/cluster/replica-set/set-point.js'
 import type { DurablePoint } from './segmented-log/durable-point.js'
 
 export interface RecoveryPoint extends DurablePoint {

@@ -2,14 +2,14 @@
  * The replica sets' part of recovery: settles what they had applied, and keeps the rest for the recovery point.
  * Runs on: wherever recovery runs. Touches: segments.
  */
-import { type Holder, memberOf } from '../../native-free-core/cluster/holding.js'
-import type { MetadataImage } from '../../native-free-core/metadata/metadata-image.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { RecordBatchView } from '../../native-free-core/log/record-batch.js'
-import { partitionsOf, readChanges } from '../../native-free-core/replica-set/entry-body.js'
-import { firstPoint, type SetPoint } from '../../native-free-core/replica-set/set-point.js'
-import { readSetRecord } from '../../native-free-core/replica-set/set-record.js'
-import { SetReplay } from '../../native-free-core/replica-set/set-replay.js'
+import { type Holder, memberOf } from '#core/cluster/placement/holding.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { partitionsOf, readChanges } from '#core/cluster/replica-set/entry-body.js'
+import { firstPoint, type SetPoint } from '#core/cluster/replica-set/set-point.js'
+import { readSetRecord } from '#core/cluster/replica-set/set-record.js'
+import { SetReplay } from '#core/cluster/replica-set/set-replay.js'
 import type { SegmentedLog } from './segmented-log/segmented-log.js'
 
 /** Recovery syncs every log that this opens. Undefined: the image has no such partition. */

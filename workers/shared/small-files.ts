@@ -2,7 +2,7 @@
  * Reads and writes the small text files of a data folder, whole.
  * Runs on: metadata worker. Touches: the file that it is given.
  */
-import { decodeUtf8, encodeUtf8 } from '../../native-free-core/bytes/utf8.js'
+import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { type Disk, systemErrorCode } from './disk.js'
 
 export function readIfThere(disk: Disk, path: string): string | undefined {

@@ -5,10 +5,10 @@
  */
 import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { codecNames } from '../../native-free-core/log/record-batch.js'
-import { mostUnpackedBytes } from '../../native-free-core/log/unpacked-size.js'
-import { xerialBlocks } from '../../native-free-core/log/xerial.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { codecNames } from '#core/storage/log/record-batch.js'
+import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { xerialBlocks } from '#core/storage/log/xerial.js'
 
 type Unpack = (bytes: Buffer) => Uint8Array
 

@@ -3,8 +3,8 @@
  * Runs on: sync worker. Touches: its port (read without an event loop).
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import type { FromSync, SyncSettings, ToSync } from '../../native-free-core/mailbox/control.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FromSync, SyncSettings, ToSync } from '#core/threads/mailbox/control.js'
 import { loadDisk } from '../shared/disk.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { ended, threadPortOf } from '../shared/thread-port.js'

@@ -4,12 +4,12 @@
  * Runs on: sync worker. Touches: files through Disk, the shards' mailboxes.
  * Only this thread syncs segments: Linux reports a write-back error once per open file, so one thread must see it.
  */
-import { decodeUtf8 } from '../../native-free-core/bytes/utf8.js'
-import { assert } from '../../native-free-core/errors/assert.js'
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { SyncReply, SyncRequest, SyncType } from '../../native-free-core/mailbox/sync-frames.js'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
-import { RingConsumer, RingProducer } from '../../native-free-core/ring/ring.js'
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import { assert } from '#core/base/errors/assert.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { SyncReply, SyncRequest, SyncType } from '#core/threads/mailbox/sync-frames.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { type Disk, systemErrno, systemErrorCode } from '../shared/disk.js'
 import { fillWithZeros } from '../shared/journal-file.js'
 import { publishFile } from '../shared/publish-file.js'

@@ -3,10 +3,10 @@
  * the shards. Only the sleep between steps is not in here.
  * Runs on: sync worker. Touches: journals and segments at recovery; later what the shards ask it to sync.
  */
-import { StreamBusError } from '../../native-free-core/errors/streambus-error.js'
-import { crc32cOf } from '../../native-free-core/log/crc32c.js'
-import type { FromSync, SyncSettings, ToSync } from '../../native-free-core/mailbox/control.js'
-import { Doorbell } from '../../native-free-core/ring/doorbell.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import type { FromSync, SyncSettings, ToSync } from '#core/threads/mailbox/control.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
 import type { Disk } from '../shared/disk.js'
 import { fenceDisk } from '../shared/lock-fence.js'
 import { recoverDataFolder } from '../shared/recovery.js'

@@ -2,14 +2,14 @@
  * What an even spread is: of copies over racks and brokers, of leaders, and of partitions.
  * Runs on: main. Touches: nothing. It reads the image alone, so a preview can use it, too.
  */
-import type { BrokerImage, MetadataImage, TopicImage } from '../../metadata/metadata-image.js'
-import { Census } from '../census.js'
-import { brokerOfCopy, type ClusterImage, type SetImage } from '../cluster-image.js'
-import { isLocalTopic } from '../holding.js'
-import { inSameRack, openBrokers, type SetKind, setsOfKind } from '../new-sets.js'
-import { factorOf, type Home, homeOf, PartitionLoad } from '../partition-load.js'
-import type { Step } from '../placement-commands.js'
-import { cheapest, Tally } from '../tally.js'
+import type { BrokerImage, MetadataImage, TopicImage } from '../metadata/metadata-image.js'
+import { Census } from '../placement/census.js'
+import { brokerOfCopy, type ClusterImage, type SetImage } from '../placement/cluster-image.js'
+import { isLocalTopic } from '../placement/holding.js'
+import { inSameRack, openBrokers, type SetKind, setsOfKind } from '../placement/new-sets.js'
+import { factorOf, type Home, homeOf, PartitionLoad } from '../placement/partition-load.js'
+import type { Step } from '../placement/placement-commands.js'
+import { cheapest, Tally } from '../placement/tally.js'
 
 export interface Swap {
   readonly set: SetImage

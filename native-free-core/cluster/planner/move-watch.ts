@@ -3,8 +3,8 @@
  * ended a moment ago. A new metadata leader starts with nothing, which only delays a move.
  * Runs on: main. Touches: nothing.
  */
-import { Census } from '../census.js'
-import type { ClusterState } from '../cluster-state.js'
+import { Census } from '../placement/census.js'
+import type { ClusterState } from '../placement/cluster-state.js'
 
 export interface MoveHistory {
   readonly version: number

@@ -2,12 +2,12 @@
  * Prepares the moves that operators' assignments call for, and retires the pinned sets that nobody uses.
  * Runs on: main. Touches: nothing.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import type { MetadataImage } from '../../metadata/metadata-image.js'
-import { assignedHome, restsAt, whyNotAssignable } from '../assignments.js'
-import { Census } from '../census.js'
-import type { ClusterState } from '../cluster-state.js'
-import type { Step } from '../placement-commands.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { MetadataImage } from '../metadata/metadata-image.js'
+import { assignedHome, restsAt, whyNotAssignable } from '../placement/assignments.js'
+import { Census } from '../placement/census.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import type { Step } from '../placement/placement-commands.js'
 import type { NewMove } from './balance.js'
 
 /** Ends the reassignments that need no move, or name a broker that is leaving. Creates the sets for the others. */

@@ -2,15 +2,15 @@
  * The next change of one set's members. A new copy joins and catches up first; only then does an old one leave.
  * Runs on: main. Touches: nothing.
  */
-import { Census } from '../census.js'
-import { brokerOfCopy, type SetImage, type SetMember } from '../cluster-image.js'
-import type { ClusterState } from '../cluster-state.js'
-import { memberOf } from '../holding.js'
-import { inSameRack } from '../new-sets.js'
-import { brokersAt } from '../placement-change.js'
-import type { SetStep } from '../placement-commands.js'
-import type { LeadReport } from '../shard-report.js'
-import { cheapest } from '../tally.js'
+import { Census } from '../placement/census.js'
+import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import { memberOf } from '../placement/holding.js'
+import { inSameRack } from '../placement/new-sets.js'
+import { brokersAt } from '../placement/placement-change.js'
+import type { SetStep } from '../placement/placement-commands.js'
+import type { LeadReport } from '../reports/shard-report.js'
+import { cheapest } from '../placement/tally.js'
 import { copiesByBroker, costsOfLeaving, holdersOf, leadsByBroker } from './balance.js'
 
 export class MemberPlan {

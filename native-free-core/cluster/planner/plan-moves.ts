@@ -2,14 +2,14 @@
  * Starts, advances and cancels the moves of partitions.
  * Runs on: main. Touches: nothing.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import type { MetadataImage, PartitionImage, PartitionPlace, TopicImage } from '../../metadata/metadata-image.js'
-import { Census } from '../census.js'
-import type { ClusterState } from '../cluster-state.js'
-import { type SetKind, withSetsOfKind } from '../new-sets.js'
-import { factorOf, type Home, homeOf, PartitionLoad } from '../partition-load.js'
-import { brokersAt, homesOf } from '../placement-change.js'
-import type { Step } from '../placement-commands.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { MetadataImage, PartitionImage, PartitionPlace, TopicImage } from '../metadata/metadata-image.js'
+import { Census } from '../placement/census.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import { type SetKind, withSetsOfKind } from '../placement/new-sets.js'
+import { factorOf, type Home, homeOf, PartitionLoad } from '../placement/partition-load.js'
+import { brokersAt, homesOf } from '../placement/placement-change.js'
+import type { Step } from '../placement/placement-commands.js'
 import { homesFor, type NewMove } from './balance.js'
 import type { MoveHistories, MoveHistory } from './move-watch.js'
 import { assignedMoves } from './plan-assignments.js'

@@ -2,13 +2,13 @@
  * The last resort: what `cluster recover-set` can bring back by giving up copies. Nothing here happens by itself.
  * Runs on: main. Touches: nothing.
  */
-import type { PartitionPlace } from '../../metadata/metadata-image.js'
-import { Census } from '../census.js'
-import { brokerOfCopy, type SetImage, type SetMember } from '../cluster-image.js'
-import type { ClusterState } from '../cluster-state.js'
-import { memberOf } from '../holding.js'
-import type { Step } from '../placement-commands.js'
-import { cheapest } from '../tally.js'
+import type { PartitionPlace } from '../metadata/metadata-image.js'
+import { Census } from '../placement/census.js'
+import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import { memberOf } from '../placement/holding.js'
+import type { Step } from '../placement/placement-commands.js'
+import { cheapest } from '../placement/tally.js'
 
 export interface Recovery {
   /** Names what is recovered and from which copy. The operator's confirmation holds for exactly that. */

@@ -3,11 +3,11 @@
  * operator asked for, then balance.
  * Runs on: main of the metadata leader. Touches: nothing.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { Census } from '../census.js'
-import { brokerOfCopy } from '../cluster-image.js'
-import type { ClusterState } from '../cluster-state.js'
-import { type ChangePlacement, mostSteps, type SetStep, type Step } from '../placement-commands.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { Census } from '../placement/census.js'
+import { brokerOfCopy } from '../placement/cluster-image.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import { type ChangePlacement, mostSteps, type SetStep, type Step } from '../placement/placement-commands.js'
 import { balancingMoves, evenLeaders, kindsInUse, nextSwap } from './balance.js'
 import type { MoveHistories } from './move-watch.js'
 import { assignmentSteps } from './plan-assignments.js'

@@ -2,15 +2,15 @@
  * What a rebalance would do, played through on a copy of the image.
  * Runs on: main. Touches: nothing.
  */
-import { MetadataImage } from '../../metadata/metadata-image.js'
-import { applyPlacement } from '../apply-placement.js'
-import { Census } from '../census.js'
-import type { MoveStatus } from '../cluster-document.js'
-import { brokerOfCopy, type SetImage } from '../cluster-image.js'
-import type { SetKind } from '../new-sets.js'
-import { homeOf } from '../partition-load.js'
-import { brokersAt } from '../placement-change.js'
-import type { Step } from '../placement-commands.js'
+import { MetadataImage } from '../metadata/metadata-image.js'
+import { applyPlacement } from '../placement/apply-placement.js'
+import { Census } from '../placement/census.js'
+import type { MoveStatus } from '../status/cluster-document.js'
+import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
+import type { SetKind } from '../placement/new-sets.js'
+import { homeOf } from '../placement/partition-load.js'
+import { brokersAt } from '../placement/placement-change.js'
+import type { Step } from '../placement/placement-commands.js'
 import { nameOf, type Share, shareOf } from '../status/shares.js'
 import { balancingMoves, evenLeaders, holdersOf, kindsInUse, nextSwap } from './balance.js'
 

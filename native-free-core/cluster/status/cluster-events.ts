@@ -3,11 +3,11 @@
  * leaders, copies that moved.
  * Runs on: main. Touches: nothing.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import type { BrokerStatus, ClusterDocument } from '../cluster-document.js'
-import { brokerOfCopy, type SetImage } from '../cluster-image.js'
-import type { ClusterState } from '../cluster-state.js'
-import { isNumber, isText, objectOf } from '../json-shape.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { BrokerStatus, ClusterDocument } from './cluster-document.js'
+import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import { isNumber, isText, objectOf } from '#core/base/text/json-shape.js'
 import { brokerStateOf } from './describe-cluster.js'
 import { brokenLinksOf } from './link-faults.js'
 import { listed, spanText } from './shares.js'

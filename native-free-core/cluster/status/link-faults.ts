@@ -2,10 +2,10 @@
  * What the brokers' failing links say, read together: why a broker is silent, and which links are broken.
  * Runs on: main. Touches: nothing.
  */
-import { releaseVersion } from '../../version.js'
-import type { BrokenLink } from '../cluster-document.js'
-import type { ClusterState } from '../cluster-state.js'
-import type { LinkFault } from '../peers.js'
+import { releaseVersion } from '#core/version.js'
+import type { BrokenLink } from './cluster-document.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import type { LinkFault } from '../reports/peers.js'
 
 /** An answer says more than silence, so the earlier one counts where brokers disagree. */
 const faults: readonly LinkFault[] = ['wrong secret', 'refused', 'not running', 'unknown name', 'unreachable']

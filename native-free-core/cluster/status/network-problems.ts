@@ -2,10 +2,10 @@
  * The problems of a cluster whose brokers can't talk, each with the remedy for its cause.
  * Runs on: main. Touches: nothing.
  */
-import type { BrokenLink, ClusterProblem } from '../cluster-document.js'
-import type { ClusterState } from '../cluster-state.js'
-import type { Minority } from '../leaders.js'
-import type { LinkFault } from '../peers.js'
+import type { BrokenLink, ClusterProblem } from './cluster-document.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import type { Minority } from '../reports/leaders.js'
+import type { LinkFault } from '../reports/peers.js'
 import { faultOf } from './link-faults.js'
 import { listed, spanText } from './shares.js'
 
@@ -67,7 +67,7 @@ export function cutOffProblem(state: ClusterState, { brokers }: Minority): Clust
     what: `${who} cut off from ${listed('broker', others)}, which may be working as usual.`,
     remedy:
       `Ask one of those for the cluster's state. From here, broker ${id} ${words[fault].what}. ` +
-      `${words[fault].remedy(addressOf(state, id))} If those machines are gone for good, see docs/operations.md.`,
+      `${words[fault].remedy(addressOf(state, id))} If those machines are gone for good, see docs/operating/operations.md.`,
   }
 }
 

@@ -2,14 +2,14 @@
  * What is wrong with a cluster, and what to do about it.
  * Runs on: main. Touches: nothing.
  */
-import type { BrokerImage } from '../../metadata/metadata-image.js'
-import { displacedBrokers } from '../assignments.js'
-import { Census } from '../census.js'
-import type { BrokenLink, ClusterProblem } from '../cluster-document.js'
-import { brokerOfCopy, type SetImage } from '../cluster-image.js'
-import type { ClusterState } from '../cluster-state.js'
-import type { Minority } from '../leaders.js'
-import { brokersAt, holdsAnything } from '../placement-change.js'
+import type { BrokerImage } from '../metadata/metadata-image.js'
+import { displacedBrokers } from '../placement/assignments.js'
+import { Census } from '../placement/census.js'
+import type { BrokenLink, ClusterProblem } from './cluster-document.js'
+import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
+import type { ClusterState } from '../placement/cluster-state.js'
+import type { Minority } from '../reports/leaders.js'
+import { brokersAt, holdsAnything } from '../placement/placement-change.js'
 import { MemberPlan } from '../planner/plan-members.js'
 import { waitingToMove } from '../planner/plan-moves.js'
 import { faultOf } from './link-faults.js'
@@ -95,7 +95,7 @@ function* leaderProblems(state: ClusterState, { brokenLinks }: Situation): Probl
       `No majority in ${affected(stuck)}`,
       mayRecover
         ? `${first} what a recovery would lose: streambus cluster recover-set --dry-run`
-        : `${back} If a machine is gone for good, see "If a majority is lost" in docs/operations.md.`,
+        : `${back} If a machine is gone for good, see "If a majority is lost" in docs/operating/operations.md.`,
     )
   }
   const electing = leaderless.filter((set) => !stuck.includes(set))

@@ -2,10 +2,10 @@
  * How many partitions a broker leads and holds, and the words for such figures.
  * Runs on: main. Touches: nothing.
  */
-import type { MetadataImage, PartitionPlace } from '../../metadata/metadata-image.js'
-import { Census } from '../census.js'
-import type { SetImage } from '../cluster-image.js'
-import { brokersAt } from '../placement-change.js'
+import type { MetadataImage, PartitionPlace } from '../metadata/metadata-image.js'
+import { Census } from '../placement/census.js'
+import type { SetImage } from '../placement/cluster-image.js'
+import { brokersAt } from '../placement/placement-change.js'
 
 export interface Share {
   readonly leads: number

@@ -2,8 +2,8 @@
  * Adds the brokers' samples up to one of the cluster.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { type Histogram, percentileMs } from '../../metrics/histogram.js'
-import type { HistorySample } from '../../protocol/codecs.generated.js'
+import { type Histogram, percentileMs } from '#core/threads/metrics/histogram.js'
+import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import type { Figure } from './history.js'
 
 /** With the durations behind its percentiles, because percentiles can't be added. */

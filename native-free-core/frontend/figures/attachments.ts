@@ -4,9 +4,9 @@
  *
  * A connection that nobody looks at pays one comparison for each frame.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { ConnectionFramesPush, SeenFrame } from '../../protocol/codecs.generated.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ConnectionFramesPush, SeenFrame } from '#core/wire/protocol/codecs.generated.js'
 import { type Names, seeMessages } from './seen-messages.js'
 
 /** A connection that somebody can be attached to. */

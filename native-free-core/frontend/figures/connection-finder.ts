@@ -2,15 +2,15 @@
  * Finds connections of every protocol on every broker, and merges them into pages.
  * Runs on: main. Touches: the lists of connections, the Kafka thread, the other brokers.
  */
-import { isCount, isFlag, isNumber, listOf, objectOf, oneOf, type Shape } from '../../cluster/json-shape.js'
-import { fixedLimits } from '../../config/fixed-limits.js'
+import { isCount, isFlag, isNumber, listOf, objectOf, oneOf, type Shape } from '#core/base/text/json-shape.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type {
   FindConnectionsRequest,
   FindConnectionsResponse,
   FoundConnection,
-} from '../../protocol/codecs.generated.js'
-import type { Guard } from '../guard.js'
-import type { Principal } from '../principal.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import type { Guard } from '../requests/guard.js'
+import type { Principal } from '../auth/principal.js'
 import type { ConnectionSearch, ConnectionsFound } from './connection-list.js'
 import { protocols } from './connection-name.js'
 import type { ListedConnection } from './connection-state.js'

@@ -2,16 +2,16 @@
  * Finds connections by name, address or program, slow ones first, and returns a page.
  * Runs on: front-end threads. Touches: the connections (reads), the figures of topics.
  */
-import type { MetadataImage } from '../../metadata/metadata-image.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type {
   ConnectionSummary,
   DescribeConnectionResponse,
   FoundConnection,
   ListConnectionsRequest,
   ListConnectionsResponse,
-} from '../../protocol/codecs.generated.js'
-import { everyTopic, nobody, type Principal } from '../principal.js'
-import type { MemberLag } from '../group-lags.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { everyTopic, nobody, type Principal } from '../auth/principal.js'
+import type { MemberLag } from '../groups/group-lags.js'
 import { connectionName } from './connection-name.js'
 import {
   behindOf,

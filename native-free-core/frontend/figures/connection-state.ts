@@ -2,13 +2,13 @@
  * How a connection does, and why it is slow, as far as a broker can know.
  * Runs on: front-end threads. Touches: nothing.
  */
-import type { StreamBusError } from '../../errors/streambus-error.js'
-import { aliasOf } from '../../text/name-alias.js'
-import { countInWords, sizeInWords, spanInWords } from '../../text/quantities-in-words.js'
-import type { ConnectionTraffic } from '../connection-traffic.js'
-import type { Principal } from '../principal.js'
-import type { MemberLag } from '../group-lags.js'
-import type { Subscription } from '../subscriptions.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import { countInWords, sizeInWords, spanInWords } from '#core/base/text/quantities-in-words.js'
+import type { ConnectionTraffic } from '../connections/connection-traffic.js'
+import type { Principal } from '../auth/principal.js'
+import type { MemberLag } from '../groups/group-lags.js'
+import type { Subscription } from '../reads/subscriptions.js'
 import type { Watched } from './attachments.js'
 import type { Protocol } from './connection-name.js'
 

@@ -4,11 +4,11 @@
  *
  * Partitions of one replica set share their copies, so a topic costs one look for each set that it uses.
  */
-import { brokerOfCopy, type SetMember } from '../../cluster/cluster-image.js'
-import { isLocalTopic } from '../../cluster/holding.js'
-import type { Leaders } from '../../cluster/leaders.js'
-import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/metadata-image.js'
-import type { PartitionCopy, TopicCopies } from '../../protocol/codecs.generated.js'
+import { brokerOfCopy, type SetMember } from '#core/cluster/placement/cluster-image.js'
+import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import type { Leaders } from '#core/cluster/reports/leaders.js'
+import type { MetadataImage, PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { PartitionCopy, TopicCopies } from '#core/wire/protocol/codecs.generated.js'
 import type { ClusterAccess } from '../cluster-access.js'
 
 type Broker = Pick<ClusterAccess, 'brokerId' | 'leaders' | 'image'>

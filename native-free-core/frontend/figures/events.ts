@@ -2,10 +2,10 @@
  * What happened on the broker in the last hour, in sentences: who changed what, and what needs a look.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { formatQuantity, isQuantityUnit } from '../../config/quantity.js'
-import { type TopicConfigKey, topicConfigRows } from '../../config/topic-config.js'
-import type { AuditEntry } from '../audit.js'
-import { anonymous } from '../principal.js'
+import { formatQuantity, isQuantityUnit } from '#core/base/config/quantity.js'
+import { type TopicConfigKey, topicConfigRows } from '#core/base/config/topic-config.js'
+import type { AuditEntry } from '../auth/audit.js'
+import { anonymous } from '../auth/principal.js'
 
 export type EventKind = 'change' | 'good' | 'warn' | 'bad'
 

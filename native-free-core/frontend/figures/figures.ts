@@ -2,7 +2,7 @@
  * What a front end knows about its broker for people to look at: the console asks for it.
  * Runs on: front-end threads. Touches: types only.
  */
-import type { ClusterEvents } from '../../cluster/status/cluster-events.js'
+import type { ClusterEvents } from '#core/cluster/status/cluster-events.js'
 import type { Attachments } from './attachments.js'
 import type { ConnectionList } from './connection-list.js'
 import type { History } from './history.js'

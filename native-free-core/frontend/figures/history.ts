@@ -5,9 +5,9 @@
  * Samples end at whole multiples of 20 seconds, so the same sample is at the same place in every chart. They are
  * numbered; sample n is in slot n % 180 of each list. With 2,000 topics that takes 3.5 MB.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import type { HistorySample } from '../../protocol/codecs.generated.js'
-import type { AuditEntry } from '../audit.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
+import type { AuditEntry } from '../auth/audit.js'
 import { type BrokerEvent, eventOf, manyMore } from './events.js'
 
 export const sampleIntervalMs = 20_000

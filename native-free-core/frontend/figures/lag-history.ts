@@ -2,7 +2,7 @@
  * The lag of groups over the last hour, in memory.
  * Runs on: main. Touches: nothing.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { samplesPerHour } from './history.js'
 
 export interface LagSample {

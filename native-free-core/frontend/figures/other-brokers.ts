@@ -5,13 +5,13 @@
  * A broker answers from its own figures and asks nobody else. Brokers trust each other, so the caller's name, roles and
  * prefixes travel with the question, and the broker that answers applies the same rights.
  */
-import type { BrokerReport } from '../../cluster/broker-report.js'
-import { isText, listOf, maybe, objectOf, oneOf, type Shape } from '../../cluster/json-shape.js'
-import type { Peers } from '../../cluster/peers.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { releaseVersion } from '../../version.js'
-import type { Guard } from '../guard.js'
-import { anonymous, Principal, type PrincipalFacts, roleNames } from '../principal.js'
+import type { BrokerReport } from '#core/cluster/reports/broker-report.js'
+import { isText, listOf, maybe, objectOf, oneOf, type Shape } from '#core/base/text/json-shape.js'
+import type { Peers } from '#core/cluster/reports/peers.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { releaseVersion } from '#core/version.js'
+import type { Guard } from '../requests/guard.js'
+import { anonymous, Principal, type PrincipalFacts, roleNames } from '../auth/principal.js'
 
 /** Request and answer are JSON. The request must limit the size of the answer. */
 export interface BrokerQuestion<Request = never, Answer = unknown> {

@@ -2,9 +2,9 @@
  * Searches through long lists: one at a time, each sender in turn, and a limited number waiting.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { WaitingLines } from '../waiting-lines.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { WaitingLines } from '#core/base/queues/waiting-lines.js'
 
 export class Searches {
   private readonly waiting = new WaitingLines<() => void>(() => 1)

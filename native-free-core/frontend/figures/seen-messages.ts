@@ -3,19 +3,19 @@
  * of records, and nothing of a login.
  * Runs on: front-end threads. Touches: the bytes it is given.
  */
-import { ByteReader } from '../../bytes/byte-reader.js'
-import { errorNameOf } from '../../errors/error-table.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
 import {
   batchBaseOffset,
   batchHeaderBytes,
   batchLastOffset,
   batchRecordCount,
   batchSizeBytes,
-} from '../../log/record-batch.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { MessageFlag, messageHeaderBytes } from '../../protocol/frame.js'
-import { messageRows } from '../../protocol/message-table.js'
-import { countInWords, sizeInWords } from '../../text/quantities-in-words.js'
+} from '#core/storage/log/record-batch.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { MessageFlag, messageHeaderBytes } from '#core/wire/protocol/frame.js'
+import { messageRows } from '#core/wire/protocol/message-table.js'
+import { countInWords, sizeInWords } from '#core/base/text/quantities-in-words.js'
 
 /** How partitions are called: "orders 3". */
 export interface Names {

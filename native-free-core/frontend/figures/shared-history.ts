@@ -3,7 +3,7 @@
  * time that it missed.
  * Runs on: main. Touches: the other brokers.
  */
-import { theBroker } from '../principal.js'
+import { theBroker } from '../auth/principal.js'
 import type { BrokerEvent } from './events.js'
 import type { Past } from './history.js'
 import type { OtherBrokers } from './other-brokers.js'

@@ -4,9 +4,9 @@
  *
  * A refresh of 50,000 partitions takes 5 ms, a slice a turn. Nobody refreshes while nobody looks, but for the history.
  */
-import type { Uuid } from '../../bytes/uuid.js'
-import { PartitionBoard } from '../../mailbox/partition-board.js'
-import type { MetadataImage, PartitionImage } from '../../metadata/metadata-image.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { PartitionBoard } from '#core/threads/mailbox/partition-board.js'
+import type { MetadataImage, PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 import type { PartitionEnds } from './connection-state.js'
 import type { ReadTallies } from './read-tallies.js'
 import type { Rest } from './sort-in-turns.js'

@@ -5,12 +5,12 @@
  * A search through 100,000 topics takes 25 ms, a slice a turn. Its result serves the next pages, and the next looks at
  * the same page, for 50 times as long as it took: an open console costs 2 % of a core at most.
  */
-import { topicConfigTable } from '../../config/topic-config.js'
-import { holdsStreams } from '../../config/topic-kind.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { MetadataImage, TopicImage } from '../../metadata/metadata-image.js'
-import type { ListTopicsRequest, ListTopicsResponse, TopicSummary } from '../../protocol/codecs.generated.js'
-import type { Principal } from '../principal.js'
+import { topicConfigTable } from '#core/base/config/topic-config.js'
+import { holdsStreams } from '#core/base/config/topic-kind.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { ListTopicsRequest, ListTopicsResponse, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
+import type { Principal } from '../auth/principal.js'
 import type { History } from './history.js'
 import { FirstOf, type Rest, sortInTurns } from './sort-in-turns.js'
 import type { FiguresOfTopic } from './topic-figures.js'

@@ -2,8 +2,8 @@
  * What brokers ask each other to add up the figures of their cluster. The broker that asks applies its caller's rights.
  * Runs on: main. Touches: this broker's figures (reads).
  */
-import { isNumber, isText, listOf, objectOf, type Shape } from '../../cluster/json-shape.js'
-import type { Guard } from '../guard.js'
+import { isNumber, isText, listOf, objectOf, type Shape } from '#core/base/text/json-shape.js'
+import type { Guard } from '../requests/guard.js'
 import type { BrokerSample } from './add-samples.js'
 import type { BrokerEvent } from './events.js'
 import { figureNames, type Past, type Traffic } from './history.js'

@@ -5,12 +5,12 @@
  * A record counts once: as written on the broker that appended it as the leader, and as read on the broker that sent it
  * to the client. A topic's size and writes come from one copy of each replica set.
  */
-import type { Uuid } from '../../bytes/uuid.js'
-import { brokerOfCopy, type SetImage } from '../../cluster/cluster-image.js'
-import type { Leaders } from '../../cluster/leaders.js'
-import type { HistorySample } from '../../protocol/codecs.generated.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { brokerOfCopy, type SetImage } from '#core/cluster/placement/cluster-image.js'
+import type { Leaders } from '#core/cluster/reports/leaders.js'
+import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import type { TopicAccess } from '../cluster-access.js'
-import { theBroker } from '../principal.js'
+import { theBroker } from '../auth/principal.js'
 import { addSamples, type BrokerSample } from './add-samples.js'
 import type { Past, Traffic } from './history.js'
 import type { BrokerAnswers, MissingBroker, OtherBrokers } from './other-brokers.js'

@@ -2,8 +2,8 @@
  * Finds events in samples: slow disks, refused writes, a broker that takes no writes.
  * Runs on: front-end threads. Touches: nothing.
  */
-import type { StreamBusError } from '../../errors/streambus-error.js'
-import type { HistorySample } from '../../protocol/codecs.generated.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import type { BrokerEvent, EventKind } from './events.js'
 
 /** A synced write that takes longer, and much longer than usual, is an event. */

@@ -2,9 +2,9 @@
  * AcceptCodecs: which compressed batches the connection can read. Others are unpacked for it.
  * Runs on: front-end threads. Touches: the connection.
  */
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import { codecBits } from '../plain-batches.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import { codecBits } from '../compression/plain-batches.js'
 import { type Operation, writeNothing } from './operation.js'
 
 export const acceptCodecs: Operation<codecs.AcceptCodecsRequest, Record<string, never>> = {

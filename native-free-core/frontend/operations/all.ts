@@ -3,8 +3,8 @@
  * files of this folder export under a message's name.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { rowOf } from '../authorize.js'
-import type { JsonRules } from '../json-rules.js'
+import { rowOf } from '../auth/authorize.js'
+import type { JsonRules } from '../requests/json-rules.js'
 import { messages } from './messages.generated.js'
 import type { Message, Operation } from './operation.js'
 

@@ -2,12 +2,12 @@
  * Authenticate: gives a connection its principal. Sessions answer a failure slowly, and then end the connection.
  * Runs on: front-end threads. Touches: the connection.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import { text } from '../json-rules.js'
-import { unknownMechanism } from '../operation-texts.js'
-import type { Principal } from '../principal.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import { text } from '../requests/json-rules.js'
+import { unknownMechanism } from '../requests/operation-texts.js'
+import type { Principal } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 
 const row = rowOf('Authenticate')
@@ -28,7 +28,7 @@ export const authenticate: Operation<codecs.AuthenticateRequest, codecs.Authenti
     const principal = guard.context.authenticator.authenticate(token)
     // The holder has its signer's name, which would show it the signer's connections.
     if (principal.ticket !== undefined) {
-      const remedy = 'Use a token for topics and the console. docs/tickets.md shows how to pass a ticket.'
+      const remedy = 'Use a token for topics and the console. docs/using/tickets.md shows how to pass a ticket.'
       throw new StreamBusError('SASL_AUTHENTICATION_FAILED', 'a ticket gives access to streams only', { remedy })
     }
     caller.become(principal)

@@ -2,11 +2,11 @@
  * Messages about the broker and its cluster: status, configuration, producer ids.
  * Runs on: front-end threads. Touches: the broker through ClusterAccess.
  */
-import * as codecs from '../../protocol/codecs.generated.js'
-import { audited } from '../audit.js'
-import { rowOf } from '../authorize.js'
-import { configs, configsOf, list, optional, text } from '../json-rules.js'
-import { shownConfigs } from '../operation-texts.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { audited } from '../auth/audit.js'
+import { rowOf } from '../auth/authorize.js'
+import { configs, configsOf, list, optional, text } from '../requests/json-rules.js'
+import { shownConfigs } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
 
 const configKeys = optional(list(text, 1000))

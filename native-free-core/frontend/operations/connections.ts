@@ -2,14 +2,14 @@
  * Messages about connections: lists with the reason why one is slow, a look over its shoulder, its end.
  * Runs on: front-end threads. Touches: the connections.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { audited } from '../audit.js'
-import { rowOf } from '../authorize.js'
-import type { Caller } from '../caller.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { audited } from '../auth/audit.js'
+import { rowOf } from '../auth/authorize.js'
+import type { Caller } from '../requests/caller.js'
 import type { SeenConnection } from '../figures/connection-state.js'
-import type { Guard } from '../guard.js'
-import { senderOf } from '../principal.js'
+import type { Guard } from '../requests/guard.js'
+import { senderOf } from '../auth/principal.js'
 import { checkLimit } from './list-topics.js'
 import { type Operation, writeNothing } from './operation.js'
 

@@ -2,12 +2,12 @@
  * DescribeCopies and ListPartitions: the copies of topics and partitions. Both answer while brokers are down.
  * Runs on: front-end threads. Touches: the metadata's image, the rings through the guard.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
 import { copiesOf, topicCopiesOf } from '../figures/copies.js'
-import type { Guard } from '../guard.js'
+import type { Guard } from '../requests/guard.js'
 import { checkLimit } from './list-topics.js'
 import type { Operation } from './operation.js'
 

@@ -2,13 +2,13 @@
  * Credit: allows the broker to send more of a subscription.
  * Runs on: front-end threads. Touches: the subscription.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import type { Caller } from '../caller.js'
-import type { Guard } from '../guard.js'
-import { integer, u32 } from '../json-rules.js'
-import type { Subscription } from '../subscriptions.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import type { Caller } from '../requests/caller.js'
+import type { Guard } from '../requests/guard.js'
+import { integer, u32 } from '../requests/json-rules.js'
+import type { Subscription } from '../reads/subscriptions.js'
 import { type Operation, writeNothing } from './operation.js'
 
 const row = rowOf('Credit')

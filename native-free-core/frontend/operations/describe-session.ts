@@ -2,9 +2,9 @@
  * DescribeSession: who asks, what it may do, and what the broker can do.
  * Runs on: front-end threads. Touches: nothing.
  */
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import { everyTopic } from '../principal.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import { everyTopic } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 
 /** Of which a client can't know whether the broker has them. */

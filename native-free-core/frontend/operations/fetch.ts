@@ -2,19 +2,19 @@
  * Fetch: returns record batches from an offset on.
  * Runs on: front-end threads. Touches: the rings through the router; the headroom of blocks.
  */
-import type { ByteReader } from '../../bytes/byte-reader.js'
-import { writeInt64 } from '../../bytes/int64.js'
-import { errorTable } from '../../errors/error-table.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { MessageFlag, messageHeaderBytes, writeMessageHead } from '../../protocol/frame.js'
-import { rowOf } from '../authorize.js'
-import type { Block } from '../block-pool.js'
-import type { Caller } from '../caller.js'
-import type { Fetch, FetchSink } from '../fetch.js'
-import type { Guard } from '../guard.js'
-import { integer, type JsonFields, optional, partition, readEncoding, topic, u32 } from '../json-rules.js'
-import { nameOf } from '../operation-texts.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { MessageFlag, messageHeaderBytes, writeMessageHead } from '#core/wire/protocol/frame.js'
+import { rowOf } from '../auth/authorize.js'
+import type { Block } from '../shards/block-pool.js'
+import type { Caller } from '../requests/caller.js'
+import type { Fetch, FetchSink } from '../reads/fetch.js'
+import type { Guard } from '../requests/guard.js'
+import { integer, type JsonFields, optional, partition, readEncoding, topic, u32 } from '../requests/json-rules.js'
+import { nameOf } from '../requests/operation-texts.js'
 
 const row = rowOf('Fetch')
 

@@ -2,11 +2,11 @@
  * PartialGroupLag and GetGroupHistory: a group's lag for people to look at, now and over the last hour.
  * Runs on: front-end threads. Touches: the coordinators and shards through the guard, the history of lags.
  */
-import { shown } from '../../coordinator/names.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import { partialLagOf } from '../group-lag.js'
+import { shown } from '#core/coordinators/common/names.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import { partialLagOf } from '../groups/group-lag.js'
 import type { Operation } from './operation.js'
 
 export const partialGroupLag: Operation<codecs.PartialGroupLagRequest, codecs.PartialGroupLagResponse> = {

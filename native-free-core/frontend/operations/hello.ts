@@ -2,12 +2,12 @@
  * Hello: agrees on a version, and returns the broker's limits.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { protocolVersion } from '../../protocol/message-table.js'
-import { releaseVersion } from '../../version.js'
-import { rowOf } from '../authorize.js'
-import { integer, optional, text } from '../json-rules.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { protocolVersion } from '#core/wire/protocol/message-table.js'
+import { releaseVersion } from '#core/version.js'
+import { rowOf } from '../auth/authorize.js'
+import { integer, optional, text } from '../requests/json-rules.js'
 import { identityOf } from './authenticate.js'
 import type { Operation } from './operation.js'
 

@@ -2,8 +2,8 @@
  * GetHistory, GetTopicHistory and GetBrokerFigures: the last hour, as far as the caller may see it.
  * Runs on: front-end threads. Touches: the history, the totals.
  */
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
 import type { EventLoop } from '../event-loop.js'
 import type { BrokerEvent } from '../figures/events.js'
 import type { Figures } from '../figures/figures.js'

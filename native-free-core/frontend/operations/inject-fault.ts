@@ -2,10 +2,10 @@
  * InjectFault: an administrator harms this broker on purpose, for a limited time.
  * Runs on: front-end threads. Touches: the broker through ClusterAccess.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { audited } from '../audit.js'
-import { rowOf } from '../authorize.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { audited } from '../auth/audit.js'
+import { rowOf } from '../auth/authorize.js'
 import { type Operation, writeNothing } from './operation.js'
 
 export const injectFault: Operation<codecs.InjectFaultRequest, Record<string, never>> = {

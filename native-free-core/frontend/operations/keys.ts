@@ -2,17 +2,17 @@
  * Messages about the keys of a topic with a key index: GetKey, PutKey and ListKeys.
  * Runs on: main. Touches: the key index through the guard.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { keyIndexModeOf } from '../../config/topic-config.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { noIndex } from '../../keys/key-index.js'
-import { noBytes } from '../../keys/key-query.js'
-import type { PartitionPlace } from '../../metadata/metadata-image.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import type { Caller } from '../caller.js'
-import type { Guard } from '../guard.js'
-import { writeToInternalTopic } from '../operation-texts.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { keyIndexModeOf } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { noIndex } from '../keys/key-index.js'
+import { noBytes } from '../keys/key-query.js'
+import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import type { Caller } from '../requests/caller.js'
+import type { Guard } from '../requests/guard.js'
+import { writeToInternalTopic } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
 
 const requestCounts = new WeakMap<Caller, number>()

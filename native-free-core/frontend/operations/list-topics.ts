@@ -2,12 +2,12 @@
  * ListTopics: a page of topics with their sizes and rates, however many there are.
  * Runs on: front-end threads. Touches: the figures of topics.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
 import { samplesPerHour } from '../figures/history.js'
-import { senderOf } from '../principal.js'
+import { senderOf } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 
 const row = rowOf('ListTopics')

@@ -2,8 +2,8 @@
  * LocateTopic: the replica set or the broker of each partition, for clients that follow the push Leaders.
  * Runs on: front-end threads. Touches: the metadata's image.
  */
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
 import type { Operation } from './operation.js'
 
 export const locateTopic: Operation<codecs.LocateTopicRequest, codecs.LocateTopicResponse> = {

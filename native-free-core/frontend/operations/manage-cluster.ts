@@ -2,10 +2,10 @@
  * The message that drains, adds and removes brokers, and moves or recovers partitions.
  * Runs on: front-end threads. Touches: the cluster through ClusterAccess.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { audited } from '../audit.js'
-import { rowOf } from '../authorize.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { audited } from '../auth/audit.js'
+import { rowOf } from '../auth/authorize.js'
 import type { Operation } from './operation.js'
 
 export const manageCluster: Operation<codecs.ManageClusterRequest, codecs.ManageClusterResponse> = {

@@ -2,13 +2,13 @@
  * Metadata: which brokers and topics there are.
  * Runs on: front-end threads. Touches: the metadata's image.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { TopicImage } from '../../metadata/metadata-image.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import { list, optional, topic } from '../json-rules.js'
-import { partitionInfosOf } from '../partition-leaders.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import { list, optional, topic } from '../requests/json-rules.js'
+import { partitionInfosOf } from '../requests/partition-leaders.js'
 import type { Operation } from './operation.js'
 
 export const metadata: Operation<codecs.MetadataRequest, codecs.MetadataResponse> = {

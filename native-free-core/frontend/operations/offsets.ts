@@ -2,18 +2,18 @@
  * Messages about a partition's offsets: ListOffsets finds one by time, DeleteRecords moves the log start.
  * Runs on: front-end threads. Touches: the rings through the guard.
  */
-import { holdsStreams } from '../../config/topic-kind.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as frames from '../../mailbox/shard-frames.js'
-import type { InternalTopicName } from '../../metadata/internal-topics.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { audited, type Requester } from '../audit.js'
-import { rowOf } from '../authorize.js'
-import type { Caller } from '../caller.js'
-import type { BaseGuard, Guard } from '../guard.js'
-import { either, integer, type JsonFields, oneOf, partition, topic } from '../json-rules.js'
-import { offsetForTime } from '../offset-for-time.js'
-import { writeToInternalTopic, writeToStreamsTopic } from '../operation-texts.js'
+import { holdsStreams } from '#core/base/config/topic-kind.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as frames from '#core/threads/mailbox/shard-frames.js'
+import type { InternalTopicName } from '#core/cluster/metadata/internal-topics.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { audited, type Requester } from '../auth/audit.js'
+import { rowOf } from '../auth/authorize.js'
+import type { Caller } from '../requests/caller.js'
+import type { BaseGuard, Guard } from '../requests/guard.js'
+import { either, integer, type JsonFields, oneOf, partition, topic } from '../requests/json-rules.js'
+import { offsetForTime } from '../reads/offset-for-time.js'
+import { writeToInternalTopic, writeToStreamsTopic } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
 
 const coordinatorTopics: readonly string[] = ['__consumer_offsets', '__transaction_state'] satisfies InternalTopicName[]

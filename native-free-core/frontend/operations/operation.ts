@@ -3,11 +3,11 @@
  * in its row of the protocol table.
  * Runs on: front-end threads. Touches: types only.
  */
-import type { ByteReader } from '../../bytes/byte-reader.js'
-import type { ByteWriter } from '../../bytes/byte-writer.js'
-import type { Caller } from '../caller.js'
-import type { Guard } from '../guard.js'
-import type { JsonFields, JsonRules } from '../json-rules.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import type { Caller } from '../requests/caller.js'
+import type { Guard } from '../requests/guard.js'
+import type { JsonFields, JsonRules } from '../requests/json-rules.js'
 
 /** All that Produce and Fetch have in common with the others: they carry batches, and sessions call them by name. */
 export interface Message {

@@ -2,8 +2,8 @@
  * Ping: keeps a connection open, and returns the broker's time.
  * Runs on: front-end threads. Touches: nothing.
  */
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
 import type { Operation } from './operation.js'
 
 const row = rowOf('Ping')

@@ -2,25 +2,25 @@
  * Produce: hands a record batch to the shard that owns its partition.
  * Runs on: front-end threads. Touches: the shard's ring.
  */
-import { isMigrating } from '../../config/topic-config.js'
-import { holdsStreams } from '../../config/topic-kind.js'
-import { errorTable } from '../../errors/error-table.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { BatchLayout, batchHeaderBytes } from '../../log/record-batch.js'
-import { isTransactional } from '../../transaction/transactional-writes.js'
-import { rowOf } from '../authorize.js'
-import { isFarTooLarge } from '../batch-size.js'
-import type { Caller } from '../caller.js'
-import type { Guard } from '../guard.js'
-import { oneOf, optional, partition, topic } from '../json-rules.js'
+import { isMigrating } from '#core/base/config/topic-config.js'
+import { holdsStreams } from '#core/base/config/topic-kind.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { BatchLayout, batchHeaderBytes } from '#core/storage/log/record-batch.js'
+import { isTransactional } from '../transactions/transactional-writes.js'
+import { rowOf } from '../auth/authorize.js'
+import { isFarTooLarge } from '../requests/batch-size.js'
+import type { Caller } from '../requests/caller.js'
+import type { Guard } from '../requests/guard.js'
+import { oneOf, optional, partition, topic } from '../requests/json-rules.js'
 import {
   nameOf,
   stopping,
   writeToInternalTopic,
   writeToMigratingTopic,
   writeToStreamsTopic,
-} from '../operation-texts.js'
-import type { ProducedBatch } from '../shard-proxy.js'
+} from '../requests/operation-texts.js'
+import type { ProducedBatch } from '../shards/shard-proxy.js'
 
 const row = rowOf('Produce')
 

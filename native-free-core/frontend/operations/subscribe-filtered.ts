@@ -2,11 +2,11 @@
  * SubscribeFiltered: sends the records of a partition that match a filter.
  * Runs on: front-end threads. Touches: the caller's subscriptions, the filters' thread.
  */
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { string } from '../json-rules.js'
-import { senderOf } from '../principal.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { string } from '../requests/json-rules.js'
+import { senderOf } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 import { addSubscription, subscribe, type Subscribed, type SubscribeRequest } from './subscribe.js'
 

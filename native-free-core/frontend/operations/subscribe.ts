@@ -2,14 +2,14 @@
  * Subscribe: sends a partition's record batches from an offset on, as far as the credit goes.
  * Runs on: front-end threads. Touches: the caller's subscriptions, the rings through the router.
  */
-import { isResumeToken, offsetsOfToken } from '../../client/resume-token.js'
-import { errorTable } from '../../errors/error-table.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { PartitionPlace } from '../../metadata/metadata-image.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import type { Caller } from '../caller.js'
-import type { Guard } from '../guard.js'
+import { isResumeToken, offsetsOfToken } from '#core/client/resume-token.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import type { Caller } from '../requests/caller.js'
+import type { Guard } from '../requests/guard.js'
 import {
   either,
   integer,
@@ -20,10 +20,10 @@ import {
   readEncoding,
   topic,
   u32,
-} from '../json-rules.js'
-import { nameOf } from '../operation-texts.js'
-import type { PartitionState } from '../shard-questions.js'
-import type { Subscription, SubscriptionLabel, SubscriptionSource } from '../subscriptions.js'
+} from '../requests/json-rules.js'
+import { nameOf } from '../requests/operation-texts.js'
+import type { PartitionState } from '../shards/shard-questions.js'
+import type { Subscription, SubscriptionLabel, SubscriptionSource } from '../reads/subscriptions.js'
 import { checkCredit } from './credit.js'
 import type { Operation } from './operation.js'
 

@@ -2,14 +2,14 @@
  * Messages that create, change, delete and describe a topic.
  * Runs on: front-end threads. Touches: metadata through ClusterAccess, the rings through the guard.
  */
-import { defaultFactor } from '../../cluster/copy-rules.js'
-import { effectiveTopicConfig, plainTopicEntries } from '../../config/topic-config.js'
-import { checkCommand } from '../../metadata/metadata-command.js'
-import { growthOf } from '../../metadata/topic-growth.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import { configs, configsOf, integer, optional, topic } from '../json-rules.js'
-import { recordOf, shownConfigs } from '../operation-texts.js'
-import { partitionInfosOf } from '../partition-leaders.js'
+import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
+import { effectiveTopicConfig, plainTopicEntries } from '#core/base/config/topic-config.js'
+import { checkCommand } from '#core/cluster/metadata/metadata-command.js'
+import { growthOf } from '#core/cluster/metadata/topic-growth.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { configs, configsOf, integer, optional, topic } from '../requests/json-rules.js'
+import { recordOf, shownConfigs } from '../requests/operation-texts.js'
+import { partitionInfosOf } from '../requests/partition-leaders.js'
 import { type Operation, writeNothing } from './operation.js'
 
 type Nothing = Record<string, never>

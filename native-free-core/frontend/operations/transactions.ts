@@ -2,15 +2,15 @@
  * Messages about transactions. Their records come with Produce.
  * Runs on: front-end threads. Touches: the coordinators through the guard.
  */
-import { encodeUtf8 } from '../../bytes/utf8.js'
-import * as codecs from '../../protocol/codecs.generated.js'
-import * as inspection from '../../transaction/inspection.js'
-import { audited } from '../audit.js'
-import { rowOf } from '../authorize.js'
-import type { Caller } from '../caller.js'
-import type { Guard } from '../guard.js'
-import { senderOf } from '../principal.js'
-import { checkOffsets } from '../offset-checks.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import * as inspection from '../transactions/inspection.js'
+import { audited } from '../auth/audit.js'
+import { rowOf } from '../auth/authorize.js'
+import type { Caller } from '../requests/caller.js'
+import type { Guard } from '../requests/guard.js'
+import { senderOf } from '../auth/principal.js'
+import { checkOffsets } from '../groups/offset-checks.js'
 import { type Operation, writeNothing } from './operation.js'
 
 function admit(guard: Guard, caller: Caller, message: codecs.ApiName, name = ''): void {

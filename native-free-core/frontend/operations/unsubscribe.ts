@@ -2,9 +2,9 @@
  * Unsubscribe: ends a subscription.
  * Runs on: front-end threads. Touches: the caller's subscriptions.
  */
-import * as codecs from '../../protocol/codecs.generated.js'
-import { rowOf } from '../authorize.js'
-import { integer, u32 } from '../json-rules.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { rowOf } from '../auth/authorize.js'
+import { integer, u32 } from '../requests/json-rules.js'
 import { subscriptionOf } from './credit.js'
 import { type Operation, writeNothing } from './operation.js'
 

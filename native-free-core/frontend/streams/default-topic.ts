@@ -2,10 +2,10 @@
  * The topic `streams`, which is created together with its first stream.
  * Runs on: main. Touches: metadata through ClusterAccess, the audit log.
  */
-import { defaultFactor } from '../../cluster/copy-rules.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { audited, type Requester } from '../audit.js'
-import type { OperationContext } from '../guard.js'
+import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { audited, type Requester } from '../auth/audit.js'
+import type { OperationContext } from '../requests/guard.js'
 
 export const defaultTopic = 'streams'
 

@@ -5,10 +5,10 @@
  *
  * It watches the tail before it looks at the stream, so every change is in what it saw or comes from the tail.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { Seek } from '../../streams/stream-commands.js'
-import type { StreamBatch } from '../../streams/stream-record.js'
-import type { StreamState } from '../../streams/stream-state.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Seek } from '#core/coordinators/streams/stream-commands.js'
+import type { StreamBatch } from '#core/coordinators/streams/stream-record.js'
+import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { PartitionTail, Watcher } from './partition-tail.js'
 import type { Sighting, StoredChunk } from './read-chunk.js'
 import type { StoredStream } from './stored-stream.js'

@@ -2,12 +2,12 @@
  * Follows the end of one partition for all its live readers, and hands each batch to those who watch its key.
  * Runs on: main. Touches: one fetch at a time.
  */
-import { streamLimits } from '../../config/stream-limits.js'
-import { forEachBatch } from '../../log/record-batch.js'
-import { keyOfStreamBatch, readStreamBatch, type StreamBatch } from '../../streams/stream-record.js'
-import type { Block, BlockPool } from '../block-pool.js'
-import type { Fetch, FetchService, FetchSink } from '../fetch.js'
-import type { Turns } from '../turns.js'
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
+import { keyOfStreamBatch, readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
+import type { Block, BlockPool } from '../shards/block-pool.js'
+import type { Fetch, FetchService, FetchSink } from '../reads/fetch.js'
+import type { Turns } from '../requests/turns.js'
 
 export interface Watcher {
   /** One or more batches in a row. The messages are valid during the call only. */

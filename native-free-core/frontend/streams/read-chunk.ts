@@ -2,11 +2,11 @@
  * Reads a stream from a position: up its chain of forks, then batch by batch through the key index.
  * Runs on: main. Touches: the stream and its sources.
  */
-import { streamLimits } from '../../config/stream-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { Seek } from '../../streams/stream-commands.js'
-import type { StreamBatch } from '../../streams/stream-record.js'
-import { isJsonType, type StreamState } from '../../streams/stream-state.js'
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Seek } from '#core/coordinators/streams/stream-commands.js'
+import type { StreamBatch } from '#core/coordinators/streams/stream-record.js'
+import { isJsonType, type StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { StoredStream } from './stored-stream.js'
 import { sizeOf } from './stream-body.js'
 import { deletedMeanwhile, quoted } from './stream-errors.js'

@@ -4,9 +4,9 @@
  *
  * The slots belong to a partition, so that one without a leader holds up no other.
  */
-import { streamLimits } from '../../config/stream-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { LongPolls } from '../long-polls.js'
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { LongPolls } from '../shards/long-polls.js'
 import type { StreamCaller } from './stream-types.js'
 
 interface Slots {

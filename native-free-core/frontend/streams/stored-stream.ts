@@ -2,14 +2,14 @@
  * One stream's way to its shard and to the key index. It checks no rights.
  * Runs on: main. Touches: the stream proxy, the key index.
  */
-import { encodeUtf8 } from '../../bytes/utf8.js'
-import { forEachBatch } from '../../log/record-batch.js'
-import type { TopicImage } from '../../metadata/metadata-image.js'
-import type { StreamCommand, StreamOutcome } from '../../streams/stream-commands.js'
-import { streamPartitionOf, streamProxyOf } from '../../streams/stream-proxy.js'
-import { readStreamBatch, type StreamBatch } from '../../streams/stream-record.js'
-import type { StreamState } from '../../streams/stream-state.js'
-import type { Guard } from '../guard.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { StreamCommand, StreamOutcome } from '#core/coordinators/streams/stream-commands.js'
+import { streamPartitionOf, streamProxyOf } from './stream-proxy.js'
+import { readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
+import type { StreamState } from '#core/coordinators/streams/stream-state.js'
+import type { Guard } from '../requests/guard.js'
 import type { StreamCaller } from './stream-types.js'
 
 export interface BatchPage {

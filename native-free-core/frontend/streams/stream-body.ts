@@ -2,13 +2,13 @@
  * Splits a body into messages, and joins a chunk into a body. The text of a JSON message never changes.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { isUtf8 } from '../../bytes/utf8.js'
-import { fixedLimits } from '../../config/fixed-limits.js'
-import { streamLimits } from '../../config/stream-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { closeBracket, JsonScanner, openBracket } from '../../text/json-scanner.js'
-import { utf8Of } from '../../text/text-reader.js'
-import { isJsonType } from '../../streams/stream-state.js'
+import { isUtf8 } from '#core/base/bytes/utf8.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { closeBracket, JsonScanner, openBracket } from '#core/base/text/json-scanner.js'
+import { utf8Of } from '#core/base/text/text-reader.js'
+import { isJsonType } from '#core/coordinators/streams/stream-state.js'
 import { invalid } from './stream-errors.js'
 import type { StreamChunk } from './stream-types.js'
 

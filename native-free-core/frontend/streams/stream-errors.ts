@@ -2,10 +2,10 @@
  * Turns the outcomes that refuse a command into errors.
  * Runs on: front-end threads. Touches: nothing.
  */
-import type { ErrorName } from '../../errors/error-table.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { Judged, StreamOutcome, Verdict } from '../../streams/stream-commands.js'
-import type { StreamState } from '../../streams/stream-state.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Judged, StreamOutcome, Verdict } from '#core/coordinators/streams/stream-commands.js'
+import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 
 type Refused = Pick<Judged, 'kind' | 'state' | 'producer'>
 type Wording = readonly [name: ErrorName, message: string, remedy?: string]

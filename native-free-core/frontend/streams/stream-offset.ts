@@ -2,8 +2,8 @@
  * Offsets as clients see them: a stream's generation and a position in it, 16 digits each, so that they sort as text.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { StreamBusError } from '../../errors/streambus-error.js'
-import type { StreamState } from '../../streams/stream-state.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import { invalid, quoted } from './stream-errors.js'
 
 const digits = (number: number): string => String(number).padStart(16, '0')

@@ -2,9 +2,9 @@
  * What the stream service takes and returns, whatever the protocol.
  * Runs on: front-end threads. Touches: types only.
  */
-import type { StreamBusError } from '../../errors/streambus-error.js'
-import type { Lifetime, ProducerClaim, StreamState } from '../../streams/stream-state.js'
-import type { Requester } from '../audit.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Lifetime, ProducerClaim, StreamState } from '#core/coordinators/streams/stream-state.js'
+import type { Requester } from '../auth/audit.js'
 
 export interface StreamCaller extends Requester {
   /** Its reads that still wait for their turn are dropped. */

@@ -2,10 +2,10 @@
  * Limits the memory of unanswered writes. A write counts until its shard has answered, even if its client has left.
  * Runs on: main. Touches: nothing.
  */
-import { streamLimits } from '../../config/stream-limits.js'
-import { StreamBusError } from '../../errors/streambus-error.js'
-import { type Principal, senderOf } from '../principal.js'
-import { mayWait } from '../shard-proxy.js'
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type Principal, senderOf } from '../auth/principal.js'
+import { mayWait } from '../shards/shard-proxy.js'
 import { messagesOf } from './stream-body.js'
 
 export class WriteBudget {

@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net'
 import { domainToASCII } from 'node:url'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 const label = String.raw`\w(?:[\w-]{0,61}\w)?`
 const hostName = new RegExp(String.raw`^(?=.{1,253}$)(?:\*\.)?(?:${label}\.)*(?!\d+$)${label}$`)

@@ -2,10 +2,10 @@
  * Asks other brokers for the cluster's status, when the one that answered has no majority.
  * Runs on: main. Touches: a client for each broker that it asks.
  */
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import { advertisedAddress } from '../../client/cluster/advertised-address.js'
-import { connect } from '../../client/index.js'
-import { parseServerAddress } from '../../client/server-address.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { advertisedAddress } from '#src/client/cluster/advertised-address.js'
+import { connect } from '#src/client/index.js'
+import { parseServerAddress } from '#src/client/server-address.js'
 import { connectOptionsOf, type Target } from '../target.js'
 
 export interface StatusAnswer {
@@ -18,7 +18,7 @@ const mostAsked = 8
 
 /** Undefined for a broker on its own. */
 function clusterIn({ status }: StatusAnswer): ClusterDocument | undefined {
-  // The status is JSON, whose fields docs/protocol.md lists.
+  // The status is JSON, whose fields docs/reference/protocol.md lists.
   return status['cluster'] as ClusterDocument | undefined
 }
 

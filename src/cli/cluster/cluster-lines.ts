@@ -9,12 +9,12 @@ import type {
   CopyStatus,
   MoveStatus,
   SetStatus,
-} from '../../../native-free-core/cluster/cluster-document.js'
-import { visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import { type Cell, tableLines } from '../columns.js'
+} from '#core/cluster/status/cluster-document.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import { type Cell, tableLines } from '#src/terminal/columns.js'
 import { countOf } from '../output.js'
-import type { Colours } from '../terminal/colours.js'
-import { bytesText, countText, latencyText, percentText, uptimeText } from '../terminal/quantities.js'
+import type { Colours } from '#src/terminal/colours.js'
+import { bytesText, countText, latencyText, percentText, uptimeText } from '#src/terminal/quantities.js'
 
 const columns = 80
 const mostRows = 12

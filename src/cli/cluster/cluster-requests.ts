@@ -3,18 +3,18 @@
  * Runs on: main. Touches: the client, stderr.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type ManageClusterRequest,
   readManageClusterResponse,
   writeManageClusterRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../client/index.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/index.js'
 import type { Invocation } from '../environment.js'
 import { notice } from '../output.js'
-import { ProgressLine, showsProgress } from '../terminal/progress-line.js'
+import { ProgressLine, showsProgress } from '#src/terminal/progress-line.js'
 import type { MoveGoal } from './move-goal.js'
 import { MoveProgress } from './move-progress.js'
 
@@ -47,7 +47,7 @@ export async function clusterOf(client: Client): Promise<ClusterDocument> {
   const { cluster } = await client.admin().clusterStatus()
   if (cluster !== undefined) return cluster as ClusterDocument
   throw new StreamBusError('INVALID_REQUEST', `the broker at ${client.server} runs on its own`, {
-    remedy: 'Set clusterPeers and clusterSecret to start a cluster; see docs/cluster.md.',
+    remedy: 'Set clusterPeers and clusterSecret to start a cluster; see docs/operating/cluster.md.',
   })
 }
 

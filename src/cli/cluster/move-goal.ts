@@ -3,7 +3,7 @@
  * compares the partitions that brokers hold with those that they will hold.
  * Runs on: main. Touches: nothing.
  */
-import type { ClusterDocument, MoveStatus } from '../../../native-free-core/cluster/cluster-document.js'
+import type { ClusterDocument, MoveStatus } from '#core/cluster/status/cluster-document.js'
 
 /** How many partitions a broker held at the start, and how many it will hold. */
 export interface HoldsChange {

@@ -2,9 +2,9 @@
  * How far a cluster has come with its moves, and what it waits for, in one line.
  * Runs on: main. Touches: nothing.
  */
-import type { ClusterDocument, MoveStatus } from '../../../native-free-core/cluster/cluster-document.js'
-import { progressText } from '../terminal/progress-line.js'
-import { percentText } from '../terminal/quantities.js'
+import type { ClusterDocument, MoveStatus } from '#core/cluster/status/cluster-document.js'
+import { progressText } from '#src/terminal/progress-line.js'
+import { percentText } from '#src/terminal/quantities.js'
 import type { MoveGoal } from './move-goal.js'
 
 export class MoveProgress {

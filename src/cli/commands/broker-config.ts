@@ -2,10 +2,10 @@
  * `broker config get` and `broker config set`: the configuration of a broker that runs.
  * Runs on: main. Touches: the client, stdout.
  */
-import { brokerConfigRows } from '../../../native-free-core/config/broker-config.js'
-import { type ConfigRow, valueText } from '../../../native-free-core/config/config-row.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { BrokerConfigEntry } from '../../../native-free-core/protocol/codecs.generated.js'
+import { brokerConfigRows } from '#core/base/config/broker-config.js'
+import { type ConfigRow, valueText } from '#core/base/config/config-row.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { BrokerConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import type { Invocation } from '../environment.js'
 import { notice, printJson, printTable } from '../output.js'
 import { withBroker } from '../with-client.js'

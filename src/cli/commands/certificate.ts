@@ -3,10 +3,10 @@
  * Runs on: main. Touches: the folder that is named, stdout.
  */
 import { X509Certificate } from 'node:crypto'
-import { parseQuantity } from '../../../native-free-core/config/quantity.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { addressText } from '../../../native-free-core/kafka/advertised.js'
-import { namesOf } from '../../broker/tls-files.js'
+import { parseQuantity } from '#core/base/config/quantity.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { addressText } from '#core/frontend/workers/advertised.js'
+import { namesOf } from '#src/broker/security/tls-files.js'
 import { type Pair, readPair, refusal, writePair } from '../certificates/certificate-folder.js'
 import { certifiableName } from '../certificates/host-names.js'
 import { type Authority, signAuthority, signHost } from '../certificates/signing.js'

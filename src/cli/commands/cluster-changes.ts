@@ -2,10 +2,10 @@
  * `cluster add | drain | remove | replace-disk | rebalance | replicate`.
  * Runs on: main. Touches: the client, stdout.
  */
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import type { RebalancePreview } from '../../../native-free-core/cluster/planner/preview-rebalance.js'
-import { listed } from '../../../native-free-core/cluster/status/shares.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import type { RebalancePreview } from '#core/cluster/planner/preview-rebalance.js'
+import { listed } from '#core/cluster/status/shares.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { idsText } from '../cluster/cluster-lines.js'
 import { clusterOf, manage, waitUntil } from '../cluster/cluster-requests.js'
 import { MoveGoal } from '../cluster/move-goal.js'
@@ -13,7 +13,7 @@ import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { countOf, notice, printJson, printLine, printOutcome, printTable } from '../output.js'
 import { requireTopic, withBroker } from '../with-client.js'
-import type { Client } from '../../client/index.js'
+import type { Client } from '#src/client/index.js'
 
 export interface WaitOptions {
   readonly wait: boolean

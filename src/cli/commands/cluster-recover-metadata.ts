@@ -2,7 +2,7 @@
  * `cluster recover-metadata`.
  * Runs on: main. Touches: the data folder of a stopped broker, stdout.
  */
-import { recoverMetadata } from '../../cluster/recover-metadata.js'
+import { recoverMetadata } from '#src/broker/cluster/recover-metadata.js'
 import type { Invocation } from '../environment.js'
 import { countOf, printJson, printLine } from '../output.js'
 

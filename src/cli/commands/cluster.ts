@@ -6,7 +6,7 @@ import { betterStatus } from '../cluster/better-status.js'
 import { clusterLines, isBroken } from '../cluster-view.js'
 import type { Invocation } from '../environment.js'
 import { notice, printJson, printLine } from '../output.js'
-import { coloursFor } from '../terminal/colours.js'
+import { coloursFor } from '#src/terminal/colours.js'
 import { withClient } from '../with-client.js'
 
 /** Returns whether the broker works as it should. */

@@ -4,8 +4,8 @@
  */
 import { script, ShellCompDirective } from '@bomb.sh/tab'
 import type { Command } from 'commander'
-import { aliasOf } from '../../../native-free-core/text/name-alias.js'
-import { type Admin, type CallOptions, connect } from '../../client/index.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import { type Admin, type CallOptions, connect } from '#src/client/index.js'
 import { bashScript } from '../bash-completion.js'
 import { completionsFor } from '../completions.js'
 import { readContexts } from '../contexts.js'

@@ -7,20 +7,20 @@ import {
   type BrokerConfigKey,
   brokerConfigOf,
   brokerConfigRows,
-} from '../../../native-free-core/config/broker-config.js'
+} from '#core/base/config/broker-config.js'
 import {
   type ConfigRow,
   type ConfigValue,
   hiddenValue,
   quantityExpectationOf,
   valueText,
-} from '../../../native-free-core/config/config-row.js'
-import { topicConfigRows } from '../../../native-free-core/config/topic-config.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { environmentNameOf } from '../../broker/config-variables.js'
-import { configKeys, type ConfigOrigin, type LoadedConfig } from '../../broker/config-layers.js'
-import { readConfig } from '../../broker/load-config.js'
-import { nearestOf } from '../../../native-free-core/errors/nearest.js'
+} from '#core/base/config/config-row.js'
+import { topicConfigRows } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { environmentNameOf } from '#src/broker/config/config-variables.js'
+import { configKeys, type ConfigOrigin, type LoadedConfig } from '#src/broker/config/config-layers.js'
+import { readConfig } from '#src/broker/config/load-config.js'
+import { nearestOf } from '#core/base/errors/nearest.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { countOf, notice, printFacts, printHeading, printJson, printLine, printTable, tell } from '../output.js'

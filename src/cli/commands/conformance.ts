@@ -2,14 +2,14 @@
  * `conformance`: a broker that misbehaves as networks and brokers do, and judges the client that connects.
  * Runs on: main. Touches: a port, stdout.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { type ConformanceReport, runConformance, type Verdict } from '../../conformance/run-conformance.js'
-import { token } from '../../conformance/scripted-broker.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type ConformanceReport, runConformance, type Verdict } from '#src/tools/conformance/run-conformance.js'
+import { token } from '#src/tools/conformance/scripted-broker.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { notice, printJson, printLine } from '../output.js'
-import { visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import { type Colours, coloursFor } from '../terminal/colours.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import { type Colours, coloursFor } from '#src/terminal/colours.js'
 
 export interface ConformanceArguments {
   readonly listen: number

@@ -2,8 +2,8 @@
  * `consume TOPIC... --group GROUP`: several of these share the partitions. Whoever comes next goes on where they were.
  * Runs on: main. Touches: the client, stdout (data only), stderr.
  */
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { Client, Consumer, TopicPartition } from '../../client/index.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client, Consumer, TopicPartition } from '#src/client/index.js'
 import { type CommandLine, quoted } from '../command-line.js'
 import type { Invocation } from '../environment.js'
 import { countOf, DataOutput, notice, onInterrupt, summary, tell } from '../output.js'
@@ -12,7 +12,7 @@ import { NumberRanges } from '../records/number-ranges.js'
 import { outputProgress } from '../records/output-progress.js'
 import { PrintedPositions } from '../records/printed-positions.js'
 import type { RecordPrinter } from '../records/record-printer.js'
-import { bytesText } from '../terminal/quantities.js'
+import { bytesText } from '#src/terminal/quantities.js'
 
 export interface GroupConsumeOptions extends ConsumeOptions {
   readonly group: string

@@ -2,8 +2,8 @@
  * `consume TOPIC...`: prints records on stdout, as lines, by template or as JSON.
  * Runs on: main. Touches: the client, stdout (data only), stderr.
  */
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { Client, Consumer, FailedAt, StartPoint } from '../../client/index.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client, Consumer, FailedAt, StartPoint } from '#src/client/index.js'
 import type { CommandLine } from '../command-line.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
@@ -12,8 +12,8 @@ import { type ConsumeOptions, unreadableError, writerOf } from '../records/consu
 import { isToFile, outputProgress } from '../records/output-progress.js'
 import { recordFilterOf } from '../records/record-filter.js'
 import { RecordPrinter } from '../records/record-printer.js'
-import { hideProgress, type ProgressLine } from '../terminal/progress-line.js'
-import { bytesText, countText } from '../terminal/quantities.js'
+import { hideProgress, type ProgressLine } from '#src/terminal/progress-line.js'
+import { bytesText, countText } from '#src/terminal/quantities.js'
 import { requireTopic, withClient } from '../with-client.js'
 import { consumeInGroup } from './consume-group.js'
 import { startOfLast } from '../last-records.js'

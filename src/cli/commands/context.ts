@@ -3,8 +3,8 @@
  * Runs on: main. Touches: the file of contexts, the files that options name, stdout.
  */
 import { resolve } from 'node:path'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { parseServerAddress } from '../../client/server-address.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { parseServerAddress } from '#src/client/server-address.js'
 import { type Context, type Contexts, contextNamed, readContexts, writeContexts } from '../contexts.js'
 import type { Invocation } from '../environment.js'
 import { notice, printJson, printOutcome, printTable, tell } from '../output.js'

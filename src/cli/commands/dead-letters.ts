@@ -2,11 +2,11 @@
  * `dead-letters list | show | redrive`: records that consumers gave up on, why, and back to the group that failed.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before letters are sent back.
  */
-import { plainWords } from '../../../native-free-core/client/lag-track.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { jsonText, visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import type { Client, ConsumedRecord, ConsumerOptions } from '../../client/index.js'
-import { deadLetterPrefix, isLetter } from '../../client/processing/dead-letters.js'
+import { plainWords } from '#core/client/lag-track.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
+import type { Client, ConsumedRecord, ConsumerOptions } from '#src/client/index.js'
+import { deadLetterPrefix, isLetter } from '#src/client/processing/dead-letters.js'
 import {
   type DeadLetter,
   LetterCauses,
@@ -14,7 +14,7 @@ import {
   placeOfLetter,
   sendBack,
   waitingLetters,
-} from '../../client/processing/letters.js'
+} from '#src/client/processing/letters.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
@@ -23,8 +23,8 @@ import { requireGroup } from '../groups/group-requests.js'
 import { countOf, notice, onInterrupt, printFacts, printJson, printLine, printTable, tell } from '../output.js'
 import { Pace } from '../records/pace.js'
 import { bufferOf, textOf } from '../records/value-format.js'
-import { ProgressLine, progressText, showsProgress } from '../terminal/progress-line.js'
-import { countText } from '../terminal/quantities.js'
+import { ProgressLine, progressText, showsProgress } from '#src/terminal/progress-line.js'
+import { countText } from '#src/terminal/quantities.js'
 import { requireTopic, withClient } from '../with-client.js'
 
 export interface LetterOptions {
@@ -138,7 +138,7 @@ export async function showLetters(
   })
 }
 
-/** docs/cli.md describes the fields. */
+/** docs/using/cli.md describes the fields. */
 function documentOf(letter: DeadLetter) {
   const { topic, partition, offset, group, attempts, reason, record } = letter
   const [key, keyEncoding] = exactly(record.key)

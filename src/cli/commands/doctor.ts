@@ -4,10 +4,10 @@
  */
 import { execFileSync } from 'node:child_process'
 import { resolve } from 'node:path'
-import { type BrokerConfig, brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { readConfig } from '../../broker/load-config.js'
-import type { ConnectOptions } from '../../client/index.js'
+import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { readConfig } from '#src/broker/config/load-config.js'
+import type { ConnectOptions } from '#src/client/index.js'
 import {
   type Answer,
   brokerClockCheck,
@@ -28,8 +28,8 @@ import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { countOf, printJson, printLine } from '../output.js'
 import { connectOptionsOf } from '../target.js'
-import { type Colours, coloursFor } from '../terminal/colours.js'
-import { wrap } from '../terminal/text-width.js'
+import { type Colours, coloursFor } from '#src/terminal/colours.js'
+import { wrap } from '#src/terminal/text-width.js'
 
 export interface DoctorOptions {
   readonly config?: string
@@ -63,7 +63,7 @@ async function becomeUser(user: string): Promise<void> {
     throw new StreamBusError('USAGE', '--user needs the rights of root', { remedy: 'Run the command with sudo.' })
   }
   // Loaded before: that user may not be able to read this program's own files.
-  await Promise.all([import('../../broker/tls-files.js'), import('../../broker/tokens-file.js')])
+  await Promise.all([import('#src/broker/security/tls-files.js'), import('#src/broker/security/tokens-file.js')])
   try {
     // Node.js does not know the group of a user.
     const groupId = Number(execFileSync('id', ['-g', '--', user], { encoding: 'utf8', stdio: 'pipe' }))
@@ -127,7 +127,7 @@ function withRehearsal(finding: Finding, { refusals, warnings }: Rehearsal): Fin
   const problems = [
     ...refusals.filter((one) => one.check === check).map(({ error }) => fail(check, error.message, error.remedy)),
     ...(check === 'listener' ? warnings : []).map((text) =>
-      warn(check, text, 'See docs/security.md and docs/first-cluster.md.'),
+      warn(check, text, 'See docs/operating/security.md and docs/operating/first-cluster.md.'),
     ),
   ]
   if (problems.length === 0) return [finding]

@@ -2,12 +2,12 @@
  * `group list | describe | reset-offsets | delete | delete-offsets`.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before a position is moved or deleted.
  */
-import { lagSentence } from '../../../native-free-core/client/lag-track.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { aliasOf } from '../../../native-free-core/text/name-alias.js'
-import { jsonText, visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import type { Client, OffsetReset, StartPoint } from '../../client/index.js'
-import { letterTopicsOf } from '../../client/processing/letters.js'
+import { lagSentence } from '#core/client/lag-track.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
+import type { Client, OffsetReset, StartPoint } from '#src/client/index.js'
+import { letterTopicsOf } from '#src/client/processing/letters.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
@@ -15,10 +15,10 @@ import { behindText, groupLines, toTheRight } from '../groups/group-lines.js'
 import { explained, groupNamed, groupRows, requireGroup } from '../groups/group-requests.js'
 import { type GroupView, lookOnce, looks, showGroup } from '../groups/group-watch.js'
 import { countOf, notice, onInterrupt, printJson, printLine, printOutcome, printTable, tell } from '../output.js'
-import { coloursFor } from '../terminal/colours.js'
-import { endBySignal } from '../terminal/live-view.js'
-import { countText } from '../terminal/quantities.js'
-import { Terminal } from '../terminal/terminal.js'
+import { coloursFor } from '#src/terminal/colours.js'
+import { endBySignal } from '#src/terminal/live-view.js'
+import { countText } from '#src/terminal/quantities.js'
+import { Terminal } from '#src/terminal/terminal.js'
 import { requireTopic, withClient, withSuggestion } from '../with-client.js'
 
 const mostRows = 200
@@ -92,7 +92,7 @@ async function printLooks(
   }
 }
 
-/** docs/cli.md describes the fields. */
+/** docs/using/cli.md describes the fields. */
 function documentOf({ group, track }: GroupView) {
   const { direction, caughtUpInMs } = track.trend ?? {}
   const { text } = lagSentence(track, group.members.length > 0)

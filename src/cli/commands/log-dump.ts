@@ -4,18 +4,14 @@
  */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { basename } from 'node:path'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { dumpJournal, isJournal } from '../../../native-free-core/journal/dump.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import {
-  leaderEpochFileName,
-  parseSegmentFileName,
-  partitionMetadataFileName,
-} from '../../../native-free-core/log/index-format.js'
-import { dumpFile } from '../../../native-free-core/log/dump.js'
-import { decompressWith } from '../../client/compression.js'
-import { installNativeCrc32c } from '../../client/platform/node-crc32c.js'
-import { nodePlatform } from '../../client/platform/node-platform.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { dumpJournal, isJournal } from '#core/cluster/replica-set/journal-dump.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { leaderEpochFileName, parseSegmentFileName, partitionMetadataFileName } from '#core/storage/log/index-format.js'
+import { dumpFile } from '#core/storage/log/dump.js'
+import { decompressWith } from '#src/client/compression.js'
+import { installNativeCrc32c } from '#src/client/platform/node-crc32c.js'
+import { nodePlatform } from '#src/client/platform/node-platform.js'
 import { DataOutput } from '../output.js'
 
 /** Lines are written in pieces of about this size. */

@@ -2,24 +2,29 @@
  * `migrate plan | copy | verify | finish`: moving topics and groups from Kafka, and back.
  * Runs on: main. Touches: both clusters, stdout, stderr.
  */
-import { visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import { failure } from '../../migrate/failure.js'
-import { Migration } from '../../migrate/migration.js'
-import { checkedPlans, preview } from '../../migrate/preview.js'
-import { findingOf, problemsOf, type Progress, someOf } from '../../migrate/progress.js'
-import type { Route } from '../../migrate/route.js'
-import { pause, unlessAborted, whenSlow } from '../../migrate/tasks.js'
-import { Throttle } from '../../migrate/throttle.js'
-import { isBegun, Planner, type TopicPlan } from '../../migrate/topic-plans.js'
-import { verify as verifyTopics } from '../../migrate/verify.js'
-import { leftGroupWarnings, leftRecordWarnings, tombstoneWarnings, transactionHint } from '../../migrate/warnings.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import { failure } from '#src/tools/migrate/failure.js'
+import { Migration } from '#src/tools/migrate/migration.js'
+import { checkedPlans, preview } from '#src/tools/migrate/preview.js'
+import { findingOf, problemsOf, type Progress, someOf } from '#src/tools/migrate/progress.js'
+import type { Route } from '#src/tools/migrate/route.js'
+import { pause, unlessAborted, whenSlow } from '#src/tools/migrate/tasks.js'
+import { Throttle } from '#src/tools/migrate/throttle.js'
+import { isBegun, Planner, type TopicPlan } from '#src/tools/migrate/topic-plans.js'
+import { verify as verifyTopics } from '#src/tools/migrate/verify.js'
+import {
+  leftGroupWarnings,
+  leftRecordWarnings,
+  tombstoneWarnings,
+  transactionHint,
+} from '#src/tools/migrate/warnings.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { behindOf, previewLines, previewTable, problemText, usesOf, verdictTable } from '../migrate/migration-lines.js'
 import { MigrationScreen } from '../migrate/migration-screen.js'
 import { commandFor, type RouteOptions, withRoute } from '../migrate/with-route.js'
 import { countOf, notice, onInterrupt, printJson, printLine, printOutcome } from '../output.js'
-import { startProgress } from '../terminal/progress.js'
+import { startProgress } from '#src/terminal/progress.js'
 
 interface CopyOptions extends RouteOptions {
   readonly rate?: number
@@ -184,7 +189,7 @@ export function verify(invocation: Invocation, options: RouteOptions & { readonl
       `${countOf(differences.length, 'difference')}:`,
       ...differences.slice(0, mostDifferences).map((text) => `  - ${text}`),
     ])
-    printLine('See "If something goes wrong" in docs/migration-from-kafka.md.')
+    printLine('See "If something goes wrong" in docs/kafka/migration.md.')
   })
 }
 

@@ -2,8 +2,8 @@
  * `cluster recover-set`: shows what would be lost, asks, and only then gives up copies.
  * Runs on: main. Touches: the client, stdout; asks on a terminal.
  */
-import type { RecoveryList, RecoveryRisk } from '../../../native-free-core/cluster/management.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import type { RecoveryList, RecoveryRisk } from '#core/cluster/status/management.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { manage } from '../cluster/cluster-requests.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'

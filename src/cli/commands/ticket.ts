@@ -2,8 +2,8 @@
  * `ticket`: signs a ticket with the user's token.
  * Runs on: main. Touches: stdout. Never: a broker.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { signTicket, type TicketOptions } from '../../client/sign-ticket.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { signTicket, type TicketOptions } from '#src/client/sign-ticket.js'
 import type { Invocation } from '../environment.js'
 import { printJson, printLine } from '../output.js'
 

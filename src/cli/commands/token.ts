@@ -3,14 +3,14 @@
  * Runs on: main. Touches: the tokens file that is named, stdout. Never: a broker; it reads the file by itself.
  */
 import { appendFileSync, readFileSync, statSync } from 'node:fs'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { parseQuantity } from '../../../native-free-core/config/quantity.js'
-import { detectEncoding } from '../../../native-free-core/text/text-encoding.js'
-import { configText } from '../../broker/config-text.js'
-import { ticketKeyOf } from '../../client/sign-ticket.js'
-import { parseTokens } from '../../broker/tokens-file.js'
-import type { TokenEntry } from '../../../native-free-core/frontend/token-table.js'
-import { createToken, scramKeysOf } from '../../gateway/token-hashing.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { parseQuantity } from '#core/base/config/quantity.js'
+import { detectEncoding } from '#core/base/text/text-encoding.js'
+import { configText } from '#src/broker/config/config-text.js'
+import { ticketKeyOf } from '#src/client/sign-ticket.js'
+import { parseTokens } from '#src/broker/security/tokens-file.js'
+import type { TokenEntry } from '#core/frontend/auth/token-table.js'
+import { createToken, scramKeysOf } from '#src/broker/gateway/token-hashing.js'
 import type { Invocation } from '../environment.js'
 import { countOf, printJson, printLine, printTable, tell } from '../output.js'
 

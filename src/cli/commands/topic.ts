@@ -2,21 +2,21 @@
  * `topic create | list | describe | alter | delete | delete-records`.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before records are destroyed.
  */
-import { uuidToBase64 } from '../../../native-free-core/bytes/uuid.js'
-import { valueText } from '../../../native-free-core/config/config-row.js'
-import { kafkaSettingOf } from '../../../native-free-core/config/kafka-topic-settings.js'
+import { uuidToBase64 } from '#core/base/bytes/uuid.js'
+import { valueText } from '#core/base/config/config-row.js'
+import { kafkaSettingOf } from '#core/base/config/kafka-topic-settings.js'
 import {
   effectiveTopicConfig,
   isCompacted,
   plainTopicEntries,
   topicConfigRows,
   topicRowOf,
-} from '../../../native-free-core/config/topic-config.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { nearestOf } from '../../../native-free-core/errors/nearest.js'
-import { retentionWarningOf } from '../../../native-free-core/keys/retention-warning.js'
-import { internalTopicNames } from '../../../native-free-core/metadata/internal-topics.js'
-import type { Client, StartPoint, TopicDescription, TopicInfo } from '../../client/index.js'
+} from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { nearestOf } from '#core/base/errors/nearest.js'
+import { retentionWarningOf } from '#core/frontend/keys/retention-warning.js'
+import { internalTopicNames } from '#core/cluster/metadata/internal-topics.js'
+import type { Client, StartPoint, TopicDescription, TopicInfo } from '#src/client/index.js'
 import { idsText } from '../cluster/cluster-lines.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
@@ -31,7 +31,7 @@ import {
   printTable,
   tell,
 } from '../output.js'
-import { bytesText, countText } from '../terminal/quantities.js'
+import { bytesText, countText } from '#src/terminal/quantities.js'
 import { withClient, withSuggestion } from '../with-client.js'
 
 type Entries = Readonly<Record<string, string>>

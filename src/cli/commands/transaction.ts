@@ -2,10 +2,10 @@
  * `transaction list | abort`.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before it aborts.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { aliasOf, resolveAlias } from '../../../native-free-core/text/name-alias.js'
-import { spanInWords } from '../../../native-free-core/text/quantities-in-words.js'
-import type { UnfinishedTransaction } from '../../client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { aliasOf, resolveAlias } from '#core/base/text/name-alias.js'
+import { spanInWords } from '#core/base/text/quantities-in-words.js'
+import type { UnfinishedTransaction } from '#src/client/index.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { printJson, printOutcome, printTable, tell } from '../output.js'

@@ -2,12 +2,12 @@
  * Tries each broker of a cluster at the address that it gives to clients. The cluster can't know whether they get in.
  * Runs on: main. Touches: a connection to each running broker.
  */
-import type { BrokerStatus } from '../../../native-free-core/cluster/cluster-document.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { advertisedAddress } from '../../client/cluster/advertised-address.js'
-import { connect, type ConnectOptions } from '../../client/index.js'
-import { parseServerAddress } from '../../client/server-address.js'
-import { printable } from '../terminal/text-width.js'
+import type { BrokerStatus } from '#core/cluster/status/cluster-document.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { advertisedAddress } from '#src/client/cluster/advertised-address.js'
+import { connect, type ConnectOptions } from '#src/client/index.js'
+import { parseServerAddress } from '#src/client/server-address.js'
+import { printable } from '#src/terminal/text-width.js'
 import { type Finding, ok, warn } from './finding.js'
 
 const connectTimeoutMs = 3000

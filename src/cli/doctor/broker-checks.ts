@@ -2,24 +2,24 @@
  * The listener, its port, and the broker that answers there, if one does.
  * Runs on: main. Touches: the client.
  */
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
-import { damagedPartitionOf, deleteDamagedCommand } from '../../../native-free-core/coordinator/damaged-groups.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { spanInWords } from '../../../native-free-core/text/quantities-in-words.js'
-import { releaseVersion } from '../../../native-free-core/version.js'
-import { type Client, connect, type ConnectOptions, type TransactionList } from '../../client/index.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { damagedPartitionOf, deleteDamagedCommand } from '#core/coordinators/common/damaged-groups.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { spanInWords } from '#core/base/text/quantities-in-words.js'
+import { releaseVersion } from '#core/version.js'
+import { type Client, connect, type ConnectOptions, type TransactionList } from '#src/client/index.js'
 import { isOlderThan } from '../broker-release.js'
 import { type ClusterSummary, clusterSummaryOf } from '../cluster-summary.js'
 import { commandLineRemedyOf } from '../command-line-remedies.js'
 import { quoted } from '../command-line.js'
 import { countOf } from '../output.js'
-import { latencyText } from '../terminal/quantities.js'
-import { printable } from '../terminal/text-width.js'
+import { latencyText } from '#src/terminal/quantities.js'
+import { printable } from '#src/terminal/text-width.js'
 import { abortCommand, ageOf, heldText, nameOf } from '../transaction-texts.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { RunningBroker } from './start-rehearsal.js'
-import { longWaitMs } from '../../../native-free-core/transaction/transaction-list.js'
+import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
 
 const connectTimeoutMs = 3000
 const mostClockDifferenceMs = 1000
@@ -59,7 +59,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
       uncertaintyMs,
       clockProblems: status['clockProblems'],
       cluster: clusterSummaryOf(status),
-      // The status is JSON, whose fields docs/protocol.md lists.
+      // The status is JSON, whose fields docs/reference/protocol.md lists.
       brokers: (status['cluster'] as ClusterDocument | undefined)?.brokers,
       stopBytes: typeof diskReserveBytes === 'number' && diskReserveBytes > 0 ? diskReserveBytes : undefined,
       transactions: await transactionsOf(client),

@@ -3,10 +3,10 @@
  * Runs on: main. Touches: the probes.
  */
 import { join } from 'node:path'
-import { journalShapeOf } from '../../../native-free-core/config/batch-limits.js'
-import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
-import { diskReserveBytesOf } from '../../../native-free-core/bytes/disk-space.js'
-import { bytesText, latencyText, percentText } from '../terminal/quantities.js'
+import { journalShapeOf } from '#core/base/config/batch-limits.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { diskReserveBytesOf } from '#core/base/bytes/disk-space.js'
+import { bytesText, latencyText, percentText } from '#src/terminal/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
 

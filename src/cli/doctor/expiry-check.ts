@@ -2,9 +2,9 @@
  * Whether the broker trusts its clock, and those of its cluster, enough to expire what is old.
  * Runs on: main. Touches: nothing.
  */
-import { listOf, objectOf } from '../../../native-free-core/cluster/json-shape.js'
-import type { ClusterProblem } from '../../../native-free-core/cluster/cluster-document.js'
-import { printable } from '../terminal/text-width.js'
+import { listOf, objectOf } from '#core/base/text/json-shape.js'
+import type { ClusterProblem } from '#core/cluster/status/cluster-document.js'
+import { printable } from '#src/terminal/text-width.js'
 import { type Finding, ok, warn } from './finding.js'
 
 const isString = (value: unknown): boolean => typeof value === 'string'

@@ -2,13 +2,13 @@
  * Finds the broker that `doctor` is about, and asks it as much as the given credentials allow.
  * Runs on: main. Touches: the client, the broker's health routes.
  */
-import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { addressText } from '../../../native-free-core/kafka/advertised.js'
-import { isCertifiedFor } from '../../broker/tls-files.js'
-import type { ConnectOptions } from '../../client/index.js'
-import { defaultServer, parseServerAddress } from '../../client/server-address.js'
-import { printable } from '../terminal/text-width.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { addressText } from '#core/frontend/workers/advertised.js'
+import { isCertifiedFor } from '#src/broker/security/tls-files.js'
+import type { ConnectOptions } from '#src/client/index.js'
+import { defaultServer, parseServerAddress } from '#src/client/server-address.js'
+import { printable } from '#src/terminal/text-width.js'
 import { addressChecks } from './address-check.js'
 import { type Answer, askBroker, brokerCheck } from './broker-checks.js'
 import { type Finding, ok, warn } from './finding.js'

@@ -2,10 +2,10 @@
  * Node.js, the front end, and what the system lets a process have: cores, memory, files, a clock.
  * Runs on: main. Touches: the probes.
  */
-import { type BrokerConfig, memoryBoundBytes } from '../../../native-free-core/config/broker-config.js'
-import { isLoopbackAddress } from '../../../native-free-core/frontend/addresses.js'
-import { exposureOf, whyPreferWs } from '../../gateway/front-end-rule.js'
-import { bytesText, countText } from '../terminal/quantities.js'
+import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-config.js'
+import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+import { exposureOf, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
+import { bytesText, countText } from '#src/terminal/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
 

@@ -17,11 +17,11 @@ import {
 import { createRequire } from 'node:module'
 import { totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { diskSpaceOf, frsizeArguments } from '../../../native-free-core/bytes/disk-space.js'
-import { allowedCores, cpuQuota } from '../../broker/shard-count.js'
-import { probePort } from '../../gateway/listen-error.js'
-import { uwsBinaryPath } from '../../gateway/uws-transport.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { diskSpaceOf, frsizeArguments } from '#core/base/bytes/disk-space.js'
+import { allowedCores, cpuQuota } from '#src/broker/config/shard-count.js'
+import { probePort } from '#src/broker/gateway/listen-error.js'
+import { uwsBinaryPath } from '#src/broker/gateway/uws-transport.js'
 
 export interface FileSystem {
   /** The magic number of statfs(2). */

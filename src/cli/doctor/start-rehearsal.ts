@@ -6,21 +6,16 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import type { BrokerConfig } from '../../../native-free-core/config/broker-config.js'
-import {
-  brokerLockName,
-  brokerMetaName,
-  clusterDataFormat,
-  parseBrokerMeta,
-} from '../../../native-free-core/config/broker-meta.js'
-import { checkFolderIsUnused, checkFolderOwner } from '../../../native-free-core/metadata/data-folder-rules.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { addressText } from '../../../native-free-core/kafka/advertised.js'
-import { silentLog } from '../../broker/log-sink.js'
-import { processOnPort } from '../../broker/port-owner.js'
-import { defaultShardCount } from '../../broker/shard-count.js'
-import { judgeStart, type PortKey, portKeysOf, type Refusal } from '../../broker/start-checks.js'
-import { shardCountFor } from '../../cluster/cluster-config.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { brokerLockName, brokerMetaName, clusterDataFormat, parseBrokerMeta } from '#core/base/config/broker-meta.js'
+import { checkFolderIsUnused, checkFolderOwner } from '#core/cluster/metadata/data-folder-rules.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { addressText } from '#core/frontend/workers/advertised.js'
+import { silentLog } from '#src/broker/process/log-sink.js'
+import { processOnPort } from '#src/broker/process/port-owner.js'
+import { defaultShardCount } from '#src/broker/config/shard-count.js'
+import { judgeStart, type PortKey, portKeysOf, type Refusal } from '#src/broker/start-checks.js'
+import { shardCountFor } from '#src/broker/cluster/cluster-config.js'
 import { writableCheck } from './disk-checks.js'
 import type { Finding } from './finding.js'
 import { type Listener, probeListener } from './listener-probe.js'

@@ -2,15 +2,15 @@
  * What `group describe` shows: how far behind in a sentence, why, then a line for each partition; 80 columns.
  * Runs on: main. Touches: nothing.
  */
-import { type LagSentence, lagSentence, type LagTrack, plainWords } from '../../../native-free-core/client/lag-track.js'
-import { memberTag } from '../../../native-free-core/client/member-tag.js'
-import { aliasOf } from '../../../native-free-core/text/name-alias.js'
-import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription } from '../../client/index.js'
-import { type Cell, tableLines } from '../columns.js'
+import { type LagSentence, lagSentence, type LagTrack, plainWords } from '#core/client/lag-track.js'
+import { memberTag } from '#core/client/member-tag.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription } from '#src/client/index.js'
+import { type Cell, tableLines } from '#src/terminal/columns.js'
 import { quoted } from '../command-line.js'
-import type { Colours } from '../terminal/colours.js'
-import { countText } from '../terminal/quantities.js'
-import { padStart, printable, widthOf } from '../terminal/text-width.js'
+import type { Colours } from '#src/terminal/colours.js'
+import { countText } from '#src/terminal/quantities.js'
+import { padStart, printable, widthOf } from '#src/terminal/text-width.js'
 
 export interface GroupLook {
   readonly colours: Colours

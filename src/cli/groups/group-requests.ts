@@ -2,8 +2,8 @@
  * What the command line asks about groups beside what `client.admin()` has, and better errors for names that are wrong.
  * Runs on: main. Touches: the client.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { nearestOf } from '../../../native-free-core/errors/nearest.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { nearestOf } from '#core/base/errors/nearest.js'
 import {
   Api,
   type GroupInfo,
@@ -12,10 +12,10 @@ import {
   readGroupLagsResponse,
   writeGroupLagRequest,
   writeGroupLagsRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
-import { readingOf } from '../../../native-free-core/client/lag-track.js'
-import { aliasOf, resolveAlias } from '../../../native-free-core/text/name-alias.js'
-import type { CallOptions, Client } from '../../client/index.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { readingOf } from '#core/client/lag-track.js'
+import { aliasOf, resolveAlias } from '#core/base/text/name-alias.js'
+import type { CallOptions, Client } from '#src/client/index.js'
 
 /** The groups that are furthest behind, as the broker saw them some seconds ago. */
 export async function worstGroups(

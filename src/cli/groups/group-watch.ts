@@ -3,13 +3,13 @@
  * Runs on: main. Touches: the client, the terminal.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { LagTrack, readingOf } from '../../../native-free-core/client/lag-track.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { Client, GroupDescription } from '../../client/index.js'
-import { coloursFor } from '../terminal/colours.js'
-import { type LiveView, runLiveView } from '../terminal/live-view.js'
-import { cut, printable } from '../terminal/text-width.js'
-import type { TerminalSize } from '../terminal/terminal.js'
+import { LagTrack, readingOf } from '#core/client/lag-track.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client, GroupDescription } from '#src/client/index.js'
+import { coloursFor } from '#src/terminal/colours.js'
+import { type LiveView, runLiveView } from '#src/terminal/live-view.js'
+import { cut, printable } from '#src/terminal/text-width.js'
+import type { TerminalSize } from '#src/terminal/terminal.js'
 import { groupLines } from './group-lines.js'
 
 const intervalMs = 1000

@@ -2,15 +2,15 @@
  * What the steps of a migration print for people.
  * Runs on: main. Touches: nothing.
  */
-import { spanInWords } from '../../../native-free-core/text/quantities-in-words.js'
-import type { GroupProgress } from '../../migrate/group-copier.js'
-import type { Preview } from '../../migrate/preview.js'
-import { type Problem, type Progress, someOf } from '../../migrate/progress.js'
-import type { Route } from '../../migrate/route.js'
-import type { TopicVerdict } from '../../migrate/verify.js'
-import { tableLines } from '../columns.js'
+import { spanInWords } from '#core/base/text/quantities-in-words.js'
+import type { GroupProgress } from '#src/tools/migrate/group-copier.js'
+import type { Preview } from '#src/tools/migrate/preview.js'
+import { type Problem, type Progress, someOf } from '#src/tools/migrate/progress.js'
+import type { Route } from '#src/tools/migrate/route.js'
+import type { TopicVerdict } from '#src/tools/migrate/verify.js'
+import { tableLines } from '#src/terminal/columns.js'
 import { countOf } from '../output.js'
-import { bytesText, countText } from '../terminal/quantities.js'
+import { bytesText, countText } from '#src/terminal/quantities.js'
 
 export interface Rates {
   readonly bytesPerSecond: number

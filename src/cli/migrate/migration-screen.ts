@@ -3,13 +3,13 @@
  * Elsewhere the verdict is printed when it changes, and every ten seconds while the figures in it do.
  * Runs on: main. Touches: stderr.
  */
-import { jsonText, visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import type { Progress } from '../../migrate/progress.js'
-import type { Route } from '../../migrate/route.js'
+import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
+import type { Progress } from '#src/tools/migrate/progress.js'
+import type { Route } from '#src/tools/migrate/route.js'
 import type { Invocation } from '../environment.js'
 import { notice, tell } from '../output.js'
-import { coloursFor } from '../terminal/colours.js'
-import { widthOf } from '../terminal/text-width.js'
+import { coloursFor } from '#src/terminal/colours.js'
+import { widthOf } from '#src/terminal/text-width.js'
 import { behindOf, problemText, type Rates, verdictLines } from './migration-lines.js'
 
 const repeatMs = 10_000

@@ -2,14 +2,14 @@
  * Connects to both clusters of a migration. StreamBus is found as in any command, and names its own Kafka listener.
  * Runs on: main. Touches: the client, and the file of --kafka-config.
  */
-import { uuidToBase64 } from '../../../native-free-core/bytes/uuid.js'
-import { largestBatchBytes } from '../../../native-free-core/config/batch-limits.js'
-import { migrationLimits } from '../../../native-free-core/config/migration-limits.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { Client } from '../../client/index.js'
-import { accessOf } from '../../migrate/kafka/client-config.js'
-import { addressOf, KafkaCluster } from '../../migrate/kafka/cluster.js'
-import type { Route } from '../../migrate/route.js'
+import { uuidToBase64 } from '#core/base/bytes/uuid.js'
+import { largestBatchBytes } from '#core/base/config/batch-limits.js'
+import { migrationLimits } from '#core/base/config/migration-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client } from '#src/client/index.js'
+import { accessOf } from '#src/tools/migrate/kafka/client-config.js'
+import { addressOf, KafkaCluster } from '#src/tools/migrate/kafka/cluster.js'
+import type { Route } from '#src/tools/migrate/route.js'
 import { quoted } from '../command-line.js'
 import type { Invocation } from '../environment.js'
 import { serversOf } from '../target.js'

@@ -12,7 +12,7 @@ export function addBenchSlo(bench: Command, environment: CliEnvironment): void {
   const slo = bench
     .command('slo')
     .description('run the loads of a profile and compare them with its objectives')
-    .requiredOption('--profile <FILE>', 'loads and objectives; docs/bench-profile.md describes them')
+    .requiredOption('--profile <FILE>', 'loads and objectives; docs/reference/bench-profile.md describes them')
     .option('--save <FILE>', 'save the results as JSON, for bench report and bench diff')
     .option('--junit <FILE>', 'write JUnit XML, for CI')
     .option('--html <FILE>', 'write a self-contained page with plots')
@@ -24,7 +24,7 @@ export function addBenchSlo(bench: Command, environment: CliEnvironment): void {
     .option('--warm-up <SECONDS>', 'warm up for this long, whatever the profile says', asFraction)
     .option('--loosen <FACTOR>', 'multiply every limit by this factor, for a busy machine', asRate)
     .action(async (options, command) => {
-      const { benchSlo } = await import('../../bench/slo/bench-slo.js')
+      const { benchSlo } = await import('../bench/bench-slo.js')
       environment.end(await benchSlo(invocationOf(command, environment), options))
     })
   const report = localHelp(bench.command('report'))
@@ -33,7 +33,7 @@ export function addBenchSlo(bench: Command, environment: CliEnvironment): void {
     .option('--junit <FILE>', 'write JUnit XML, for CI')
     .option('--html <FILE>', 'write a self-contained page with plots')
     .action(async (file, options, command) => {
-      const { benchReport } = await import('../../bench/slo/bench-report.js')
+      const { benchReport } = await import('../bench/bench-report.js')
       environment.end(benchReport(invocationOf(command, environment), file, options))
     })
   const diff = localHelp(bench.command('diff'))
@@ -47,7 +47,7 @@ export function addBenchSlo(bench: Command, environment: CliEnvironment): void {
       asFraction,
     )
     .action(async (before, after, options, command) => {
-      const { benchDiff } = await import('../../bench/slo/bench-diff.js')
+      const { benchDiff } = await import('../bench/bench-diff.js')
       environment.end(benchDiff(invocationOf(command, environment), before, after, options))
     })
   examples(slo, environment, [

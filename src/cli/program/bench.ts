@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing until one is run.
  */
 import type { Command } from 'commander'
-import type { LoadOptions } from '../../bench/load-options.js'
+import type { LoadOptions } from '#src/tools/bench/load-options.js'
 import { asCount, asFraction, asRate } from '../arguments.js'
 import { type CliEnvironment, invocationOf } from '../environment.js'
 import { connectOptionsOf } from '../target.js'
@@ -13,7 +13,7 @@ import { examples } from './examples.js'
 export function addBench(program: Command, environment: CliEnvironment): void {
   const bench = program.command('bench').description('measure throughput and latency, and check that nothing is lost')
   const run = async (command: Command, kind: LoadOptions['kind']): Promise<void> => {
-    const { runBench } = await import('../../bench/bench-command.js')
+    const { runBench } = await import('../bench/bench-command.js')
     const invocation = invocationOf(command, environment)
     const exitCode = await runBench(
       connectOptionsOf(invocation.target()),

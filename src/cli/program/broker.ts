@@ -17,7 +17,7 @@ export function addBroker(program: Command, environment: CliEnvironment): void {
     .option('--kafka-port <N>', 'accept Kafka clients on this port, usually 9092', asPort)
     .option('--data-folder <DIR>', 'keep records in this folder (default: ./data)')
     .action(async (options: BrokerOptions) => {
-      const { runBroker } = await import('../../broker/run-broker.js')
+      const { runBroker } = await import('#src/broker/run-broker.js')
       const overrides = overridesOf(options)
       environment.end(await runBroker({ configFile: options.config, overrides, cliName: environment.typed }))
     })

@@ -10,7 +10,7 @@ import { localHelp } from './help-style.js'
 
 export function addConformance(program: Command, environment: CliEnvironment): void {
   const conformance = localHelp(program.command('conformance'))
-    .description('test a client that you have written: docs/writing-a-client.md')
+    .description('test a client that you have written: docs/reference/writing-a-client.md')
     .requiredOption('--listen <PORT>', 'wait for the client on this port of 127.0.0.1', asPort)
     .option('--timeout <SECONDS>', 'how long the client may take for each check (default: 20)', asRate)
     .action(async (options, command) => {

@@ -43,7 +43,7 @@ export function addConsume(program: Command, environment: CliEnvironment): void 
     .addOption(
       new Option(
         '--filter <FILTER>',
-        "only records that match: words ('alice apples'), or an expression ('value.total > 100'); see docs/filters.md",
+        "only records that match: words ('alice apples'), or an expression ('value.total > 100'); see docs/using/filters.md",
       ).conflicts(['key', 'keyRegex', 'header', 'grep']),
     )
     .option('--key <TEXT>', 'only records with this key; may be repeated', collectNames)
@@ -79,7 +79,7 @@ export function addConsume(program: Command, environment: CliEnvironment): void 
       'the last five minutes, with time, partition and offset',
     ],
     ['consume orders -o 42 -p 3 -n 1', 'one record'],
-    ['consume orders --until-end --json | jq -r \'select(.key == "a").value\'', 'docs/cli.md describes the JSON'],
+    ['consume orders --until-end --json | jq -r \'select(.key == "a").value\'', 'docs/using/cli.md describes the JSON'],
     ['consume orders --until-end --filter \'value.country == "DE"\'', 'search the topic; the broker looks through it'],
     ["consume orders --grep 'error|failed' -i", 'wait for records that match'],
     ['consume orders refunds --group shop', 'run it twice, and each gets a part'],

@@ -8,7 +8,7 @@ import { type CliEnvironment, invocationOf } from '../environment.js'
 import { examples } from './examples.js'
 
 const group = ['-g, --group <GROUP>', 'only letters of this group'] as const
-const filter = ['--filter <FILTER>', 'only letters that match; see docs/filters.md'] as const
+const filter = ['--filter <FILTER>', 'only letters that match; see docs/using/filters.md'] as const
 
 export function addDeadLetters(program: Command, environment: CliEnvironment): void {
   const letters = program.command('dead-letters').description('show records that consumers gave up on, and retry them')

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { type Command, Help, type HelpConfiguration, type Option } from 'commander'
-import { coloursFor } from '../terminal/colours.js'
+import { coloursFor } from '#src/terminal/colours.js'
 
 /** The program's options that the help of each command repeats. */
 const repeated: readonly (string | null | undefined)[] = ['--server', '--context', '--json']

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing until one is run.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseQuantity } from '../../../native-free-core/config/quantity.js'
+import { parseQuantity } from '#core/base/config/quantity.js'
 import { asCount, collectEntries, listOf } from '../arguments.js'
 import { type CliEnvironment, invocationOf } from '../environment.js'
 import { examples } from './examples.js'

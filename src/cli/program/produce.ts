@@ -3,8 +3,8 @@
  * Runs on: main. Touches: nothing until it is run.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { codecNames } from '../../../native-free-core/log/record-batch.js'
-import { isEncoding } from '../../../native-free-core/text/text-reader.js'
+import { codecNames } from '#core/storage/log/record-batch.js'
+import { isEncoding } from '#core/base/text/text-reader.js'
 import { asFraction, asPartition, asRate, collectHeaders, listOf, parseAcks } from '../arguments.js'
 import { type CliEnvironment, invocationOf } from '../environment.js'
 import { inputFormats } from '../records/formats.js'

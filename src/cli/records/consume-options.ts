@@ -2,8 +2,8 @@
  * The options of `consume`, and the form in which it prints records by them.
  * Runs on: main. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { StartPoint } from '../../client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { StartPoint } from '#src/client/index.js'
 import type { FilterOptions } from './filter-text.js'
 import type { ValueFormat } from './formats.js'
 import { recordJsonWriter } from './record-json.js'

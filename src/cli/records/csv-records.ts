@@ -3,8 +3,8 @@
  * Runs on: main. Touches: the bytes it is given.
  */
 import { isUtf8 } from 'node:buffer'
-import { visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import type { ProducerRecord } from '../../client/index.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import type { ProducerRecord } from '#src/client/index.js'
 import { countOf } from '../output.js'
 import { CsvRows, invalidRow, type Row } from './csv-rows.js'
 import { notUtf8 } from './record-json.js'

@@ -5,8 +5,8 @@
  * Cells are strings with one character for each byte of UTF-8. Decoding them here would hide bytes that aren't UTF-8.
  */
 import { CsvError, Parser } from 'csv-parse'
-import { inputLimits } from '../../../native-free-core/config/input-limits.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { inputLimits } from '#core/base/config/input-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export interface CsvOptions {
   readonly separator?: string | undefined

@@ -1,5 +1,5 @@
 /**
- * The filter that the options of `consume` amount to, in the one language that there is: docs/filters.md.
+ * The filter that the options of `consume` amount to, in the one language that there is: docs/using/filters.md.
  * Runs on: main. Touches: nothing.
  */
 export interface HeaderFilter {

@@ -3,8 +3,8 @@
  * Runs on: main. Touches: the file, which it reads a second time to count its lines; stderr.
  */
 import { createReadStream, fstatSync, statSync } from 'node:fs'
-import { TextReader } from '../../../native-free-core/text/text-reader.js'
-import { ProgressLine, progressText, showsProgress } from '../terminal/progress-line.js'
+import { TextReader } from '#core/base/text/text-reader.js'
+import { ProgressLine, progressText, showsProgress } from '#src/terminal/progress-line.js'
 
 const lineFeed = 10
 

@@ -2,15 +2,9 @@
  * A JSON value that keeps its text, so that nothing is rounded or spelled differently when it is stored.
  * Runs on: main. Touches: the bytes it is given.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import {
-  closeBrace,
-  closeBracket,
-  JsonScanner,
-  openBrace,
-  openBracket,
-} from '../../../native-free-core/text/json-scanner.js'
-import { visibleInLine } from '../../../native-free-core/text/safe-text.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { closeBrace, closeBracket, JsonScanner, openBrace, openBracket } from '#core/base/text/json-scanner.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
 
 const maxLevels = 100_000
 const scanner = new JsonScanner(maxLevels)

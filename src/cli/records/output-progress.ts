@@ -3,10 +3,10 @@
  * Runs on: main. Touches: stderr.
  */
 import { fstatSync } from 'node:fs'
-import type { Consumer } from '../../client/index.js'
+import type { Consumer } from '#src/client/index.js'
 import type { Invocation } from '../environment.js'
-import { ProgressLine, progressText, showsProgress } from '../terminal/progress-line.js'
-import { countText, shortCountText } from '../terminal/quantities.js'
+import { ProgressLine, progressText, showsProgress } from '#src/terminal/progress-line.js'
+import { countText, shortCountText } from '#src/terminal/quantities.js'
 import type { ConsumeOptions } from './consume-options.js'
 import { filterText } from './filter-text.js'
 import type { RecordPrinter } from './record-printer.js'

@@ -2,8 +2,8 @@
  * Stores how far a group has read: what was printed counts, not what has arrived.
  * Runs on: main. Touches: the consumer, a timer.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { ConsumedPlace, Consumer, TopicPartition } from '../../client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ConsumedPlace, Consumer, TopicPartition } from '#src/client/index.js'
 
 const intervalMs = 500
 

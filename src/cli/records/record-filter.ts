@@ -3,9 +3,9 @@
  * RE2 lacks, such as `(?!...)` and `\1`, so this process tests those.
  * Runs on: main. Touches: the client.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { RecordReader } from '../../../native-free-core/log/record-batch.js'
-import type { Client } from '../../client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { RecordReader } from '#core/storage/log/record-batch.js'
+import type { Client } from '#src/client/index.js'
 import { type FilterOptions, filterText, type HeaderFilter } from './filter-text.js'
 import { bufferOf } from './value-format.js'
 

@@ -7,10 +7,10 @@
  *  "headers":[{"name":"n","value":"v"}]}
  */
 import { isUtf8 } from 'node:buffer'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { RecordHeader, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import { exactInteger } from '../../../native-free-core/text/json-integer.js'
-import { jsonText, visibleInLine } from '../../../native-free-core/text/safe-text.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
+import { exactInteger } from '#core/base/text/json-integer.js'
+import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
 import type { WriteRecord } from './record-template.js'
 import type { ValueFormat } from './formats.js'
 import { type JsonField, JsonPart } from './json-part.js'
@@ -204,6 +204,6 @@ function integer(fields: Fields, name: string, min: number, max: number): number
   throw invalid(`${name} is ${part.shown}; expected an integer from ${min} to ${max}`)
 }
 
-function invalid(message: string, remedy = 'docs/cli.md has the schema of a record.'): StreamBusError {
+function invalid(message: string, remedy = 'docs/using/cli.md has the schema of a record.'): StreamBusError {
   return new StreamBusError('INVALID_RECORD', message, { remedy })
 }

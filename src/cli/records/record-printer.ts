@@ -2,8 +2,8 @@
  * Prints batches of records, in which form and how many; keeps count and place.
  * Runs on: main. Touches: its buffer.
  */
-import type { RecordReader } from '../../../native-free-core/log/record-batch.js'
-import type { ConsumedBatch } from '../../client/index.js'
+import type { RecordReader } from '#core/storage/log/record-batch.js'
+import type { ConsumedBatch } from '#src/client/index.js'
 import { ByteSink } from './byte-sink.js'
 import type { RecordTest } from './record-filter.js'
 import type { WriteRecord } from './record-template.js'

@@ -2,9 +2,9 @@
  * Templates such as '%k %v\n' that say how a record is printed, with kcat's letters.
  * Runs on: main. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { RecordReader } from '../../../native-free-core/log/record-batch.js'
-import { visible, visibleInLine } from '../../../native-free-core/text/safe-text.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { RecordReader } from '#core/storage/log/record-batch.js'
+import { visible, visibleInLine } from '#core/base/text/safe-text.js'
 import type { ByteSink } from './byte-sink.js'
 import type { WriteValue } from './value-format.js'
 

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the bytes it is given.
  */
 import { isUtf8 } from 'node:buffer'
-import { jsonSafe, jsonText, visible } from '../../../native-free-core/text/safe-text.js'
+import { jsonSafe, jsonText, visible } from '#core/base/text/safe-text.js'
 import type { ByteSink } from './byte-sink.js'
 import type { ValueFormat } from './formats.js'
 

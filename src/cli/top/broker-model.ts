@@ -2,7 +2,7 @@
  * What `top` shows of a broker: answers of ClusterStatus made rates, latencies and their history.
  * Runs on: main. Touches: nothing.
  */
-import { countsBetween, percentileMs } from '../../../native-free-core/metrics/histogram.js'
+import { countsBetween, percentileMs } from '#core/threads/metrics/histogram.js'
 import type { ShardSample, StatusSample } from './status-sample.js'
 
 /** Shards publish ten times a second: over two seconds a rate is right to 5 %. */

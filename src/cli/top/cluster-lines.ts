@@ -2,11 +2,11 @@
  * The lines of `top` about a cluster: how it is, its problems, its totals, and a line for each broker.
  * Runs on: main. Touches: nothing.
  */
-import type { BrokerStatus, ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import { spanText } from '../../../native-free-core/cluster/status/shares.js'
-import { Line, type Style } from '../terminal/line.js'
-import { countText, latencyText, percentText } from '../terminal/quantities.js'
-import { printable } from '../terminal/text-width.js'
+import type { BrokerStatus, ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { spanText } from '#core/cluster/status/shares.js'
+import { Line, type Style } from '#src/terminal/line.js'
+import { countText, latencyText, percentText } from '#src/terminal/quantities.js'
+import { printable } from '#src/terminal/text-width.js'
 import type { BrokerView } from './broker-model.js'
 import { type ClusterView, copiesOf, known } from './cluster-model.js'
 import { countOf, labelColumns, type Look, sizeOf, trafficLines } from './top-lines.js'

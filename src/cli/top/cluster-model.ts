@@ -2,10 +2,10 @@
  * What `top` shows of a cluster: its brokers and problems, and the totals that the broker adds up.
  * Runs on: main. Touches: the client.
  */
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import type { Client } from '../../client/index.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import type { Client } from '#src/client/index.js'
 import { isOlderThan } from '../broker-release.js'
 import { type BrokerView, History } from './broker-model.js'
 

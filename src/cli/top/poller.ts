@@ -3,9 +3,9 @@
  * Runs on: main. Touches: the client.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { GroupLagSummary } from '../../../native-free-core/protocol/codecs.generated.js'
-import type { CallOptions, Client } from '../../client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { GroupLagSummary } from '#core/wire/protocol/codecs.generated.js'
+import type { CallOptions, Client } from '#src/client/index.js'
 import { isOlderThan } from '../broker-release.js'
 import { worstGroups } from '../groups/group-requests.js'
 import { BrokerModel, type BrokerView } from './broker-model.js'

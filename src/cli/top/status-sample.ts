@@ -2,10 +2,10 @@
  * The document of ClusterStatus as `top` uses it: what is not there, or of another kind, is NaN or empty.
  * Runs on: main. Touches: nothing.
  */
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { type Histogram, noHistogram } from '../../../native-free-core/metrics/histogram.js'
-import { printable } from '../terminal/text-width.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type Histogram, noHistogram } from '#core/threads/metrics/histogram.js'
+import { printable } from '#src/terminal/text-width.js'
 
 export interface ShardSample {
   readonly shard: number

@@ -1,5 +1,5 @@
 /**
- * What `top --json` prints: a line for each look at the broker. docs/cli.md describes the fields.
+ * What `top --json` prints: a line for each look at the broker. docs/using/cli.md describes the fields.
  * Runs on: main. Touches: nothing.
  */
 import type { Flow, Latency } from './broker-model.js'

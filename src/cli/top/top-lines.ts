@@ -2,14 +2,14 @@
  * The parts of what `top` shows, as lines: the broker, its shards, its topics, the help.
  * Runs on: main. Touches: nothing.
  */
-import type { GroupLagSummary } from '../../../native-free-core/protocol/codecs.generated.js'
-import { aliasOf } from '../../../native-free-core/text/name-alias.js'
+import type { GroupLagSummary } from '#core/wire/protocol/codecs.generated.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
 import { behindText } from '../groups/group-lines.js'
-import { bar, sparkline } from '../terminal/bars.js'
-import type { Colours } from '../terminal/colours.js'
-import { Line, type Style } from '../terminal/line.js'
-import { bytesText, countText, latencyText, percentText, shortCountText } from '../terminal/quantities.js'
-import { printable } from '../terminal/text-width.js'
+import { bar, sparkline } from '#src/terminal/bars.js'
+import type { Colours } from '#src/terminal/colours.js'
+import { Line, type Style } from '#src/terminal/line.js'
+import { bytesText, countText, latencyText, percentText, shortCountText } from '#src/terminal/quantities.js'
+import { printable } from '#src/terminal/text-width.js'
 import type { BrokerView, Flow, Latency, ShardView } from './broker-model.js'
 import type { TopicView } from './topic-model.js'
 

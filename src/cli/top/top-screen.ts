@@ -2,13 +2,13 @@
  * The screen of `top`: what is shown, and what keys change about it.
  * Runs on: main. Touches: nothing.
  */
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { Colours } from '../terminal/colours.js'
-import { Line } from '../terminal/line.js'
-import type { LiveView } from '../terminal/live-view.js'
-import { countText, uptimeText } from '../terminal/quantities.js'
-import { fit, printable } from '../terminal/text-width.js'
-import type { TerminalSize } from '../terminal/terminal.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Colours } from '#src/terminal/colours.js'
+import { Line } from '#src/terminal/line.js'
+import type { LiveView } from '#src/terminal/live-view.js'
+import { countText, uptimeText } from '#src/terminal/quantities.js'
+import { fit, printable } from '#src/terminal/text-width.js'
+import type { TerminalSize } from '#src/terminal/terminal.js'
 import { clusterLines } from './cluster-lines.js'
 import type { TopView } from './poller.js'
 import {

@@ -2,7 +2,7 @@
  * What `top` shows of topics: rates from the differences of high watermarks, and how far subscriptions are behind.
  * Runs on: main. Touches: nothing.
  */
-import type { TopicDescription } from '../../client/index.js'
+import type { TopicDescription } from '#src/client/index.js'
 import type { StatusSample } from './status-sample.js'
 
 export interface TopicView {

@@ -2,7 +2,7 @@
  * Which of the addresses that brokers advertise a client may try. Its token goes to whoever listens there.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import type { BrokerInfo } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { BrokerInfo } from '#core/wire/protocol/codecs.generated.js'
 import { parseServerAddress, type ServerAddress } from '../server-address.js'
 
 const isLoopback = ({ url }: ServerAddress): boolean => /\/\/(localhost|127\.[\d.]+|\[::1\]):/i.test(url)

@@ -5,7 +5,7 @@
  * The client's own connection, its home, carries everything but record batches. Those go over lines to the leaders. One
  * line is always open, because only another broker's answers can show that the fault is the home's.
  */
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { Failover } from './failover.js'
 import { Lines } from './lines.js'

@@ -2,8 +2,8 @@
  * Leaves brokers that are gone, silent, or cut off from the others: closes the lines to them, and moves the home.
  * Runs on: main thread of clients, browsers. Touches: the client's connections.
  */
-import { BrokerChoice } from '../../../native-free-core/client/broker-choice.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { BrokerChoice } from '#core/client/broker-choice.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Connection } from '../connection.js'
 import type { Lines } from './lines.js'
 import { Liveness } from './liveness.js'

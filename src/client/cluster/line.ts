@@ -2,8 +2,8 @@
  * One address at which a broker of the cluster may listen, and the connection to it while it is needed.
  * Runs on: main thread of clients, browsers. Touches: its connection.
  */
-import { backoffMs, reconnectBackoff } from '../../../native-free-core/client/backoff.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { backoffMs, reconnectBackoff } from '#core/client/backoff.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 
 /** For an address that has never worked: behind a proxy, none does. */

@@ -2,8 +2,8 @@
  * The connections of a client to the brokers of its cluster, and what each broker has pushed last.
  * Runs on: main thread of clients, browsers. Touches: its lines.
  */
-import { accuserCount, Fitness, fitnessOf, type KnownBroker } from '../../../native-free-core/client/broker-choice.js'
-import { type LeadersPush, readLeadersPush } from '../../../native-free-core/protocol/codecs.generated.js'
+import { accuserCount, Fitness, fitnessOf, type KnownBroker } from '#core/client/broker-choice.js'
+import { type LeadersPush, readLeadersPush } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { advertisedAddress } from './advertised-address.js'
 import { Line } from './line.js'

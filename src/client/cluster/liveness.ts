@@ -2,10 +2,10 @@
  * Finds the connected brokers that this client can't reach. It sends the pings and probes that `SilenceWatch` asks for.
  * Runs on: main thread of clients, browsers. Touches: the client's connections, and up to two more for each probe.
  */
-import { accuserCount } from '../../../native-free-core/client/broker-choice.js'
-import { type Expectation, rareAfterMs, SilenceWatch } from '../../../native-free-core/client/silence-watch.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { accuserCount } from '#core/client/broker-choice.js'
+import { type Expectation, rareAfterMs, SilenceWatch } from '#core/client/silence-watch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import type { BrokerView, Lines } from './lines.js'
 

@@ -9,7 +9,7 @@ import {
   type PartitionLocation,
   readLocateTopicResponse,
   writeLocateTopicRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { Slot } from '../batch-sender.js'
 import type { Call, Connection } from '../connection.js'
 

@@ -5,8 +5,8 @@
  * A partition's batches in flight are all on one connection, so none overtakes another. Before it takes another, they
  * are answered or given up. Those given up are sent again with their sequence numbers, and late answers don't count.
  */
-import { fitnessOf } from '../../../native-free-core/client/broker-choice.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { fitnessOf } from '#core/client/broker-choice.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { SenderOptions, Slot } from '../batch-sender.js'
 import type { Connection } from '../connection.js'
 import type { BrokerView, Lines } from './lines.js'

@@ -2,10 +2,10 @@
  * Reads and writes single keys of a topic with a key index. Pages load this file when they first use a key.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { keyRecordsIn } from '../../../native-free-core/keys/key-index.js'
-import { partitionForKey } from '../../../native-free-core/log/murmur2.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { keyRecordsIn } from '#core/frontend/keys/key-index.js'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import {
   Api,
   type PartitionInfo,
@@ -13,7 +13,7 @@ import {
   readPutKeyResponse,
   writeGetKeyRequest,
   writePutKeyRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { OptionNames } from '../check-options.js'
 import type { CallOptions } from '../connection.js'
 import type { KeyEntry, PutOptions } from '../key-types.js'

@@ -2,15 +2,15 @@
  * Fills a Map from the key index, then keeps it current with a consumer that starts where the snapshot was taken.
  * Runs on: main thread of clients, browsers. Touches: the connection, its consumer.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { keyRecordsIn } from '../../../native-free-core/keys/key-index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { keyRecordsIn } from '#core/frontend/keys/key-index.js'
 import {
   Api,
   type ListKeysRequest,
   type PartitionInfo,
   readListKeysResponse,
   writeListKeysRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { OptionNames } from '../check-options.js'
 import type { Consumer } from '../consumer.js'
 import type { LiveMap, LiveMapOptions } from '../key-types.js'

@@ -2,7 +2,7 @@
  * The client's platform in browsers: their WebSocket, and gzip by fflate.
  * Runs on: browsers, main thread and workers. Touches: nothing by itself.
  */
-import { releaseVersion } from '../../../native-free-core/version.js'
+import { releaseVersion } from '#core/version.js'
 import { gunzip } from './browser-gzip.js'
 import { BrowserSocket } from './browser-socket.js'
 import type { Packer, Platform } from './platform.js'

@@ -5,7 +5,7 @@
  * A browser copies what it is given to send at once. It tells nobody when bytes were taken by the system, so whoever
  * wants to hear of it (acks 0) is told when the amount that is buffered says so.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Socket, SocketListener, SocketRequest } from './platform.js'
 
 interface Unsent {

@@ -2,7 +2,7 @@
  * The shared worker that holds one WebSocket per broker for all tabs of a site. It is built as streams-worker.js.
  * Runs on: the shared worker. Touches: its sockets, the ports of the tabs.
  */
-import { tunnelSubprotocol } from '../../../native-free-core/protocol/tunnel-frame.js'
+import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
 import { DirectCarrier } from '../streams/carriers/direct-carrier.js'
 import { TabAdapter, type TabMessage } from '../streams/carriers/tab-adapter.js'
 

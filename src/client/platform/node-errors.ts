@@ -2,7 +2,7 @@
  * Why Node.js could not open or keep a connection, in words, with what the program should change.
  * Runs on: main thread of clients. Touches: nothing.
  */
-import { isLoopbackAddress } from '../../../native-free-core/frontend/addresses.js'
+import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
 import type { ConnectionCause } from './platform.js'
 
 type Cause = ConnectionCause

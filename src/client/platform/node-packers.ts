@@ -7,8 +7,8 @@
  */
 import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
-import { lz4UnpackedBytes, snappyUnpackedBytes, zstdMostBytes } from '../../../native-free-core/log/unpacked-size.js'
-import { xerialBlocks, xerialFrame } from '../../../native-free-core/log/xerial.js'
+import { lz4UnpackedBytes, snappyUnpackedBytes, zstdMostBytes } from '#core/storage/log/unpacked-size.js'
+import { xerialBlocks, xerialFrame } from '#core/storage/log/xerial.js'
 import type { PackerName, ReadyPacker } from './platform.js'
 
 type PackageName = 'snappy' | 'lz4' | 'zstd'

@@ -3,8 +3,8 @@
  * browsers alike.
  * Runs on: main thread of clients, browsers. Touches: nothing (types only).
  */
-import type { ErrorName } from '../../../native-free-core/errors/error-table.js'
-import type { CodecName } from '../../../native-free-core/log/record-batch.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import type { CodecName } from '#core/storage/log/record-batch.js'
 import type { PacemakerNews, PacemakerOrder } from '../processing/pacemaker.js'
 
 export interface Platform {

@@ -2,7 +2,7 @@
  * What decides for a consumer which partitions it reads: a group, a name, or a pattern alone.
  * Runs on: main thread of clients, browsers. Touches: the console, for warnings that the program does not take.
  */
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Connection } from '../connection.js'
 import type { ConsumerFeed, FeedDriver } from '../consumer-feed.js'
 import type { ConsumedPlace, ConsumerOptions } from '../consumer-options.js'

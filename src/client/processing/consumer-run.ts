@@ -4,8 +4,8 @@
  *
  * A slot is held while the program's function runs, and not while a record waits to be tried again: others go on then.
  */
-import { backoffMs } from '../../../native-free-core/client/backoff.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { backoffMs } from '#core/client/backoff.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { BatchReader, FailedAt } from '../batch-reader.js'
 import type { ConsumedBatch } from '../consumed-batch.js'
 import type { ConsumedRecord } from '../consumed-record.js'

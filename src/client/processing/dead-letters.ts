@@ -6,7 +6,7 @@
  * A letter is sent back by a copy of it in the same topic, with a header that names the group. Only the consumers of
  * that group look there: the topic that the record came from gets nothing, and its other readers see nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { NewTopic } from '../admin-types.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Producer } from '../producer.js'

@@ -2,8 +2,8 @@
  * Looks after consumer groups: lists, describes, moves and deletes them, and watches how far they are behind.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
-import { LagTrack, lagSentence, readingOf } from '../../../native-free-core/client/lag-track.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { LagTrack, lagSentence, readingOf } from '#core/client/lag-track.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type GroupInfo,
@@ -21,7 +21,7 @@ import {
   writeDescribeGroupRequest,
   writeGroupLagRequest,
   writeListGroupsRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { OptionNames } from '../check-options.js'
 import type { CallOptions, Connection } from '../connection.js'
 import type {

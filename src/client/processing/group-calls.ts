@@ -26,7 +26,7 @@ import {
   writeJoinGroupRequest,
   writeLeaveGroupRequest,
   writeSyncGroupRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import { call } from '../call.js'
 
 export const joinGroup = call<JoinGroupRequest, JoinGroupResponse>(

@@ -11,14 +11,10 @@
  * A sync follows whenever the coordinator says that something has changed, by a push or with a heartbeat. The
  * partitions that stay are read on all the time.
  */
-import { uuidFromRandom } from '../../../native-free-core/bytes/uuid.js'
-import type { ErrorName } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import {
-  Api,
-  type AssignedPartition,
-  readGroupChangedPush,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+import { uuidFromRandom } from '#core/base/bytes/uuid.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Api, type AssignedPartition, readGroupChangedPush } from '#core/wire/protocol/codecs.generated.js'
 import type { Call, ConnectionUser } from '../connection.js'
 import type { FeedPart, FeedPlace, Taken, TransactionalMember } from '../consumer-feed.js'
 import type { ConsumedPlace, TopicPartition } from '../consumer-options.js'

@@ -2,12 +2,8 @@
  * The partitions that a group's coordinator names, as the client reads them: their topics, and where to begin.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
-import { latestOffset } from '../../../native-free-core/client/subscription.js'
-import type {
-  AssignedPartition,
-  GroupPartition,
-  TopicInfo,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+import { latestOffset } from '#core/client/subscription.js'
+import type { AssignedPartition, GroupPartition, TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import type { Call } from '../connection.js'
 import type { FeedPlace } from '../consumer-feed.js'
 import { type OffsetLookUp, specialTimestamps } from '../start-point.js'

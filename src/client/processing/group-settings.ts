@@ -2,8 +2,8 @@
  * The options of a consumer that only groups have, checked, and the request to join that comes of them.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { JoinGroupRequest } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { JoinGroupRequest } from '#core/wire/protocol/codecs.generated.js'
 import type { GroupOptions } from '../consumer-options.js'
 import { inRange } from '../producer-options.js'
 import type { DrivenConsumer } from './consumer-driver.js'

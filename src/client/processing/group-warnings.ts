@@ -2,7 +2,7 @@
  * What a member of a group reports, in words that say what to do.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicPartition } from '../consumer-options.js'
 import { reasonOf } from './dead-letters.js'
 import type { GroupSettings } from './group-settings.js'

@@ -4,7 +4,7 @@
  *
  * Where no thread can be started, nothing happens here: `Heartbeat` notices that no answers come, and sends by itself.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   type GroupHeartbeatResponse,
@@ -13,8 +13,8 @@ import {
   writeAuthenticateRequest,
   writeGroupHeartbeatRequest,
   writeHelloRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter, MessageFlag, readFrame } from '../../../native-free-core/protocol/frame.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
 import type { Connection } from '../connection.js'
 import type { HeartbeatThread, StartHeartbeats } from '../platform/platform.js'
 import type { MemberIdentity } from './heartbeat.js'

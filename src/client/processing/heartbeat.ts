@@ -4,8 +4,8 @@
  *
  * The thread goes on while the program computes. Where it can't run, or can't reach the broker, this thread sends.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { GroupHeartbeatResponse } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { GroupHeartbeatResponse } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { delay } from '../waiter.js'
 import { heartbeat } from './group-calls.js'

@@ -3,7 +3,7 @@
  * many followed.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FailedAt } from '../batch-reader.js'
 import { commandText } from './command-text.js'
 import { reasonOf } from './dead-letters.js'

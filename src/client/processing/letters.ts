@@ -72,7 +72,7 @@ function keyOf(storedPartition: number, group: string, topic: string, partition:
 }
 
 export interface LetterQuery {
-  /** Of filters in general: docs/filters.md. */
+  /** Of filters in general: docs/using/filters.md. */
   readonly filter?: string | undefined
   /** Only those of this group. */
   readonly group?: string | undefined

@@ -2,8 +2,8 @@
  * Stores how far a group has read: what is finished in all partitions goes out in one request, one at a time.
  * Runs on: main thread of clients, browsers. Touches: the connection; reads the feed's partitions.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { OffsetToCommit, PartitionProblem } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { OffsetToCommit, PartitionProblem } from '#core/wire/protocol/codecs.generated.js'
 import { type FeedPart, finishedOffset } from '../consumer-feed.js'
 import { metadataOf } from './offset-metadata.js'
 

@@ -3,7 +3,7 @@
  * reports the gap.
  * Runs on: main thread of clients, browsers. Touches: the feed.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ConsumerFeed, FeedPart } from '../consumer-feed.js'
 import { specialTimestamps } from '../start-point.js'
 

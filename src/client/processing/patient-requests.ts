@@ -2,8 +2,8 @@
  * Requests that are sent until there is an answer: a coordinator may be loading, or its broker may be starting.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
-import { backoffMs } from '../../../native-free-core/client/backoff.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { backoffMs } from '#core/client/backoff.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Call, Connection } from '../connection.js'
 import { delay } from '../waiter.js'
 

@@ -3,8 +3,8 @@
  * later.
  * Runs on: main thread of clients, browsers. Touches: the consumer's feed, the connection.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { TopicInfo } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import type { ConnectionUser } from '../connection.js'
 import type { OffsetLookUp } from '../start-point.js'
 import { metadataCall } from '../topics.js'

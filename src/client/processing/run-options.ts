@@ -2,8 +2,8 @@
  * The options of `run`, checked, with their defaults.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import type { BackoffOptions } from '../../../native-free-core/client/backoff.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import type { BackoffOptions } from '#core/client/backoff.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FailedAt } from '../batch-reader.js'
 import { checkOptions, type OptionNames } from '../check-options.js'
 import type { ConsumedBatch } from '../consumed-batch.js'

@@ -2,7 +2,7 @@
  * What a group's consumer says of a record that it can't get past.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FailedAt } from '../batch-reader.js'
 import { commandText } from './command-text.js'
 import { reasonOf } from './dead-letters.js'

@@ -3,7 +3,7 @@
  * into the next. A request that is sent again has the same sequence number and the same body.
  * Runs on: main thread of clients, browsers. Touches: the endpoint.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Attempts, type Endpoint, type StreamProducer } from './attempts.js'
 import { encodeItem, joinItems } from './content.js'
 import { refusalOf } from './refusal.js'

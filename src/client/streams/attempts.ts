@@ -2,9 +2,9 @@
  * The attempts of one call or one reader: sends a request, and decides after a failure whether and when to try again.
  * Runs on: main thread of clients, browsers. Touches: the carrier, the credentials, the choice of broker.
  */
-import { backoffMs, reconnectBackoff } from '../../../native-free-core/client/backoff.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { joinBytes, type TunnelHeaders } from '../../../native-free-core/protocol/tunnel-frame.js'
+import { backoffMs, reconnectBackoff } from '#core/client/backoff.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { joinBytes, type TunnelHeaders } from '#core/wire/protocol/tunnel-frame.js'
 import type * as checks from '../check-options.js'
 import type { Platform } from '../platform/platform.js'
 import { delay } from '../waiter.js'

@@ -4,7 +4,7 @@
  *
  * A ping is a HEAD request for a stream that is in use. A broker that is cut off from its peers fails that, too.
  */
-import { type Expectation, rareAfterMs, SilenceWatch } from '../../../native-free-core/client/silence-watch.js'
+import { type Expectation, rareAfterMs, SilenceWatch } from '#core/client/silence-watch.js'
 import type { Brokers } from './brokers.js'
 import type { CarriedRequest, Carrier } from './carriers/carrier.js'
 import { Scope } from './scope.js'

@@ -2,7 +2,7 @@
  * The brokers that a client sends its stream requests to. It stays with one until that fails, and reports the state.
  * Runs on: main thread of clients, browsers. Touches: the program's callback.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { defaultServer, parseServerAddress } from '../server-address.js'
 import type { StreamClientOptions, StreamTransport } from '../stream-types.js'
 

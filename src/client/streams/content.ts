@@ -2,8 +2,8 @@
  * Items as bytes and back. The content type decides: JSON messages, text, or plain bytes.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { joinBytes } from '../../../native-free-core/protocol/tunnel-frame.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { joinBytes } from '#core/wire/protocol/tunnel-frame.js'
 import type { StreamChunk, StreamInfo } from '../stream-types.js'
 
 /** A chunk before it is decoded. */

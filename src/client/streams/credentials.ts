@@ -3,7 +3,7 @@
  * device's date doesn't matter.
  * Runs on: main thread of clients, browsers. Touches: the program's function, the monotonic clock.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Token } from '../link.js'
 import { Scope } from './scope.js'
 

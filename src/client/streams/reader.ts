@@ -3,7 +3,7 @@
  * the data before it, so a reader that is cut off anywhere neither misses nor repeats anything.
  * Runs on: main thread of clients, browsers. Touches: the endpoint.
  */
-import type { TunnelHeaders } from '../../../native-free-core/protocol/tunnel-frame.js'
+import type { TunnelHeaders } from '#core/wire/protocol/tunnel-frame.js'
 import type { StreamInfo } from '../stream-types.js'
 import { Attempts, type Endpoint, silenceTimeoutMs } from './attempts.js'
 import { type Answer, noConnectionToSpare } from './carriers/carrier.js'

@@ -2,8 +2,8 @@
  * Turns the broker's problem details, or a proxy's error page, into an error.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { TunnelHeaders } from '../../../native-free-core/protocol/tunnel-frame.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TunnelHeaders } from '#core/wire/protocol/tunnel-frame.js'
 
 interface Problem {
   readonly code: number

@@ -2,8 +2,8 @@
  * What the streams of one client share: the carrier, the choice of broker, and tickets. Pages load it on first use.
  * Runs on: main thread of clients, browsers. Touches: the carrier.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { tunnelSubprotocol } from '../../../native-free-core/protocol/tunnel-frame.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
 import type { OptionNames } from '../check-options.js'
 import type { Token } from '../link.js'
 import type { Platform } from '../platform/platform.js'

@@ -2,7 +2,7 @@
  * The records of one transaction, and the first thing that has gone wrong with them.
  * Runs on: main thread of clients, browsers. Touches: a producer of its own.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Identify } from '../batch-sender.js'
 import type { Producer } from '../producer.js'
 import type { ProducerOptions, ProducerRecord } from '../producer-options.js'

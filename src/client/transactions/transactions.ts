@@ -5,8 +5,8 @@
  * After an error nothing of the transaction is visible, with one exception: a commit whose answer never came. That
  * ends the producer, because running the transaction again could do its work twice.
  */
-import { backoffMs } from '../../../native-free-core/client/backoff.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { backoffMs } from '#core/client/backoff.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   readEndTransactionResponse,
@@ -16,8 +16,8 @@ import {
   writeEndTransactionRequest,
   writeInitTransactionsRequest,
   writeListTransactionsRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
-import type { TransactionList, UnfinishedTransaction } from '../../../native-free-core/transaction/transaction-list.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import type { TransactionList, UnfinishedTransaction } from '#core/coordinators/transaction/transaction-list.js'
 import type { Call, CallOptions, Connection } from '../connection.js'
 import type { Consumer } from '../consumer.js'
 import { call } from '../call.js'

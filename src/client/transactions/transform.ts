@@ -4,13 +4,13 @@
  *
  * A partition stays in hand until its transaction has ended, so the group can't give it to another member before.
  */
-import { backoffMs } from '../../../native-free-core/client/backoff.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { backoffMs } from '#core/client/backoff.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   readCommitInTransactionResponse,
   writeCommitInTransactionRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/protocol/codecs.generated.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Consumer } from '../consumer.js'
 import type { ConsumerFeed, FeedPart, Taken, TransactionalMember } from '../consumer-feed.js'

@@ -3,9 +3,9 @@
  * Runs on: the process of a chaos run. Touches: that topic.
  */
 import { createHash, randomBytes } from 'node:crypto'
-import { forEachBatch } from '../../../native-free-core/log/record-batch.js'
-import type { BrokerLine } from '../../../src/chaos/broker-line.js'
-import type { Testbed } from '../../../src/chaos/testbed.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
+import type { BrokerLine } from '#src/tools/chaos/broker-line.js'
+import type { Testbed } from '#src/tools/chaos/testbed.js'
 
 const topic = 'ballast'
 const partitions = 6

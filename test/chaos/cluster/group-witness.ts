@@ -4,10 +4,10 @@
  * Runs on: the process of a chaos run. Touches: the group.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import type { Testbed } from '../../../src/chaos/testbed.js'
-import type { Call } from '../../../src/client/connection.js'
-import type { Consumer } from '../../../src/client/index.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import type { Testbed } from '#src/tools/chaos/testbed.js'
+import type { Call } from '#src/client/connection.js'
+import type { Consumer } from '#src/client/index.js'
 
 const group = 'witness'
 

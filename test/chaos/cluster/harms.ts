@@ -4,8 +4,8 @@
  */
 import { rmSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type FaultKind, faultKinds, faultTable } from '../../../native-free-core/chaos/fault-table.js'
-import type { LocalBroker } from '../../../src/cluster/local/local-broker.js'
+import { type FaultKind, faultKinds, faultTable } from '#core/base/chaos/fault-table.js'
+import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import type { Random } from '../../support/random.js'
 import { type Arena, until } from './arena.js'
 

@@ -7,7 +7,7 @@
  */
 import { randomInt, randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import { connect, type Producer, StreamBusError } from '../../../src/client/index.js'
+import { connect, type Producer, StreamBusError } from '#src/client/index.js'
 import { accountsPerTeller, type Balance, type Entry, openingBalance, type Order } from './bank-rules.js'
 
 const [name, servers] = process.argv.slice(2) as [string, string]

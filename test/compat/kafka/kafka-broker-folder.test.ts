@@ -5,8 +5,8 @@
 import { expect } from 'chai'
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { startBroker } from '../../../src/broker/start-broker.js'
-import { connect } from '../../../src/client/index.js'
+import { startBroker } from '#src/broker/start-broker.js'
+import { connect } from '#src/client/index.js'
 import { missingForKafka, runKafka } from './kafka-jars.js'
 
 const dumpLog = 'org.apache.kafka.tools.DumpLogSegments'

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { runConformance } from '../../../src/conformance/run-conformance.js'
+import { runConformance } from '#src/tools/conformance/run-conformance.js'
 import { root } from '../../tidy/source-tree.js'
 
 describe('the example client in Python', () => {

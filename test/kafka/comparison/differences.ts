@@ -1,5 +1,5 @@
 /**
- * Where StreamBus differs from Kafka on purpose. docs/kafka.md prints this table, and a test keeps the two equal.
+ * Where StreamBus differs from Kafka on purpose. docs/kafka/compatibility.md prints this table, and a test keeps the two equal.
  * Runs on: the test process. Touches: nothing.
  */
 export interface Difference {

@@ -2,8 +2,8 @@
  * Scripts for groups of both protocols, and their offsets.
  * Runs on: the test process. Touches: the player's broker.
  */
-import { encodeAssignment, encodeSubscription } from '../../../native-free-core/kafka/consumer-protocol.js'
-import type * as kafka from '../../../native-free-core/kafka/messages.generated.js'
+import { encodeAssignment, encodeSubscription } from '#core/wire/kafka/consumer-protocol.js'
+import type * as kafka from '#core/wire/kafka/messages.generated.js'
 import { until } from '../../support/cluster-fixture.js'
 import type { Player, Versions } from './player.js'
 import { Topic } from './topic.js'

@@ -4,12 +4,12 @@
  * Runs on: the test process. Touches: nothing.
  */
 import { gunzipSync } from 'node:zlib'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { zeroUuid } from '../../../native-free-core/kafka/kafka-wire.js'
-import type { FetchResponsePartitionData } from '../../../native-free-core/kafka/messages.generated.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { batchHeaderBytes, RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import { kafkaOnly } from '../../../workers/kafka/kafka-errors.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import type { FetchResponsePartitionData } from '#core/wire/kafka/messages.generated.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { batchHeaderBytes, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { kafkaOnly } from '#workers/kafka/kafka-errors.js'
 import type { Player } from './player.js'
 
 /** Such as `topics[orders].partitions[0].errorCode`. An object or a list has an entry of its own, too. */

@@ -2,10 +2,10 @@
  * Plays one script to one broker, and writes down the answers.
  * Runs on: the test process. Touches: connections to the broker.
  */
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import type { KafkaMessage } from '../../../workers/kafka/api.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
-import { apiTable } from '../../../workers/kafka/api-table.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import type { KafkaMessage } from '#workers/kafka/api.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import { apiTable } from '#workers/kafka/api-table.js'
 import { until } from '../../support/cluster-fixture.js'
 import { type ApiName, KafkaClient, type RequestOf, type ResponseOf } from '../../support/kafka-client.js'
 import { Random } from '../../support/random.js'

@@ -2,8 +2,8 @@
  * Scripts that write and read records.
  * Runs on: the test process. Touches: the player's broker.
  */
-import { defaultFetchRequestFetchPartition } from '../../../native-free-core/kafka/messages.generated.js'
-import { BatchAttribute, BatchLayout } from '../../../native-free-core/log/record-batch.js'
+import { defaultFetchRequestFetchPartition } from '#core/wire/kafka/messages.generated.js'
+import { BatchAttribute, BatchLayout } from '#core/storage/log/record-batch.js'
 import { produceRequest, requestFrame } from '../../support/kafka-client.js'
 import type { Player } from './player.js'
 import { batchOf, type BatchShape, Topic } from './topic.js'

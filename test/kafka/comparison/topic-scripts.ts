@@ -2,8 +2,8 @@
  * Scripts that manage and describe topics and their settings.
  * Runs on: the test process. Touches: the player's broker.
  */
-import { zeroUuid } from '../../../native-free-core/kafka/kafka-wire.js'
-import type * as kafka from '../../../native-free-core/kafka/messages.generated.js'
+import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import type * as kafka from '#core/wire/kafka/messages.generated.js'
 import type { Player } from './player.js'
 import { creatable, Topic } from './topic.js'
 

@@ -3,9 +3,9 @@
  * Runs on: the test process. Touches: the player's broker.
  */
 import { gzipSync } from 'node:zlib'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { BatchLayout } from '../../../native-free-core/log/record-batch.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { BatchLayout } from '#core/storage/log/record-batch.js'
 import { batchAround, type RawRecord, recordsOf } from '../../support/faulty-batches.js'
 import type { Player, Versions } from './player.js'
 

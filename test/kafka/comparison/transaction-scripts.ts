@@ -2,9 +2,9 @@
  * Scripts for transactions, in the old protocol and in that of KIP-890, where each transaction has its own epoch.
  * Runs on: the test process. Touches: the player's broker.
  */
-import { encodeSubscription } from '../../../native-free-core/kafka/consumer-protocol.js'
-import type { TxnOffsetCommitRequest } from '../../../native-free-core/kafka/messages.generated.js'
-import { BatchAttribute } from '../../../native-free-core/log/record-batch.js'
+import { encodeSubscription } from '#core/wire/kafka/consumer-protocol.js'
+import type { TxnOffsetCommitRequest } from '#core/wire/kafka/messages.generated.js'
+import { BatchAttribute } from '#core/storage/log/record-batch.js'
 import { until } from '../../support/cluster-fixture.js'
 import type { Player, Versions } from './player.js'
 import { Topic } from './topic.js'

@@ -16,8 +16,8 @@
 import { expect } from 'chai'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { MetadataCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import { RaftRole } from '../../../native-free-core/metadata/raft/raft-types.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { RaftRole } from '#core/cluster/metadata/raft/raft-types.js'
 import { RaftSimulator } from '../../support/raft-simulator.js'
 import { root } from '../../tidy/source-tree.js'
 

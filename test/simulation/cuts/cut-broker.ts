@@ -2,12 +2,12 @@
  * One process of a broker in a history of cuts: its links, its verdict on its majority, and what it tells clients.
  * Runs on: the process that simulates.
  */
-import type { Leaders } from '../../../native-free-core/cluster/leaders.js'
-import { MajorityWatch } from '../../../native-free-core/cluster/majority-watch.js'
-import { leadersPushOf } from '../../../native-free-core/frontend/partition-leaders.js'
-import { ListedBrokers } from '../../../native-free-core/kafka/listed-brokers.js'
-import type { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import type { LeadersPush } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { Leaders } from '#core/cluster/reports/leaders.js'
+import { MajorityWatch } from '#core/cluster/reports/majority-watch.js'
+import { leadersPushOf } from '#core/frontend/requests/partition-leaders.js'
+import { ListedBrokers } from '#core/cluster/reports/listed-brokers.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { LeadersPush } from '#core/wire/protocol/codecs.generated.js'
 import { CutLink, type LinkOwner } from './cut-link.js'
 import { type CutNetwork, stepMs } from './cut-network.js'
 

@@ -2,13 +2,13 @@
  * Mistakes that the histories of cuts must find.
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
  */
-import { BrokerChoice, type KnownBroker, type Situation } from '../../../native-free-core/client/broker-choice.js'
-import { type SignsOfLife, SilenceWatch } from '../../../native-free-core/client/silence-watch.js'
-import { MajorityWatch, type Reach } from '../../../native-free-core/cluster/majority-watch.js'
-import { type ListedBroker, ListedBrokers } from '../../../native-free-core/kafka/listed-brokers.js'
-import { DialPlan } from '../../../native-free-core/links/dial-plan.js'
-import { RelaySearch } from '../../../native-free-core/links/relay-search.js'
-import { RouteHealth } from '../../../native-free-core/links/route-health.js'
+import { BrokerChoice, type KnownBroker, type Situation } from '#core/client/broker-choice.js'
+import { type SignsOfLife, SilenceWatch } from '#core/client/silence-watch.js'
+import { MajorityWatch, type Reach } from '#core/cluster/reports/majority-watch.js'
+import { type ListedBroker, ListedBrokers } from '#core/cluster/reports/listed-brokers.js'
+import { DialPlan } from '#core/cluster/links/dial-plan.js'
+import { RelaySearch } from '#core/cluster/links/relay-search.js'
+import { RouteHealth } from '#core/cluster/links/route-health.js'
 import { around } from '../sets/set-canaries.js'
 
 /** Each puts its mistake in, and returns what takes it out. */

@@ -3,8 +3,8 @@
  * the real ones. An answer takes one step.
  * Runs on: the process that simulates.
  */
-import { accuserCount, BrokerChoice, type KnownBroker } from '../../../native-free-core/client/broker-choice.js'
-import { SilenceWatch } from '../../../native-free-core/client/silence-watch.js'
+import { accuserCount, BrokerChoice, type KnownBroker } from '#core/client/broker-choice.js'
+import { SilenceWatch } from '#core/client/silence-watch.js'
 import type { CutBroker } from './cut-broker.js'
 import { clientHost, type CutNetwork } from './cut-network.js'
 

@@ -2,7 +2,7 @@
  * One history of cuts: rounds of one or two faults, each followed by a time of calm.
  * Runs on: the process that simulates.
  */
-import { voterCountFor } from '../../../native-free-core/quorum/voters.js'
+import { voterCountFor } from '#core/cluster/quorum/voters.js'
 import { Random } from '../../support/random.js'
 import { CutBroker } from './cut-broker.js'
 import { CutClient } from './cut-client.js'

@@ -2,10 +2,10 @@
  * One broker's end of its link to another. The decisions are the real ones; connections and heartbeats are models.
  * Runs on: the process that simulates.
  */
-import { DialPlan, recheckMs } from '../../../native-free-core/links/dial-plan.js'
-import { RelaySearch } from '../../../native-free-core/links/relay-search.js'
-import { RouteChoice } from '../../../native-free-core/links/route-choice.js'
-import { type Health, RouteHealth } from '../../../native-free-core/links/route-health.js'
+import { DialPlan, recheckMs } from '#core/cluster/links/dial-plan.js'
+import { RelaySearch } from '#core/cluster/links/relay-search.js'
+import { RouteChoice } from '#core/cluster/links/route-choice.js'
+import { type Health, RouteHealth } from '#core/cluster/links/route-health.js'
 import type { CutNetwork } from './cut-network.js'
 
 const handshakeMs = 400

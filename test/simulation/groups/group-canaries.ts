@@ -3,13 +3,13 @@
  * runs; others are made by the simulated host or members.
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, and puts them back.
  */
-import { EpochMembership } from '../../../native-free-core/group/epoch-membership.js'
-import { GroupCoordinator } from '../../../native-free-core/group/group-coordinator.js'
-import type { GroupRecord } from '../../../native-free-core/group/group-records.js'
-import { type CoordinatorParts, MemberRequests } from '../../../native-free-core/group/member-requests.js'
-import { OffsetTable, type StoredOffset } from '../../../native-free-core/group/offset-table.js'
-import { PartitionMap } from '../../../native-free-core/group/partition-map.js'
-import { RecordJournal } from '../../../native-free-core/group/record-journal.js'
+import { EpochMembership } from '#core/coordinators/group/epoch-membership.js'
+import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
+import type { GroupRecord } from '#core/coordinators/group/group-records.js'
+import { type CoordinatorParts, MemberRequests } from '#core/coordinators/group/member-requests.js'
+import { OffsetTable, type StoredOffset } from '#core/coordinators/group/offset-table.js'
+import { PartitionMap } from '#core/coordinators/group/partition-map.js'
+import { RecordJournal } from '#core/coordinators/group/record-journal.js'
 import { patch } from '../canaries.js'
 import { type Clients, runGroupHistory } from './group-history.js'
 import { sessionTimeoutMs } from './sim-coordinator.js'

@@ -3,7 +3,7 @@
  * change. Then the faults end, and everything has to be read within bounded time.
  * Runs on: the process that simulates. Touches: nothing outside.
  */
-import { Pace } from '../../../native-free-core/group/pace.js'
+import { Pace } from '#core/coordinators/group/pace.js'
 import { FakeTopics, type GroupApi, type RequestOf } from '../../support/group-fixture.js'
 import { Random } from '../../support/random.js'
 import { patch } from '../canaries.js'

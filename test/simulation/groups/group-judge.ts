@@ -3,7 +3,7 @@
  * say, in their order, and throws when the two contradict each other.
  * Runs on: the process that simulates. Touches: itself.
  */
-import type { Uuid } from '../../../native-free-core/bytes/uuid.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
 
 export type PartitionKey = `${Uuid}/${number}`
 

@@ -2,12 +2,12 @@
  * Mistakes in classic groups and in their migration, which the histories with Kafka's members must find.
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, and puts them back.
  */
-import { EpochMembership } from '../../../native-free-core/group/epoch-membership.js'
-import { Group } from '../../../native-free-core/group/group.js'
-import { ClassicMembership } from '../../../native-free-core/group/kafka/classic-membership.js'
-import { KafkaRequests } from '../../../native-free-core/group/kafka/kafka-requests.js'
-import type { Member } from '../../../native-free-core/group/member.js'
-import { PartitionMap } from '../../../native-free-core/group/partition-map.js'
+import { EpochMembership } from '#core/coordinators/group/epoch-membership.js'
+import { Group } from '#core/coordinators/group/group.js'
+import { ClassicMembership } from '#core/coordinators/group/kafka/classic-membership.js'
+import { KafkaRequests } from '#core/coordinators/group/kafka/kafka-requests.js'
+import type { Member } from '#core/coordinators/group/member.js'
+import { PartitionMap } from '#core/coordinators/group/partition-map.js'
 import { patch } from '../canaries.js'
 import { type GroupCanary, losing, type Method } from './group-canaries.js'
 

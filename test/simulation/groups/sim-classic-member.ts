@@ -3,16 +3,16 @@
  * eager. The others are cooperative, and keep their partitions during a rebalance.
  * Runs on: the process that simulates. Touches: the timeline.
  */
-import { type Answered, type Asked, repeatMs } from '../../../native-free-core/coordinator/kafka-messages.js'
-import type { ErrorName } from '../../../native-free-core/errors/error-table.js'
+import { type Answered, type Asked, repeatMs } from '#core/coordinators/common/kafka-messages.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
 import {
   encodeAssignment,
   encodeSubscription,
   type NamedPartitions,
   readAssignment,
   readSubscription,
-} from '../../../native-free-core/kafka/consumer-protocol.js'
-import type { GroupPartition } from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/kafka/consumer-protocol.js'
+import type { GroupPartition } from '#core/wire/protocol/codecs.generated.js'
 import { classicJoinOf } from '../../support/group-fixture.js'
 import { sessionTimeoutMs } from './sim-coordinator.js'
 import { SimKafkaMember } from './sim-kafka-member.js'

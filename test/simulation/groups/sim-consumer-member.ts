@@ -3,9 +3,9 @@
  * new assignment.
  * Runs on: the process that simulates. Touches: the timeline.
  */
-import type { Answered } from '../../../native-free-core/coordinator/kafka-messages.js'
-import type { ErrorName } from '../../../native-free-core/errors/error-table.js'
-import type { GroupPartition } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { Answered } from '#core/coordinators/common/kafka-messages.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import type { GroupPartition } from '#core/wire/protocol/codecs.generated.js'
 import { consumerHeartbeatOf } from '../../support/group-fixture.js'
 import { SimKafkaMember } from './sim-kafka-member.js'
 

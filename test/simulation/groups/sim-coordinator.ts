@@ -3,13 +3,13 @@
  * wait for that, checkpoints, stalls and crashes.
  * Runs on: the process that simulates. Touches: the timeline.
  */
-import type { MachineRecord, MachineReply, MachineRequest } from '../../../native-free-core/coordinator/machine.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
-import { SharedRoom } from '../../../native-free-core/coordinator/shared-room.js'
-import { GroupCoordinator } from '../../../native-free-core/group/group-coordinator.js'
-import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { MachineRecord, MachineReply, MachineRequest } from '#core/coordinators/common/machine.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import {
   batchOfRecords,
   decodeReply,

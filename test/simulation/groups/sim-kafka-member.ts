@@ -4,10 +4,10 @@
  * members that both believe in their right to a partition show up at the judge.
  * Runs on: the process that simulates. Touches: the timeline.
  */
-import type { Answered, Asked, KafkaMessageName } from '../../../native-free-core/coordinator/kafka-messages.js'
-import type { MachineReply } from '../../../native-free-core/coordinator/machine.js'
-import { type ErrorName, errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import type { GroupPartition } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { Answered, Asked, KafkaMessageName } from '#core/coordinators/common/kafka-messages.js'
+import type { MachineReply } from '#core/coordinators/common/machine.js'
+import { type ErrorName, errorNameOf } from '#core/base/errors/error-table.js'
+import type { GroupPartition } from '#core/wire/protocol/codecs.generated.js'
 import { decodeKafkaReply, encodeKafkaRequest } from '../../support/group-fixture.js'
 import { keyOf, type PartitionKey } from './group-judge.js'
 import { type GroupWorld, sessionTimeoutMs, type SimCoordinator } from './sim-coordinator.js'

@@ -3,9 +3,9 @@
  * heartbeats from another thread. It may freeze, hang or die at any time.
  * Runs on: the process that simulates. Touches: the timeline.
  */
-import type { MachineReply } from '../../../native-free-core/coordinator/machine.js'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import type { AssignedPartition, GroupPartition } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { MachineReply } from '#core/coordinators/common/machine.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import type { AssignedPartition, GroupPartition } from '#core/wire/protocol/codecs.generated.js'
 import { decodeReply, type GroupApi, joinOf, type RequestOf, type ResponseOf } from '../../support/group-fixture.js'
 import { keyOf, type PartitionKey } from './group-judge.js'
 import { type GroupWorld, sessionTimeoutMs, type SimCoordinator } from './sim-coordinator.js'

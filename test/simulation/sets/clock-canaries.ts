@@ -2,9 +2,9 @@
  * Mistakes about clocks that the histories of clock-history.ts must find.
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
  */
-import { BrokerClock, type Verdict } from '../../../native-free-core/clock/broker-clock.js'
-import { ClockComparison } from '../../../native-free-core/clock/clock-comparison.js'
-import { ExpiryHold } from '../../../native-free-core/clock/expiry-hold.js'
+import { BrokerClock, type Verdict } from '#core/base/clock/broker-clock.js'
+import { ClockComparison } from '#core/base/clock/clock-comparison.js'
+import { ExpiryHold } from '#core/base/clock/expiry-hold.js'
 import { patchGetter } from '../canaries.js'
 import { around, type SetCanary } from './set-canaries.js'
 

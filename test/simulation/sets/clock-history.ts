@@ -3,10 +3,10 @@
  * be deleted, and once the clocks are right, the old ones must be.
  * Runs on: the test process.
  */
-import { encodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
-import { toleranceMs } from '../../../native-free-core/clock/broker-clock.js'
-import type { TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { toleranceMs } from '#core/base/clock/broker-clock.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { Random } from '../../support/random.js'
 import { type Machine, SetClocks, startMs } from './set-clocks.js'
 import { SetCluster } from './set-cluster.js'

@@ -2,20 +2,20 @@
  * One broker of a simulated cluster: the real recovery, shards and sync thread, on a disk of its own that loses power.
  * Runs on: the test process.
  */
-import type { Holder } from '../../../native-free-core/cluster/holding.js'
-import type { ShardReport } from '../../../native-free-core/cluster/shard-report.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import type { PeerMessage } from '../../../native-free-core/replica-set/peer-message.js'
-import type { ReplicaSet } from '../../../native-free-core/replica-set/replica-set.js'
-import type { Partition } from '../../../workers/shard/partition.js'
-import type { Replication } from '../../../workers/shard/sets/set-context.js'
+import type { Holder } from '#core/cluster/placement/holding.js'
+import type { ShardReport } from '#core/cluster/reports/shard-report.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { PeerMessage } from '#core/cluster/replica-set/peer-message.js'
+import type { ReplicaSet } from '#core/cluster/replica-set/replica-set.js'
+import type { Partition } from '#workers/shard/partition.js'
+import type { Replication } from '#workers/shard/sets/set-context.js'
 import { KeyValueMachine } from '../../support/key-value-machine.js'
 import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
 import type { Random } from '../../support/random.js'
 import { InlineBroker } from '../inline-shard.js'
-import type { MachineMakers } from '../../../workers/shard/coordinators.js'
+import type { MachineMakers } from '#workers/shard/coordinators.js'
 
 export type Crash = 'power cut' | 'kill'
 

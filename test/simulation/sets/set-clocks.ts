@@ -4,13 +4,9 @@
  *
  * A step of the cluster is a second for these clocks, so that a freeze outlasts the tolerance.
  */
-import { BrokerClock } from '../../../native-free-core/clock/broker-clock.js'
-import {
-  type ClockAnswer,
-  ClockComparison,
-  compareIntervalMs,
-} from '../../../native-free-core/clock/clock-comparison.js'
-import { type ClockMark, ExpiryHold } from '../../../native-free-core/clock/expiry-hold.js'
+import { BrokerClock } from '#core/base/clock/broker-clock.js'
+import { type ClockAnswer, ClockComparison, compareIntervalMs } from '#core/base/clock/clock-comparison.js'
+import { type ClockMark, ExpiryHold } from '#core/base/clock/expiry-hold.js'
 import type { InlineBroker } from '../inline-shard.js'
 import type { SetBroker } from './set-broker.js'
 import { type SetCluster, stepMs } from './set-cluster.js'

@@ -2,21 +2,16 @@
  * Several brokers with real raft in one thread, judged after every step.
  * Runs on: the test process.
  */
-import {
-  brokerOfCopy,
-  copyIdOf,
-  type SetImage,
-  type SetMember,
-} from '../../../native-free-core/cluster/cluster-image.js'
+import { brokerOfCopy, copyIdOf, type SetImage, type SetMember } from '#core/cluster/placement/cluster-image.js'
 import {
   type ImageContent,
   MetadataImage,
   type PartitionImage,
   type TopicImage,
-} from '../../../native-free-core/metadata/metadata-image.js'
-import { MessageType } from '../../../native-free-core/metadata/raft/raft-types.js'
-import type { PeerMessage } from '../../../native-free-core/replica-set/peer-message.js'
-import { readRaftMessage } from '../../../native-free-core/replica-set/raft-message.js'
+} from '#core/cluster/metadata/metadata-image.js'
+import { MessageType } from '#core/cluster/metadata/raft/raft-types.js'
+import type { PeerMessage } from '#core/cluster/replica-set/peer-message.js'
+import { readRaftMessage } from '#core/cluster/replica-set/raft-message.js'
 import { newRaftInstance } from '../../support/raft-module.js'
 import type { Random } from '../../support/random.js'
 import { SetBroker } from './set-broker.js'

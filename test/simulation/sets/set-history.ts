@@ -3,7 +3,7 @@
  * the cluster must become well; then all brokers lose power, and it must become well again.
  * Runs on: the test process.
  */
-import { forEachBatch } from '../../../native-free-core/log/record-batch.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { Random } from '../../support/random.js'
 import type { SetBroker } from './set-broker.js'
 import { SetCluster, stepMs } from './set-cluster.js'

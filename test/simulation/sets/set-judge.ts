@@ -2,13 +2,13 @@
  * What must hold in a cluster after every step, whatever has failed.
  * Runs on: the test process. It reads private fields of sets: no answer to a client would show these mistakes so soon.
  */
-import { holdingOf, memberOf } from '../../../native-free-core/cluster/holding.js'
-import type { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import type { SetBase } from '../../../native-free-core/replica-set/set-point.js'
-import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import type { SetLog } from '../../../native-free-core/replica-set/set-log.js'
-import { LogReplay } from '../../../workers/shard/log-replay.js'
-import type { Partition } from '../../../workers/shard/partition.js'
+import { holdingOf, memberOf } from '#core/cluster/placement/holding.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { SetBase } from '#core/cluster/replica-set/set-point.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { SetLog } from '#core/cluster/replica-set/set-log.js'
+import { LogReplay } from '#workers/shard/log-replay.js'
+import type { Partition } from '#workers/shard/partition.js'
 import type { SetBroker } from './set-broker.js'
 
 /** All that anybody was told or could read of one partition. */

@@ -3,8 +3,8 @@
  * either direction.
  * Runs on: the test process.
  */
-import { brokerOfCopy } from '../../../native-free-core/cluster/cluster-image.js'
-import type { PeerContent, PeerMessage } from '../../../native-free-core/replica-set/peer-message.js'
+import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
+import type { PeerContent, PeerMessage } from '#core/cluster/replica-set/peer-message.js'
 import type { Random } from '../../support/random.js'
 
 export class SetNetwork {

@@ -8,8 +8,8 @@ import {
   type PartitionMove,
   type SetImage,
   type SetMember,
-} from '../../../native-free-core/cluster/cluster-image.js'
-import type { PartitionImage } from '../../../native-free-core/metadata/metadata-image.js'
+} from '#core/cluster/placement/cluster-image.js'
+import type { PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 import type { SetBroker } from './set-broker.js'
 import type { SetCluster } from './set-cluster.js'
 

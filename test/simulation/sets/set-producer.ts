@@ -3,9 +3,9 @@
  * not acknowledged again.
  * Runs on: the test process.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import type { Answer } from '../inline-shard.js'
 import type { SetBroker } from './set-broker.js'
 import type { SetCluster } from './set-cluster.js'

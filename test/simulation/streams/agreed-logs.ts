@@ -2,14 +2,14 @@
  * All that a simulated cluster has agreed on, and a model of the key index over it, whose answers arrive late.
  * Runs on: the test process.
  */
-import { decodeUtf8, encodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { keyRecordsIn, type ListOptions, type RangeOptions } from '../../../native-free-core/keys/key-index.js'
-import { noBytes } from '../../../native-free-core/keys/key-query.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import type { StreamIndex } from '../../../native-free-core/streams/look-up-stream.js'
-import { keyOfStreamBatch } from '../../../native-free-core/streams/stream-record.js'
+import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { keyRecordsIn, type ListOptions, type RangeOptions } from '#core/frontend/keys/key-index.js'
+import { noBytes } from '#core/frontend/keys/key-query.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import type { StreamIndex } from '#core/frontend/streams/look-up-stream.js'
+import { keyOfStreamBatch } from '#core/coordinators/streams/stream-record.js'
 
 interface Stored {
   readonly key: string

@@ -2,13 +2,13 @@
  * Mistakes that the histories of streams must find.
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
  */
-import { HotStream } from '../../../native-free-core/streams/hot-stream.js'
-import { PartitionSweep } from '../../../native-free-core/streams/partition-sweep.js'
-import type { KeyCommand, StreamReply } from '../../../native-free-core/streams/stream-commands.js'
-import { StreamMachine } from '../../../native-free-core/streams/stream-machine.js'
-import type { StreamHeader } from '../../../native-free-core/streams/stream-record.js'
-import type { Stream } from '../../../native-free-core/streams/stream-state.js'
-import { StreamHost } from '../../../workers/shard/stream-host.js'
+import { HotStream } from '#core/coordinators/streams/hot-stream.js'
+import { PartitionSweep } from '#core/frontend/streams/partition-sweep.js'
+import type { KeyCommand, StreamReply } from '#core/coordinators/streams/stream-commands.js'
+import { StreamMachine } from '#core/coordinators/streams/stream-machine.js'
+import type { StreamHeader } from '#core/coordinators/streams/stream-record.js'
+import type { Stream } from '#core/coordinators/streams/stream-state.js'
+import { StreamHost } from '#workers/shard/stream-host.js'
 import { patchGetter } from '../canaries.js'
 import { around } from '../sets/set-canaries.js'
 

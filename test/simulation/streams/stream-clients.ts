@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { ok } from 'node:assert'
-import { encodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import type { Random } from '../../support/random.js'
 import type { StreamCluster } from './stream-cluster.js'
 

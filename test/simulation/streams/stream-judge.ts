@@ -6,11 +6,11 @@
  * numbers of the others must only rise.
  */
 import { deepStrictEqual, ok } from 'node:assert'
-import { decodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
-import { type RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import type { StreamCommand, StreamOutcome } from '../../../native-free-core/streams/stream-commands.js'
-import { readStreamBatch, readStreamHeader, streamHeaderIn } from '../../../native-free-core/streams/stream-record.js'
-import type { StreamState } from '../../../native-free-core/streams/stream-state.js'
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import type { StreamCommand, StreamOutcome } from '#core/coordinators/streams/stream-commands.js'
+import { readStreamBatch, readStreamHeader, streamHeaderIn } from '#core/coordinators/streams/stream-record.js'
+import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 
 interface Account {
   readonly partitionId: number

@@ -2,14 +2,14 @@
  * Mistakes that the histories of transactions must find.
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
  */
-import { TransactionRequests } from '../../../native-free-core/group/transaction-requests.js'
-import { PendingOffsets } from '../../../native-free-core/group/pending-offsets.js'
-import { SnapshotWriter } from '../../../native-free-core/log/producer-snapshot.js'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import { Transaction } from '../../../native-free-core/transaction/transaction.js'
-import { TransactionCoordinator } from '../../../native-free-core/transaction/transaction-coordinator.js'
-import { CoordinatorHost } from '../../../workers/shard/coordinator-host.js'
-import { ReplacedFiles } from '../../../workers/shared/segmented-log/replaced-files.js'
+import { TransactionRequests } from '#core/coordinators/group/transaction-requests.js'
+import { PendingOffsets } from '#core/coordinators/group/pending-offsets.js'
+import { SnapshotWriter } from '#core/storage/log/producer-snapshot.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { Transaction } from '#core/coordinators/transaction/transaction.js'
+import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'
+import { CoordinatorHost } from '#workers/shard/coordinator-host.js'
+import { ReplacedFiles } from '#workers/shared/segmented-log/replaced-files.js'
 import { patchGetter } from '../canaries.js'
 import { around } from '../sets/set-canaries.js'
 

@@ -2,11 +2,11 @@
  * Transactions on three simulated brokers with real shards, raft, disks and coordinators.
  * Runs on: the test process.
  */
-import { brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import { setImmediate } from 'node:timers/promises'
-import type { TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { coordinatorMachines } from '../../../workers/shard/coordinator-machines.js'
-import { LogReplay } from '../../../workers/shard/log-replay.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { coordinatorMachines } from '#workers/shard/coordinator-machines.js'
+import { LogReplay } from '#workers/shard/log-replay.js'
 import type { Random } from '../../support/random.js'
 import { SetCluster } from '../sets/set-cluster.js'
 import { SimulatedMain } from './simulated-main.js'

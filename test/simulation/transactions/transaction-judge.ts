@@ -3,7 +3,7 @@
  * code with the broker's own account of what is aborted.
  * Runs on: the test process.
  */
-import { forEachBatch, type RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
+import { forEachBatch, type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 
 export interface Attempt {
   readonly number: number

@@ -5,12 +5,14 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import * as ports from '../../../src/bench/free-port.js'
+import * as ports from '#src/tools/bench/free-port.js'
 
 describe('free ports', () => {
   it('differ from each other, and from those of another process', async () => {
     // A second copy of the module shares nothing with the first, like another process.
-    const other = (await import(`${import.meta.resolve('../../../src/bench/free-port.js')}?other`)) as typeof ports
+    const other = (await import(
+      `${import.meta.resolve('../../../src/tools/bench/free-port.js')}?other`
+    )) as typeof ports
     const all = await Promise.all(Array.from({ length: 600 }, (_, index) => (index % 2 ? other : ports).freePort()))
     expect(new Set(all).size).to.equal(600)
   })

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { decodeFromCompressedBase64 } from 'hdr-histogram-js'
-import { bucketOf, LatencyHistogram, longestUs, lowestOf } from '../../../src/bench/latency-histogram.js'
+import { bucketOf, LatencyHistogram, longestUs, lowestOf } from '#src/tools/bench/latency-histogram.js'
 
 describe('the latency histogram', () => {
   it('gives every microsecond the bucket whose bounds hold it, to three figures', () => {

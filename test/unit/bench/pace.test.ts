@@ -3,8 +3,8 @@
  * Runs on: the test process, with a pacer that it is itself.
  */
 import { expect } from 'chai'
-import { clockMs } from '../../../src/bench/clock.js'
-import { alarmIntervalMs, paced, type Schedule } from '../../../src/bench/thread/pace.js'
+import { clockMs } from '#src/tools/bench/clock.js'
+import { alarmIntervalMs, paced, type Schedule } from '#src/tools/bench/thread/pace.js'
 
 /** Rings as the pacer does, until `done`. */
 async function ringWhile(alarm: Int32Array, done: Promise<void>): Promise<void> {

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BrokerMetrics } from '../../../src/bench/prometheus-text.js'
+import { BrokerMetrics } from '#src/tools/bench/prometheus-text.js'
 
 const page = [
   '# HELP one A gauge.',

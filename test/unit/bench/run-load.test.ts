@@ -3,10 +3,10 @@
  * Runs on: the test process; worker threads; the command line in processes.
  */
 import { expect } from 'chai'
-import { type LoadOptions, planOf } from '../../../src/bench/load-options.js'
-import { type RunResult, runResultVersion } from '../../../src/bench/run-result.js'
-import { type LoadProgress, runLoad } from '../../../src/bench/run-load.js'
-import { StreamBusError } from '../../../src/client/index.js'
+import { type LoadOptions, planOf } from '#src/tools/bench/load-options.js'
+import { type RunResult, runResultVersion } from '#src/tools/bench/run-result.js'
+import { type LoadProgress, runLoad } from '#src/tools/bench/run-load.js'
+import { StreamBusError } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { runCli } from '../../support/run-cli.js'
 

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BrokerMetrics } from '../../../src/bench/prometheus-text.js'
-import { stageResults } from '../../../src/bench/stages.js'
+import { BrokerMetrics } from '#src/tools/bench/prometheus-text.js'
+import { stageResults } from '#src/tools/bench/stages.js'
 
 /** `counts`: cumulative, at most 1 ms, 2 ms, and all. */
 function metrics(stage: string, counts: readonly number[], sum: number): string {

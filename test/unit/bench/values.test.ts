@@ -4,9 +4,9 @@
  */
 import { expect } from 'chai'
 import { gzipSync } from 'node:zlib'
-import { DueQueue } from '../../../src/bench/due-queue.js'
-import { notDue, ValuePool, ValueReader } from '../../../src/bench/value-pool.js'
-import { ValueSizes } from '../../../src/bench/value-sizes.js'
+import { DueQueue } from '#src/tools/bench/due-queue.js'
+import { notDue, ValuePool, ValueReader } from '#src/tools/bench/value-pool.js'
+import { ValueSizes } from '#src/tools/bench/value-sizes.js'
 
 describe('sizes of values', () => {
   it('are one size, a range, or several with weights', () => {

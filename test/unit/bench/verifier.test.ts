@@ -3,10 +3,10 @@
  * Runs on: the test process; a broker in memory that does wrong.
  */
 import { expect } from 'chai'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import { runLoad } from '../../../src/bench/run-load.js'
-import { Verifier } from '../../../src/bench/verifier.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { runLoad } from '#src/tools/bench/run-load.js'
+import { Verifier } from '#src/tools/bench/verifier.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 
 const good = { lost: 0, duplicated: 0, outOfOrder: 0 }

@@ -3,8 +3,8 @@
  * Runs on: the test process, with a clock of its own.
  */
 import { expect } from 'chai'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { Forgetting } from '../../../src/broker/forgetting.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { Forgetting } from '#src/broker/jobs/forgetting.js'
 import { enter, leave } from '../../simulation/globals.js'
 import { Trace } from '../../simulation/trace.js'
 import { World } from '../../simulation/world.js'

@@ -6,9 +6,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { LiveConfig } from '../../../src/broker/live-config.js'
-import { readConfig } from '../../../src/broker/load-config.js'
-import type { Log } from '../../../src/broker/log-sink.js'
+import { LiveConfig } from '#src/broker/config/live-config.js'
+import { readConfig } from '#src/broker/config/load-config.js'
+import type { Log } from '#src/broker/process/log-sink.js'
 
 describe('LiveConfig', () => {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-live-'))

@@ -6,11 +6,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { brokerConfigOf, brokerConfigRows } from '../../../native-free-core/config/broker-config.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { ConfigError } from '../../../src/broker/config-problems.js'
-import { environmentNameOf } from '../../../src/broker/config-variables.js'
-import { loadConfig, readConfig } from '../../../src/broker/load-config.js'
+import { brokerConfigOf, brokerConfigRows } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { ConfigError } from '#src/broker/config/config-problems.js'
+import { environmentNameOf } from '#src/broker/config/config-variables.js'
+import { loadConfig, readConfig } from '#src/broker/config/load-config.js'
 
 describe('loadConfig', () => {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-config-'))
@@ -145,7 +145,7 @@ describe('loadConfig', () => {
         '  --> STREAMBUS_SHARDS',
         '',
         'error: 3 problems in the configuration',
-        '  See docs/configuration.md for the keys and their ranges.',
+        '  See docs/reference/configuration.md for the keys and their ranges.',
         '',
       ].join('\n'),
     )

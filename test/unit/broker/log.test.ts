@@ -5,12 +5,12 @@
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
-import { journaldLines } from '../../../src/broker/journald.js'
-import { formatFor, type LogFormat } from '../../../src/broker/log.js'
-import { type Log, silentLog } from '../../../src/broker/log-sink.js'
-import { ReloadList } from '../../../src/broker/reload-list.js'
+import { journaldLines } from '#src/broker/process/journald.js'
+import { formatFor, type LogFormat } from '#src/broker/process/log.js'
+import { type Log, silentLog } from '#src/broker/process/log-sink.js'
+import { ReloadList } from '#src/broker/config/reload-list.js'
 
-const module = fileURLToPath(new URL('../../../src/broker/log.js', import.meta.url))
+const module = fileURLToPath(new URL('../../../src/broker/process/log.js', import.meta.url))
 
 /** Standard error of a program that logs; each line of `calls` is a call on `log`. */
 function logged(level: string, format: LogFormat, calls: string, isColoured = false): string {

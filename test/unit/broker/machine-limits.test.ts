@@ -4,8 +4,8 @@
  */
 import { execFileSync } from 'node:child_process'
 import { expect } from 'chai'
-import { diskSpaceOf } from '../../../native-free-core/bytes/disk-space.js'
-import { cpuQuota } from '../../../src/broker/shard-count.js'
+import { diskSpaceOf } from '#core/base/bytes/disk-space.js'
+import { cpuQuota } from '#src/broker/config/shard-count.js'
 
 describe('the CPU quota', () => {
   const quotaOf = (groups: string, files: Record<string, string>) =>
@@ -42,7 +42,7 @@ describe('disk space', () => {
 
 describe('--max-old-space-size', () => {
   it("leaves a broker's thread the heap that it asks for, and still applies to the program's own", () => {
-    const guarded = new URL('../../../src/broker/guarded-worker.js', import.meta.url)
+    const guarded = new URL('../../../src/broker/threads/guarded-worker.js', import.meta.url)
     const program = `
       const { once } = require('node:events')
       const { Worker } = require('node:worker_threads')

@@ -5,9 +5,9 @@
 import { expect } from 'chai'
 import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, createServer, type Server } from 'node:net'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { explainTakenPort } from '../../../src/broker/port-owner.js'
-import { probePort } from '../../../src/gateway/listen-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { explainTakenPort } from '#src/broker/process/port-owner.js'
+import { probePort } from '#src/broker/gateway/listen-error.js'
 
 describe('explainTakenPort', () => {
   const open: Server[] = []

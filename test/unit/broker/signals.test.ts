@@ -3,7 +3,7 @@
  * Runs on: the test process, which sends signals to itself.
  */
 import { expect } from 'chai'
-import { listenToSignals } from '../../../src/broker/signals.js'
+import { listenToSignals } from '#src/broker/process/signals.js'
 
 describe('listenToSignals', () => {
   const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const

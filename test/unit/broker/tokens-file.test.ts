@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { parseTokens } from '../../../src/broker/tokens-file.js'
-import { createToken } from '../../../src/gateway/token-hashing.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { parseTokens } from '#src/broker/security/tokens-file.js'
+import { createToken } from '#src/broker/gateway/token-hashing.js'
 
 const hash = (digit: string) => `sha256:${digit.repeat(64)}`
 

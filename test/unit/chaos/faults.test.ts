@@ -3,18 +3,15 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { createFaultMemory, FaultBoard } from '../../../native-free-core/chaos/fault-board.js'
-import {
-  type InjectFaultRequest,
-  writeInjectFaultRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
-import { TokenTable } from '../../../native-free-core/frontend/token-table.js'
-import { FaultInjector } from '../../../src/broker/fault-injector.js'
-import { silentLog } from '../../../src/broker/log-sink.js'
-import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
-import { ClockWatch, distrustMs } from '../../../workers/shard/clock-watch.js'
-import { type Disk, systemErrorCode } from '../../../workers/shared/disk.js'
-import { faultyDisk } from '../../../workers/shared/injected-faults.js'
+import { createFaultMemory, FaultBoard } from '#core/base/chaos/fault-board.js'
+import { type InjectFaultRequest, writeInjectFaultRequest } from '#core/wire/protocol/codecs.generated.js'
+import { TokenTable } from '#core/frontend/auth/token-table.js'
+import { FaultInjector } from '#src/broker/fault-injector.js'
+import { silentLog } from '#src/broker/process/log-sink.js'
+import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
+import { ClockWatch, distrustMs } from '#workers/shard/clock-watch.js'
+import { type Disk, systemErrorCode } from '#workers/shared/disk.js'
+import { faultyDisk } from '#workers/shared/injected-faults.js'
 import { GatewayFixture } from '../../support/gateway-fixture.js'
 
 const request: InjectFaultRequest = { brokerId: 0, kind: 'cut-off', durationMs: 60_000, amountMs: 0, peers: [] }

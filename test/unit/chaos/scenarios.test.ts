@@ -4,20 +4,20 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { faultKinds, faultProblem } from '../../../native-free-core/chaos/fault-table.js'
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import { configFileOf } from '../../../src/broker/config-file.js'
-import { builtInScenarios } from '../../../src/chaos/built-in-scenarios.js'
-import { checksOf, timelineOf } from '../../../src/chaos/chaos-report.js'
-import { troubleIn } from '../../../src/chaos/cluster-health.js'
-import { brokersOf, refuseOutage } from '../../../src/chaos/damage-limit.js'
-import { damageOf, type Operation } from '../../../src/chaos/history.js'
-import { scenarioOf } from '../../../src/chaos/scenario-file.js'
+import { faultKinds, faultProblem } from '#core/base/chaos/fault-table.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { configFileOf } from '#src/broker/config/config-file.js'
+import { builtInScenarios } from '#src/tools/chaos/built-in-scenarios.js'
+import { checksOf, timelineOf } from '#src/tools/chaos/chaos-report.js'
+import { troubleIn } from '#src/tools/chaos/cluster-health.js'
+import { brokersOf, refuseOutage } from '#src/tools/chaos/damage-limit.js'
+import { damageOf, type Operation } from '#src/tools/chaos/history.js'
+import { scenarioOf } from '#src/tools/chaos/scenario-file.js'
 
 const parse = (text: string) => scenarioOf(configFileOf('own.yaml', text), 'own')
 
 describe('chaos scenarios', () => {
-  const guide = readFileSync(new URL('../../../../docs/chaos.md', import.meta.url), 'utf8')
+  const guide = readFileSync(new URL('../../../../docs/operating/chaos.md', import.meta.url), 'utf8')
 
   it('that are built in use every fault, within its limits, and are in the guide', () => {
     const steps = builtInScenarios.flatMap((scenario) => scenario.steps)

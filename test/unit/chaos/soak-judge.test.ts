@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { closeSync, mkdtempSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { maxOpenSegments } from '../../../workers/read/segment-reader.js'
+import { maxOpenSegments } from '#workers/read/segment-reader.js'
 import { isSegmentRead, judgeFlat, RemovedFiles, type Sample } from '../../chaos/soak-judge.js'
 import { type OpenFile, openFilesOf } from '../../support/open-files.js'
 

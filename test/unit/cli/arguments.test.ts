@@ -15,8 +15,8 @@ import {
   collectPartitions,
   parseAcks,
   parseFrom,
-} from '../../../src/cli/arguments.js'
-import { LineSplitter } from '../../../src/cli/lines.js'
+} from '#src/cli/arguments.js'
+import { LineSplitter } from '#src/cli/lines.js'
 
 describe('arguments', () => {
   it('take whole numbers in range', () => {

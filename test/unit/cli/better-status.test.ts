@@ -3,8 +3,8 @@
  * Runs on: the test process, with a broker in it.
  */
 import { expect } from 'chai'
-import { startBroker } from '../../../src/broker/start-broker.js'
-import { betterStatus } from '../../../src/cli/cluster/better-status.js'
+import { startBroker } from '#src/broker/start-broker.js'
+import { betterStatus } from '#src/cli/cluster/better-status.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
 
 describe('a better status', () => {

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { calledBy } from '../../../src/cli/called-by.js'
+import { calledBy } from '#src/cli/called-by.js'
 
 describe('calledBy', () => {
   it('tells the name of the link, and npx where it is not on the PATH', () => {

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { clusterLines } from '../../../src/cli/cluster-view.js'
-import { coloursFor } from '../../../src/cli/terminal/colours.js'
+import { clusterLines } from '#src/cli/cluster-view.js'
+import { coloursFor } from '#src/terminal/colours.js'
 
 const GiB = 2 ** 30
 const healthy = {

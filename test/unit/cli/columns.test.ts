@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { tableLines } from '../../../src/cli/columns.js'
-import { jsonText, visible, visibleInLine } from '../../../native-free-core/text/safe-text.js'
-import { widthOf } from '../../../src/cli/terminal/text-width.js'
+import { tableLines } from '#src/terminal/columns.js'
+import { jsonText, visible, visibleInLine } from '#core/base/text/safe-text.js'
+import { widthOf } from '#src/terminal/text-width.js'
 
 describe('tableLines', () => {
   it('is as wide as a terminal shows what stands in it', () => {

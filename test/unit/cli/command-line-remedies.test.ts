@@ -3,12 +3,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { commandLineRemedyOf } from '../../../src/cli/command-line-remedies.js'
-import { typedFor } from '../../../src/cli/environment.js'
-import { withTimeoutAdvice } from '../../../src/cli/timeout-advice.js'
-import { nodeCauseOf } from '../../../src/client/platform/node-errors.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { commandLineRemedyOf } from '#src/cli/command-line-remedies.js'
+import { typedFor } from '#src/cli/environment.js'
+import { withTimeoutAdvice } from '#src/cli/timeout-advice.js'
+import { nodeCauseOf } from '#src/client/platform/node-errors.js'
 
 describe('the advice of a failed command', () => {
   it('names options, where the library names arguments', () => {

@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { brokerConfigOf, brokerConfigRows } from '../../../native-free-core/config/broker-config.js'
-import { loadConfig } from '../../../src/broker/load-config.js'
+import { brokerConfigOf, brokerConfigRows } from '#core/base/config/broker-config.js'
+import { loadConfig } from '#src/broker/config/load-config.js'
 import { runCli } from '../../support/run-cli.js'
 
 describe('config', () => {

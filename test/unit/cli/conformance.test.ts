@@ -6,9 +6,9 @@ import { expect } from 'chai'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import picocolors from 'picocolors'
-import { linesOf, summaryOf } from '../../../src/cli/commands/conformance.js'
-import type { Verdict } from '../../../src/conformance/run-conformance.js'
-import { freePort } from '../../../src/bench/free-port.js'
+import { linesOf, summaryOf } from '#src/cli/commands/conformance.js'
+import type { Verdict } from '#src/tools/conformance/run-conformance.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { runCli } from '../../support/run-cli.js'
 
 const passed: Verdict = { id: 'a', about: 'keeps the limits', status: 'passed' }

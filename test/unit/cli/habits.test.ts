@@ -4,9 +4,9 @@
  */
 import { expect } from 'chai'
 import type { Command } from 'commander'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { habits, withoutHabits } from '../../../src/cli/habits.js'
-import { buildProgram } from '../../../src/cli/program.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { habits, withoutHabits } from '#src/cli/habits.js'
+import { buildProgram } from '#src/cli/program.js'
 
 const build = () => buildProgram({ name: 'streambus', typed: 'streambus', isJson: false, end: () => {} })
 const ours = (line: string) => withoutHabits(build(), line.split(' '), 'streambus').join(' ')

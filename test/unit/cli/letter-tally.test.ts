@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { LetterTally } from '../../../src/cli/commands/dead-letters.js'
-import type { DeadLetter } from '../../../src/client/processing/letters.js'
+import { LetterTally } from '#src/cli/commands/dead-letters.js'
+import type { DeadLetter } from '#src/client/processing/letters.js'
 
 describe('the count of letters that are sent back', () => {
   it('shows control characters in the names of groups instead of sending them to the terminal', () => {

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { ClusterDocument } from '../../../native-free-core/cluster/cluster-document.js'
-import { MoveGoal } from '../../../src/cli/cluster/move-goal.js'
-import { MoveProgress } from '../../../src/cli/cluster/move-progress.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { MoveGoal } from '#src/cli/cluster/move-goal.js'
+import { MoveProgress } from '#src/cli/cluster/move-progress.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
 
 describe('MoveProgress', () => {

@@ -4,8 +4,8 @@
  */
 import { expect } from 'chai'
 import fc from 'fast-check'
-import { parseBrokerArguments } from '../../../src/cli/plain-arguments.js'
-import { buildProgram } from '../../../src/cli/program.js'
+import { parseBrokerArguments } from '#src/cli/plain-arguments.js'
+import { buildProgram } from '#src/cli/program.js'
 
 /** The options that the whole command line runs a broker with; else `refused`, or the name of another command. */
 function wholeProgramRuns(argv: readonly string[]): object | string {

@@ -6,8 +6,8 @@ import { expect } from 'chai'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { contextsFile, readContexts, writeContexts } from '../../../src/cli/contexts.js'
-import { resolveTarget } from '../../../src/cli/target.js'
+import { contextsFile, readContexts, writeContexts } from '#src/cli/contexts.js'
+import { resolveTarget } from '#src/cli/target.js'
 
 describe('resolveTarget', () => {
   let folder: string

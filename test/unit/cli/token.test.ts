@@ -7,11 +7,11 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { parseTokens } from '../../../src/broker/tokens-file.js'
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { createTokenEntry, type TokenOptions } from '../../../src/cli/commands/token.js'
-import { ticketKeyOf } from '../../../src/client/sign-ticket.js'
-import { scramKeysOf } from '../../../src/gateway/token-hashing.js'
+import { parseTokens } from '#src/broker/security/tokens-file.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { createTokenEntry, type TokenOptions } from '#src/cli/commands/token.js'
+import { ticketKeyOf } from '#src/client/sign-ticket.js'
+import { scramKeysOf } from '#src/broker/gateway/token-hashing.js'
 import { runCli } from '../../support/run-cli.js'
 
 describe('token', () => {

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fitted } from '../../../src/cli/write-error.js'
+import { fitted } from '#src/cli/write-error.js'
 
 describe('an error on a terminal', () => {
   it('is broken between words, with the command to copy on a line of its own', () => {

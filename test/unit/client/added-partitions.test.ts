@@ -3,7 +3,7 @@
  * Runs on: the test process. Touches: Date.now.
  */
 import { expect } from 'chai'
-import { type Client, connect, type Consumer } from '../../../src/client/index.js'
+import { type Client, connect, type Consumer } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BrokerChoice, type KnownBroker, type Situation } from '../../../native-free-core/client/broker-choice.js'
+import { BrokerChoice, type KnownBroker, type Situation } from '#core/client/broker-choice.js'
 
 const brokers = [0, 1, 2].map((brokerId) => ({ brokerId, host: 'h', port: 1 }))
 

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BuilderPool } from '../../../native-free-core/client/produce-batch.js'
-import type { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { BuilderPool } from '#core/client/produce-batch.js'
+import type { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 
 const KiB = 1024
 

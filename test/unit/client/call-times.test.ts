@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { CallTimes } from '../../../src/client/processing/call-times.js'
+import { CallTimes } from '#src/client/processing/call-times.js'
 
 describe('call times', () => {
   it('follow the oldest call that has not ended', () => {

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { ClientSession } from '../../../native-free-core/client/client-session.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ClientSession } from '#core/client/client-session.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   Api,
   readAuthenticateRequest,
@@ -14,8 +14,8 @@ import {
   writeFailurePush,
   writeHelloResponse,
   writePingResponse,
-} from '../../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter, MessageFlag, type MessageHeader, readFrame } from '../../../native-free-core/protocol/frame.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter, MessageFlag, type MessageHeader, readFrame } from '#core/wire/protocol/frame.js'
 
 const hello = {
   protocolVersion: 1,

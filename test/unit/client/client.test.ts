@@ -5,8 +5,8 @@
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect } from 'chai'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import {
   type Client,
   connect,
@@ -16,10 +16,10 @@ import {
   type OffsetSpec,
   type ProducerOptions,
   type StartPoint,
-} from '../../../src/client/index.js'
-import { freePort } from '../../../src/bench/free-port.js'
-import { connectOn } from '../../../src/client/client.js'
-import { nodePlatform } from '../../../src/client/platform/node-platform.js'
+} from '#src/client/index.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { connectOn } from '#src/client/client.js'
+import { nodePlatform } from '#src/client/platform/node-platform.js'
 import { FakeBroker, type Fault } from '../../support/fake-broker.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 import { Random, seedOfRun } from '../../support/random.js'

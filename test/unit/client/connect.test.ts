@@ -5,9 +5,9 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { expect } from 'chai'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { freePort } from '../../../src/bench/free-port.js'
-import { type Client, connect, type ConnectOptions, type TlsOptions } from '../../../src/client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { type Client, connect, type ConnectOptions, type TlsOptions } from '#src/client/index.js'
 import { Authority, selfSigned } from '../../support/certificates.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 

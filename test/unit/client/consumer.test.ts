@@ -5,8 +5,8 @@
  */
 import { expect } from 'chai'
 import fc from 'fast-check'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import {
   type Client,
   connect,
@@ -14,7 +14,7 @@ import {
   type ConsumedRecord,
   type Consumer,
   type ConsumerOptions,
-} from '../../../src/client/index.js'
+} from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { seedOfRun } from '../../support/random.js'
 import { warningsOf } from '../../support/warnings.js'
@@ -523,8 +523,8 @@ describe('consumer', () => {
     it('of a batch that is damaged names it, and closes the consumer', async () => {
       await fill(1, 4, 5000)
       const [batch] = broker.topics.get('t')!.partitions[0]!.batches
-      const { RecordBatchView } = await import('../../../native-free-core/log/record-batch.js')
-      const { crc32c } = await import('../../../native-free-core/log/crc32c.js')
+      const { RecordBatchView } = await import('#core/storage/log/record-batch.js')
+      const { crc32c } = await import('#core/storage/log/crc32c.js')
       new RecordBatchView(batch!.bytes).view.setUint16(21, 1)
       new RecordBatchView(batch!.bytes).view.setUint32(17, crc32c(batch!.bytes, 21, batch!.bytes.length))
       const consumer = consumerOf()

@@ -4,8 +4,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import {
   type Client,
   connect,
@@ -13,9 +13,9 @@ import {
   type Consumer,
   type ConsumerOptions,
   type TopicPartition,
-} from '../../../src/client/index.js'
-import type { ConsumerFeed } from '../../../src/client/consumer-feed.js'
-import { redriven } from '../../../src/client/processing/dead-letters.js'
+} from '#src/client/index.js'
+import type { ConsumerFeed } from '#src/client/consumer-feed.js'
+import { redriven } from '#src/client/processing/dead-letters.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 
 async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {

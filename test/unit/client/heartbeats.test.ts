@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { connect } from '../../../src/client/index.js'
+import { connect } from '#src/client/index.js'
 import { Authority } from '../../support/certificates.js'
 
 const limitMs = 20_000

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { LetterWarnings } from '../../../src/client/processing/letter-warnings.js'
+import { LetterWarnings } from '#src/client/processing/letter-warnings.js'
 
 describe('warnings of dead letters', () => {
   it('name each record, and count those of a flood', () => {

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { FeedPart } from '../../../src/client/consumer-feed.js'
-import { OffsetCommits } from '../../../src/client/processing/offset-commits.js'
+import type { FeedPart } from '#src/client/consumer-feed.js'
+import { OffsetCommits } from '#src/client/processing/offset-commits.js'
 
 describe('the commits of a member', () => {
   it('go back behind a commit whose answer was lost', async () => {

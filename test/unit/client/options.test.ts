@@ -5,10 +5,10 @@
  */
 import { inspect } from 'node:util'
 import { expect } from 'chai'
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { topicConfigRows } from '../../../native-free-core/config/topic-config.js'
-import { checkOptions } from '../../../src/client/check-options.js'
-import { type Client, connect, type TopicConfigs } from '../../../src/client/index.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { topicConfigRows } from '#core/base/config/topic-config.js'
+import { checkOptions } from '#src/client/check-options.js'
+import { type Client, connect, type TopicConfigs } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { warningsOf } from '../../support/warnings.js'
 

@@ -8,7 +8,7 @@ import {
   type PacemakerNews,
   type PacemakerSocket,
   type SocketEvents,
-} from '../../../src/client/processing/pacemaker.js'
+} from '#src/client/processing/pacemaker.js'
 
 /** A frame of one message with these bytes behind its length. */
 const frameOf = (...bytes: number[]) => Uint8Array.from([0, 0, 0, bytes.length, ...bytes])

@@ -3,15 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import {
-  maxBatchesInFlight,
-  noIdentity,
-  PartitionProducer,
-  sequenceAfter,
-} from '../../../native-free-core/client/partition-producer.js'
-import { BuilderPool, type ProduceBatch } from '../../../native-free-core/client/produce-batch.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { maxBatchesInFlight, noIdentity, PartitionProducer, sequenceAfter } from '#core/client/partition-producer.js'
+import { BuilderPool, type ProduceBatch } from '#core/client/produce-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { keptBytes } from '../../support/young-objects.js'
 
 const identity = { producerId: 7, producerEpoch: 0 }

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { backoffMs } from '../../../native-free-core/client/backoff.js'
-import { StickyPartitioner } from '../../../native-free-core/client/partitioner.js'
-import { partitionForKey } from '../../../native-free-core/log/murmur2.js'
+import { backoffMs } from '#core/client/backoff.js'
+import { StickyPartitioner } from '#core/client/partitioner.js'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
 
 describe('StickyPartitioner', () => {
   it('gives a key its partition by murmur2', () => {

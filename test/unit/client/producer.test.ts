@@ -4,17 +4,17 @@
  */
 import { expect } from 'chai'
 import { setTimeout as pass } from 'node:timers/promises'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { partitionForKey } from '../../../native-free-core/log/murmur2.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import {
   type Client,
   connect,
   type ConsumedRecord,
   type DeliveryReport,
   type ProducerRecord,
-} from '../../../src/client/index.js'
+} from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
 

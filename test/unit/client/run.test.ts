@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { type Client, connect, type ConsumedRecord, type Producer } from '../../../src/client/index.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type Client, connect, type ConsumedRecord, type Producer } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { Random, seedOfRun } from '../../support/random.js'
 

@@ -6,7 +6,7 @@
 import { expect } from 'chai'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 
 const client = fileURLToPath(new URL('../../../src/client/index.js', import.meta.url))

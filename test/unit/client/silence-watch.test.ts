@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type Expectation, SilenceWatch } from '../../../native-free-core/client/silence-watch.js'
+import { type Expectation, SilenceWatch } from '#core/client/silence-watch.js'
 
 interface Network {
   readonly expects?: Expectation

@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { Carrier } from '../../../src/client/streams/carriers/carrier.js'
-import { SharedCarrier, type WorkerListener } from '../../../src/client/streams/carriers/shared-carrier.js'
-import { TabAdapter } from '../../../src/client/streams/carriers/tab-adapter.js'
-import { Credentials } from '../../../src/client/streams/credentials.js'
-import { EventParser } from '../../../src/client/streams/event-parser.js'
+import type { Carrier } from '#src/client/streams/carriers/carrier.js'
+import { SharedCarrier, type WorkerListener } from '#src/client/streams/carriers/shared-carrier.js'
+import { TabAdapter } from '#src/client/streams/carriers/tab-adapter.js'
+import { Credentials } from '#src/client/streams/credentials.js'
+import { EventParser } from '#src/client/streams/event-parser.js'
 import { until } from '../../support/cluster-fixture.js'
 import { failureOf } from '../../support/stream-client-tools.js'
 

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { earliestOffset, Subscription } from '../../../native-free-core/client/subscription.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { assignBatch } from '../../../native-free-core/log/record-batch.js'
+import { earliestOffset, Subscription } from '#core/client/subscription.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { assignBatch } from '#core/storage/log/record-batch.js'
 
 function batchAt(baseOffset: number, recordCount: number): Uint8Array {
   const builder = new RecordBatchBuilder()

@@ -6,7 +6,7 @@ import { context, propagation, ROOT_CONTEXT, trace, TraceFlags } from '@opentele
 import { expect } from 'chai'
 import { AsyncLocalStorage } from 'node:async_hooks'
 import fc from 'fast-check'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   bytes,
   type Client,
@@ -19,7 +19,7 @@ import {
   nullable,
   string,
   traceContextOf,
-} from '../../../src/client/index.js'
+} from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { seedOfRun } from '../../support/random.js'
 

@@ -4,9 +4,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { type Client, connect, type Consumer, type ConsumerOptions, type FailedAt } from '../../../src/client/index.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { type Client, connect, type Consumer, type ConsumerOptions, type FailedAt } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { faultyPlainBatches } from '../../support/faulty-batches.js'
 import {

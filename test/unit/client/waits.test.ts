@@ -7,8 +7,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { getEventListeners, once } from 'node:events'
 import { createServer } from 'node:net'
 import { expect } from 'chai'
-import { freePort } from '../../../src/bench/free-port.js'
-import { type Client, connect, type Producer } from '../../../src/client/index.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { type Client, connect, type Producer } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 
 type Wait = (client: Client, options: { signal: AbortSignal }) => Promise<unknown>

@@ -4,10 +4,10 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect } from 'chai'
-import { toleranceMs } from '../../../native-free-core/clock/broker-clock.js'
-import { type ClockAnswer, compareIntervalMs } from '../../../native-free-core/clock/clock-comparison.js'
-import { ClockExchange } from '../../../src/cluster/clock-exchange.js'
-import { PeerCalls } from '../../../src/cluster/peer-calls.js'
+import { toleranceMs } from '#core/base/clock/broker-clock.js'
+import { type ClockAnswer, compareIntervalMs } from '#core/base/clock/clock-comparison.js'
+import { ClockExchange } from '#src/broker/cluster/clock-exchange.js'
+import { PeerCalls } from '#src/broker/cluster/peer-calls.js'
 import { dayMs, FakeMachine, startMs } from './fake-machine.js'
 
 /** Another broker: the errors of its times, or why it doesn't answer. */

@@ -5,8 +5,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect } from 'chai'
-import { ClockFile } from '../../../workers/metadata/clock-file.js'
-import { type Disk, loadDisk } from '../../../workers/shared/disk.js'
+import { ClockFile } from '#workers/metadata/clock-file.js'
+import { type Disk, loadDisk } from '#workers/shared/disk.js'
 import { dayMs, FakeMachine, hourMs, startMs } from './fake-machine.js'
 
 describe('the hold on expiry', () => {

@@ -2,7 +2,7 @@
  * A machine whose clocks a test moves, and a broker's clock on it.
  * Runs on: the test process.
  */
-import { BrokerClock } from '../../../native-free-core/clock/broker-clock.js'
+import { BrokerClock } from '#core/base/clock/broker-clock.js'
 
 export const hourMs = 3_600_000
 export const dayMs = 24 * hourMs

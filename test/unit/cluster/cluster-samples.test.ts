@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { clusterSamples } from '../../../native-free-core/cluster/cluster-samples.js'
-import { renderPrometheus } from '../../../native-free-core/metrics/prometheus.js'
-import { clusterSummaryOf } from '../../../src/cli/cluster-summary.js'
+import { clusterSamples } from '#core/threads/metrics/cluster-samples.js'
+import { renderPrometheus } from '#core/threads/metrics/prometheus.js'
+import { clusterSummaryOf } from '#src/cli/cluster-summary.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
 
 const linesOf = (...sources: Parameters<typeof clusterSamples>) =>

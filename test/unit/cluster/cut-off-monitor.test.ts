@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { copyIdOf } from '../../../native-free-core/cluster/cluster-image.js'
-import { silentLog } from '../../../src/broker/log-sink.js'
-import { CutOffMonitor } from '../../../src/cluster/cut-off-monitor.js'
+import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
+import { silentLog } from '#src/broker/process/log-sink.js'
+import { CutOffMonitor } from '#src/broker/cluster/cut-off-monitor.js'
 
 describe('the brokers that a broker reaches', () => {
   it('include one whose reports pause, until its link goes down', () => {

@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import { LocalCluster } from '../../../src/cluster/local/local-cluster.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 
 describe('a local cluster', () => {
   let cluster: LocalCluster | undefined
@@ -46,7 +46,7 @@ describe('a local cluster', () => {
   })
 
   it('leaves no process behind when the parent is killed', async () => {
-    const url = new URL('../../../src/cluster/local/tether.js', import.meta.url)
+    const url = new URL('../../../src/tools/local-cluster/tether.js', import.meta.url)
     const script = `import('${url.href}').then((module) => {
       module.tether(child_process.spawn('sleep', ['300'], { stdio: 'inherit', detached: true }))
       process.kill(process.pid, 'SIGKILL')

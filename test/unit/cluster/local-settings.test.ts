@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { readConfig } from '../../../src/broker/load-config.js'
-import { localSettingsOf } from '../../../src/cluster/local/local-settings.js'
+import { readConfig } from '#src/broker/config/load-config.js'
+import { localSettingsOf } from '#src/tools/local-cluster/local-settings.js'
 
 describe('the settings of a local cluster', () => {
   it('come from variables, unless an option overrides them', () => {

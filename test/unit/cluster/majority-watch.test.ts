@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { MajorityWatch, type Reach } from '../../../native-free-core/cluster/majority-watch.js'
-import { absentListedMs, ListedBrokers } from '../../../native-free-core/kafka/listed-brokers.js'
+import { MajorityWatch, type Reach } from '#core/cluster/reports/majority-watch.js'
+import { absentListedMs, ListedBrokers } from '#core/cluster/reports/listed-brokers.js'
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, id) => id)
 const ofThree = (reached: number[], stopped: number[] = []): Reach => ({

@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { FailingLink } from '../../../native-free-core/cluster/broker-report.js'
-import { clusterSamples } from '../../../native-free-core/cluster/cluster-samples.js'
-import type { Minority } from '../../../native-free-core/cluster/leaders.js'
-import type { LinkFault } from '../../../native-free-core/cluster/peers.js'
-import { describeCluster } from '../../../native-free-core/cluster/status/describe-cluster.js'
-import { wholeClusterLines } from '../../../src/cli/cluster/cluster-lines.js'
-import { coloursFor } from '../../../src/cli/terminal/colours.js'
+import type { FailingLink } from '#core/cluster/reports/broker-report.js'
+import { clusterSamples } from '#core/threads/metrics/cluster-samples.js'
+import type { Minority } from '#core/cluster/reports/leaders.js'
+import type { LinkFault } from '#core/cluster/reports/peers.js'
+import { describeCluster } from '#core/cluster/status/describe-cluster.js'
+import { wholeClusterLines } from '#src/cli/cluster/cluster-lines.js'
+import { coloursFor } from '#src/terminal/colours.js'
 import { clusterOf, type ModelCluster, replaceAfterMs } from '../planner/model-cluster.js'
 
 describe('the status of brokers that cannot talk', () => {

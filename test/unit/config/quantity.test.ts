@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { formatQuantity, parseQuantity } from '../../../native-free-core/config/quantity.js'
+import { formatQuantity, parseQuantity } from '#core/base/config/quantity.js'
 
 describe('quantities', () => {
   const read: readonly (readonly [text: string, unit: 'bytes' | 'ms', value: number | undefined])[] = [

@@ -8,9 +8,9 @@ import {
   topicConfigOf,
   topicConfigRows,
   validateTopicConfig,
-} from '../../../native-free-core/config/topic-config.js'
-import { describeKafkaSettings } from '../../../native-free-core/config/kafka-topic-config.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+} from '#core/base/config/topic-config.js'
+import { describeKafkaSettings } from '#core/base/config/kafka-topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 function refusal(entries: Record<string, string>): StreamBusError {
   try {

@@ -4,12 +4,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { connect } from '../../../src/client/index.js'
-import { clientRules } from '../../../src/conformance/client-rules.js'
-import { type ConformanceReport, runConformance } from '../../../src/conformance/run-conformance.js'
+import { connect } from '#src/client/index.js'
+import { clientRules } from '#src/tools/conformance/client-rules.js'
+import { type ConformanceReport, runConformance } from '#src/tools/conformance/run-conformance.js'
 import { type Mistake, mistakes, SimpleClient } from '../../support/simple-client.js'
 
-/** The program that docs/writing-a-client.md has. */
+/** The program that docs/reference/writing-a-client.md has. */
 async function copyTasks(server: string): Promise<void> {
   const client = await connect({ server, token: 'conformance' })
   const producer = client.producer()

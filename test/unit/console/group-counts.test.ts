@@ -4,11 +4,11 @@
  */
 import { expect } from 'chai'
 import { countGroups, groupCountText } from '../../../console/topics/group-counts.js'
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { ByteWriter } from '../../../native-free-core/bytes/byte-writer.js'
-import { Api, readListGroupsRequest } from '../../../native-free-core/protocol/codecs.generated.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { Client } from '../../../src/client/exports.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { Api, readListGroupsRequest } from '#core/wire/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Client } from '#src/client/exports.js'
 
 /** Returns the cells of a topic that all groups read, and of one that none reads. */
 async function cellsWith(groupCount: number, partitionCount: number, errors: Error[] = []): Promise<string[]> {

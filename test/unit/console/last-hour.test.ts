@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { type BrokerState, diskFullInMs, type Doubt, verdictOf } from '../../../console/overview/verdict.js'
 import { barScale, barsPath, extentOf, linePath, roundScale } from '../../../console/store/charts.js'
 import { Figures, slotMs } from '../../../console/store/figures.js'
-import type { HistorySample } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
 
 const startMs = 1_800_000_000_000

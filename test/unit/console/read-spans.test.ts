@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type Client, connect } from '../../../src/client/index.js'
+import { type Client, connect } from '#src/client/index.js'
 import { readMatches, readSpans } from '../../../console/topic/read-spans.js'
 import type { Line, Span } from '../../../console/topic/records.js'
 import { FakeBroker } from '../../support/fake-broker.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { topicConfigRows } from '../../../native-free-core/config/topic-config.js'
+import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { settingProblem } from '../../../console/parts/setting-text.js'
 import { fieldNames, likelyField, scaleOf, someOf } from '../../../console/topic/chart-data.js'
 import { cellText, Columns, columnsWithin, fieldsOf } from '../../../console/topic/columns.js'

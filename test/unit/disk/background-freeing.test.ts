@@ -5,8 +5,8 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect } from 'chai'
-import { BackgroundFreeing, leastBackgroundBytes } from '../../../workers/shared/background-freeing.js'
-import { createDisk } from '../../../workers/shared/disk.js'
+import { BackgroundFreeing, leastBackgroundBytes } from '#workers/shared/background-freeing.js'
+import { createDisk } from '#workers/shared/disk.js'
 import { until } from '../../support/cluster-fixture.js'
 import { openFilesOf } from '../../support/open-files.js'
 

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { DirectAppend, directAlignment } from '../../../workers/shared/direct-append.js'
+import { DirectAppend, directAlignment } from '#workers/shared/direct-append.js'
 import { type Random, seedOfRun, withSeed } from '../../support/random.js'
 
 const replay = 'npm test -- test/unit/disk/direct-append.test.ts'

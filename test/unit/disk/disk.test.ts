@@ -15,9 +15,9 @@ import {
   maxViewsPerWrite,
   RealDisk,
   systemErrorCode,
-} from '../../../workers/shared/disk.js'
-import { pageAlignedMemory } from '../../../native-free-core/bytes/page-aligned-memory.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+} from '#workers/shared/disk.js'
+import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { canWriteDirectly } from '../../support/direct-writes.js'
 import { openFilesOf } from '../../support/open-files.js'
 import { Random } from '../../support/random.js'

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 describe('StreamBusError.fromCode', () => {
   const { code, remedy, meaning } = errorTable.AUTHENTICATION_REQUIRED

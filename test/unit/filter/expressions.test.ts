@@ -1,12 +1,12 @@
 /**
- * What the language of filters means. docs/filters.md explains it to users, and its examples run here too.
+ * What the language of filters means. docs/using/filters.md explains it to users, and its examples run here too.
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { compileFilter } from '../../../workers/filter/compile-filter.js'
+import { compileFilter } from '#workers/filter/compile-filter.js'
 import { batchOf, offsetsOf, type TestRecord } from '../../support/filter-fixture.js'
 import { Random } from '../../support/random.js'
-import { compilePattern } from '../../../workers/filter/regular-expressions.js'
+import { compilePattern } from '#workers/filter/regular-expressions.js'
 
 const order: TestRecord = {
   key: 'alice',

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { FilterError } from '../../../workers/filter/filter.js'
+import { FilterError } from '#workers/filter/filter.js'
 import { batchOf, offsetsOf } from '../../support/filter-fixture.js'
 import { type Random, seedOfRun, withSeed } from '../../support/random.js'
 

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { ToFilter } from '../../../native-free-core/mailbox/filter-messages.js'
-import { OpeningLines } from '../../../workers/filter/opening-lines.js'
+import type { ToFilter } from '#core/frontend/workers/filter-messages.js'
+import { OpeningLines } from '#workers/filter/opening-lines.js'
 
 describe('filters that take long to compile', () => {
   it('let those of others go first, keep their order, and can end while they wait', () => {

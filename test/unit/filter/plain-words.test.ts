@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { isPlain } from '../../../workers/filter/plain-words.js'
+import { isPlain } from '#workers/filter/plain-words.js'
 import { batchOf, offsetsOf } from '../../support/filter-fixture.js'
 
 const records = [

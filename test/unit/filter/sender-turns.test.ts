@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { SenderTurns } from '../../../workers/filter/sender-turns.js'
+import { SenderTurns } from '#workers/filter/sender-turns.js'
 
 /** Counts the looks, up to 1,000, that pass before one needs a turn. */
 function looksWithoutTurn(lookMs: number, pauseMs: number): number {

@@ -3,15 +3,15 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { peerLimits } from '../../../native-free-core/config/peer-limits.js'
-import { ChannelAdapter } from '../../../native-free-core/forwarding/channel-adapter.js'
-import { Channel } from '../../../native-free-core/forwarding/channel.js'
-import { holdsWholeBatches } from '../../../native-free-core/forwarding/fetch-message.js'
-import { coordinateMessage } from '../../../native-free-core/forwarding/group-messages.js'
-import { messageOf, MessageType } from '../../../native-free-core/forwarding/message.js'
-import type { GroupAsker, GroupSender } from '../../../native-free-core/frontend/group-proxy.js'
-import type { Guard } from '../../../native-free-core/frontend/guard.js'
-import { RequestType } from '../../../native-free-core/mailbox/shard-frames.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import { ChannelAdapter } from '#core/frontend/forwarding/channel-adapter.js'
+import { Channel } from '#core/frontend/forwarding/channel.js'
+import { holdsWholeBatches } from '#core/frontend/forwarding/fetch-message.js'
+import { coordinateMessage } from '#core/frontend/forwarding/group-messages.js'
+import { messageOf, MessageType } from '#core/frontend/forwarding/message.js'
+import type { GroupAsker, GroupSender } from '#core/frontend/groups/group-proxy.js'
+import type { Guard } from '#core/frontend/requests/guard.js'
+import { RequestType } from '#core/threads/mailbox/shard-frames.js'
 
 const nothing = (): void => undefined
 const principal = { name: 'line\nbreak', readableTopics: ['orders.'] }

@@ -3,14 +3,14 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { copyIdOf } from '../../../native-free-core/cluster/cluster-image.js'
-import { peerLimits } from '../../../native-free-core/config/peer-limits.js'
-import { type ErrorName, errorNameOf, errorTable } from '../../../native-free-core/errors/error-table.js'
-import type { Channel } from '../../../native-free-core/forwarding/channel.js'
-import { Dispatcher, type Errand } from '../../../native-free-core/forwarding/dispatcher.js'
-import { answerOf, type OnAnswer } from '../../../native-free-core/forwarding/message.js'
-import { Routes } from '../../../native-free-core/forwarding/routes.js'
-import type { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import type { Channel } from '#core/frontend/forwarding/channel.js'
+import { Dispatcher, type Errand } from '#core/frontend/forwarding/dispatcher.js'
+import { answerOf, type OnAnswer } from '#core/frontend/forwarding/message.js'
+import { Routes } from '#core/frontend/forwarding/routes.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
 const holdMs = 1200
 const feed = { need: 'nearest', isRead: true, waitMs: Number.POSITIVE_INFINITY } as const

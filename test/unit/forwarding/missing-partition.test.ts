@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { copyIdOf } from '../../../native-free-core/cluster/cluster-image.js'
-import type { ErrorName } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { Forwarding } from '../../../native-free-core/forwarding/forwarding.js'
-import { advanceOffsets } from '../../../native-free-core/frontend/operations/groups.js'
+import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Forwarding } from '#core/frontend/forwarding/forwarding.js'
+import { advanceOffsets } from '#core/frontend/operations/groups.js'
 
 const nothing = (): void => undefined
 const partition = { partitionId: 0, setId: 0 }

@@ -3,14 +3,14 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { segmentGone } from '../../../native-free-core/mailbox/shard-frames.js'
-import { createMetricsMemory } from '../../../native-free-core/metrics/shared-metrics.js'
-import { BlockPool, type Block } from '../../../native-free-core/frontend/block-pool.js'
-import { type FetchShard, FetchService, type FetchSink } from '../../../native-free-core/frontend/fetch.js'
-import { FrontEndMetrics } from '../../../native-free-core/frontend/front-end-metrics.js'
-import type { ReadProxy } from '../../../native-free-core/frontend/read-proxy.js'
-import type { ShardProxy } from '../../../native-free-core/frontend/shard-proxy.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { segmentGone } from '#core/threads/mailbox/shard-frames.js'
+import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
+import { BlockPool, type Block } from '#core/frontend/shards/block-pool.js'
+import { type FetchShard, FetchService, type FetchSink } from '#core/frontend/reads/fetch.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import type { ReadProxy } from '#core/frontend/reads/read-proxy.js'
+import type { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 
 describe('fetches from segments', () => {
   let sentCount = 0

@@ -3,16 +3,16 @@
  * Runs on: the test process, with its own clock.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { headroomBytes } from '../../../native-free-core/frontend/block-pool.js'
-import { ConnectionTraffic } from '../../../native-free-core/frontend/connection-traffic.js'
-import type { EventLoop } from '../../../native-free-core/frontend/event-loop.js'
-import { type FilterListener, Filters } from '../../../native-free-core/frontend/filters.js'
-import { FrontEndMetrics } from '../../../native-free-core/frontend/front-end-metrics.js'
-import { type Subscriber, type Subscription, Subscriptions } from '../../../native-free-core/frontend/subscriptions.js'
-import { FilterProgress, type ToFilter } from '../../../native-free-core/mailbox/filter-messages.js'
-import { createMetricsMemory } from '../../../native-free-core/metrics/shared-metrics.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { headroomBytes } from '#core/frontend/shards/block-pool.js'
+import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+import { type FilterListener, Filters } from '#core/frontend/reads/filters.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { type Subscriber, type Subscription, Subscriptions } from '#core/frontend/reads/subscriptions.js'
+import { FilterProgress, type ToFilter } from '#core/frontend/workers/filter-messages.js'
+import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 
 const request = { filter: 'a', partitionId: 1, partition: 0, offset: 5, endOffset: 100 }
 

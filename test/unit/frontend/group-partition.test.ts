@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { groupPartitionOf } from '../../../native-free-core/coordinator/group-partition.js'
+import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 
 describe('the partition of a group', () => {
   // Java: Math.abs(name.hashCode()) % 50, with the smallest integer as 0.

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect } from 'chai'
-import { type GroupAsker, GroupProxy } from '../../../native-free-core/frontend/group-proxy.js'
+import { type GroupAsker, GroupProxy } from '#core/frontend/groups/group-proxy.js'
 
 describe('the group proxy', () => {
   it('lets no request pass those that wait for the topic of the groups, whenever it comes', async () => {

@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { ClusterAccess } from '../../../native-free-core/frontend/cluster-access.js'
-import { InternalTopics } from '../../../native-free-core/frontend/internal-topics.js'
-import { Principal, rightBits } from '../../../native-free-core/frontend/principal.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import type { ClusterAccess } from '#core/frontend/cluster-access.js'
+import { InternalTopics } from '#core/frontend/requests/internal-topics.js'
+import { Principal, rightBits } from '#core/frontend/auth/principal.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
 const name = '__consumer_offsets'
 

@@ -3,15 +3,10 @@
  * Runs on: the test process; the test is the shard.
  */
 import { expect } from 'chai'
-import {
-  ProduceReply,
-  partitionIdAt,
-  requestIdAt,
-  RequestType,
-} from '../../../native-free-core/mailbox/shard-frames.js'
-import { createDoorbell } from '../../../native-free-core/ring/doorbell.js'
-import { createRing, RingConsumer, RingProducer } from '../../../native-free-core/ring/ring.js'
-import { type ProducedBatch, type ProduceOwner, ShardProxy } from '../../../native-free-core/frontend/shard-proxy.js'
+import { ProduceReply, partitionIdAt, requestIdAt, RequestType } from '#core/threads/mailbox/shard-frames.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
+import { type ProducedBatch, type ProduceOwner, ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import { Random, seedOfRun } from '../../support/random.js'
 
 const nowMs = (): number => performance.now()

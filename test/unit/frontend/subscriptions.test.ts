@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { createMetricsMemory } from '../../../native-free-core/metrics/shared-metrics.js'
-import { BlockPool } from '../../../native-free-core/frontend/block-pool.js'
-import type { Fetch, FetchOptions, FetchService, FetchSink } from '../../../native-free-core/frontend/fetch.js'
-import { ConnectionTraffic } from '../../../native-free-core/frontend/connection-traffic.js'
-import { FrontEndMetrics } from '../../../native-free-core/frontend/front-end-metrics.js'
-import { type Subscriber, Subscriptions } from '../../../native-free-core/frontend/subscriptions.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
+import { BlockPool } from '#core/frontend/shards/block-pool.js'
+import type { Fetch, FetchOptions, FetchService, FetchSink } from '#core/frontend/reads/fetch.js'
+import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { type Subscriber, Subscriptions } from '#core/frontend/reads/subscriptions.js'
 
 const outOfRange = errorTable.OFFSET_OUT_OF_RANGE.code
 const unknownTopicId = errorTable.UNKNOWN_TOPIC_ID.code

@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto'
 import { expect } from 'chai'
-import { type TokenEntry, TokenTable } from '../../../native-free-core/frontend/token-table.js'
-import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
+import { type TokenEntry, TokenTable } from '#core/frontend/auth/token-table.js'
+import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 
 const entryOf = (name: string, tokenHash: string | undefined, certificateName?: string): TokenEntry => ({
   name,

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Turns } from '../../../native-free-core/frontend/turns.js'
-import { eventLoop } from '../../../src/gateway/event-loop.js'
-import { anonymous, Principal, senderOf } from '../../../native-free-core/frontend/principal.js'
+import { Turns } from '#core/frontend/requests/turns.js'
+import { eventLoop } from '#src/broker/gateway/event-loop.js'
+import { anonymous, Principal, senderOf } from '#core/frontend/auth/principal.js'
 
 describe('turns on the main thread', () => {
   it('alternate between senders', async () => {

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { WaitingLines } from '../../../native-free-core/frontend/waiting-lines.js'
+import { WaitingLines } from '#core/base/queues/waiting-lines.js'
 
 interface Item {
   readonly name: string

@@ -3,10 +3,10 @@
  * Runs on: the test process, over a fake shard.
  */
 import { expect } from 'chai'
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter } from '../../../native-free-core/protocol/frame.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
 import { type Answer, apiOf, codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 describe('requests that ask for much', () => {

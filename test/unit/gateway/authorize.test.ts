@@ -3,16 +3,16 @@
  * Runs on: the test process, over a fake shard.
  */
 import { expect } from 'chai'
-import type { ByteWriter } from '../../../native-free-core/bytes/byte-writer.js'
-import type { ErrorName } from '../../../native-free-core/errors/error-table.js'
-import { messages } from '../../../native-free-core/frontend/operations/messages.generated.js'
-import { jsonRules } from '../../../native-free-core/frontend/operations/all.js'
-import { type ApiName, codecs } from '../../../native-free-core/protocol/codecs.generated.js'
-import { exampleMessages } from '../../../native-free-core/protocol/example-messages.js'
-import { FrameWriter } from '../../../native-free-core/protocol/frame.js'
-import { messageRows } from '../../../native-free-core/protocol/message-table.js'
-import { authorizeByRole } from '../../../native-free-core/frontend/authorize.js'
-import { nobody, Principal, type Role } from '../../../native-free-core/frontend/principal.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { messages } from '#core/frontend/operations/messages.generated.js'
+import { jsonRules } from '#core/frontend/operations/all.js'
+import { type ApiName, codecs } from '#core/wire/protocol/codecs.generated.js'
+import { exampleMessages } from '#core/wire/protocol/example-messages.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
+import { messageRows } from '#core/wire/protocol/message-table.js'
+import { authorizeByRole } from '#core/frontend/auth/authorize.js'
+import { nobody, Principal, type Role } from '#core/frontend/auth/principal.js'
 import { apiOf, codeOf, GatewayFixture } from '../../support/gateway-fixture.js'
 import { readText } from '../../tidy/source-tree.js'
 
@@ -132,7 +132,7 @@ describe('authorize', () => {
 describe('roles', () => {
   const everybody: readonly Role[] = ['admin', 'produce', 'consume', 'metrics']
   const mayDescribe: readonly Role[] = ['admin', 'produce', 'consume']
-  /** What docs/security.md says of the messages that take each right. */
+  /** What docs/operating/security.md says of the messages that take each right. */
   const table: Readonly<Record<string, readonly Role[]>> = {
     'none none': everybody,
     'describe topic': mayDescribe,
@@ -152,7 +152,7 @@ describe('roles', () => {
   }
 
   it('are decided here for every right, and on the page for every message', () => {
-    const page = readText('docs/security.md')
+    const page = readText('docs/operating/security.md')
     for (const [name, row] of asked) {
       expect(table).to.have.property(`${row.operation} ${row.resource}`)
       expect(page).to.match(new RegExp(`^\\| [^|]*\\b${name}\\b`, 'm'))

@@ -3,9 +3,9 @@
  * Runs on: the test process, with its own clock.
  */
 import { expect } from 'chai'
-import { createMetricsMemory, MetricsReader } from '../../../native-free-core/metrics/shared-metrics.js'
-import { BrokerSampler } from '../../../src/gateway/broker-sampler.js'
-import type { MainGauges } from '../../../src/gateway/main-gauges.js'
+import { createMetricsMemory, MetricsReader } from '#core/threads/metrics/shared-metrics.js'
+import { BrokerSampler } from '#src/broker/gateway/broker-sampler.js'
+import type { MainGauges } from '#src/broker/gateway/main-gauges.js'
 
 describe("the broker's live figures", () => {
   let nowMs: number

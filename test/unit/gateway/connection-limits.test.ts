@@ -3,22 +3,22 @@
  * Runs on: the test process, over fake shards.
  */
 import { expect } from 'chai'
-import { backoffMs, reconnectBackoff } from '../../../native-free-core/client/backoff.js'
-import { brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
+import { backoffMs, reconnectBackoff } from '#core/client/backoff.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import {
   writeAuthenticateRequest,
   writeDeleteTopicRequest,
   writeHelloRequest,
-} from '../../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter } from '../../../native-free-core/protocol/frame.js'
-import { Admissions } from '../../../native-free-core/frontend/admissions.js'
-import { exposureOf, whyPreferWs } from '../../../src/gateway/front-end-rule.js'
-import { Newcomers } from '../../../native-free-core/frontend/newcomers.js'
-import { anonymous, Principal, type Role } from '../../../native-free-core/frontend/principal.js'
-import { RefusalLog } from '../../../native-free-core/frontend/refusal-log.js'
-import { TokenTable } from '../../../native-free-core/frontend/token-table.js'
-import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
+} from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
+import { Admissions } from '#core/frontend/connections/admissions.js'
+import { exposureOf, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
+import { Newcomers } from '#core/frontend/connections/newcomers.js'
+import { anonymous, Principal, type Role } from '#core/frontend/auth/principal.js'
+import { RefusalLog } from '#core/frontend/connections/refusal-log.js'
+import { TokenTable } from '#core/frontend/auth/token-table.js'
+import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { codeOf, frontEnds, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 import { Random } from '../../support/random.js'
 

@@ -3,13 +3,13 @@
  * Runs on: the test process, over fake shards.
  */
 import { expect } from 'chai'
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { ConnectionTraffic } from '../../../native-free-core/frontend/connection-traffic.js'
-import { Principal, type Role } from '../../../native-free-core/frontend/principal.js'
-import { type TokenEntry, TokenTable } from '../../../native-free-core/frontend/token-table.js'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
+import { Principal, type Role } from '#core/frontend/auth/principal.js'
+import { type TokenEntry, TokenTable } from '#core/frontend/auth/token-table.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { apiOf, batchOf, codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 const secrets = { mara: createToken(), shop: createToken(), board: createToken() }

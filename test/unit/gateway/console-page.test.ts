@@ -5,7 +5,7 @@
 import { request } from 'node:http'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect } from 'chai'
-import type { ConsoleFiles } from '../../../src/gateway/console-page.js'
+import type { ConsoleFiles } from '#src/broker/gateway/console-page.js'
 import { frontEnds, GatewayFixture } from '../../support/gateway-fixture.js'
 
 const script = `// ${'ü'.repeat(100_000)}`

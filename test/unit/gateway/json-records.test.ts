@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { nodePacker } from '../../../src/client/platform/node-packers.js'
-import { JsonRecords } from '../../../src/gateway/json-records.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { nodePacker } from '#src/client/platform/node-packers.js'
+import { JsonRecords } from '#src/broker/gateway/json-records.js'
 
 const MiB = 1 << 20
 const valueBytes = 64 * 1024

@@ -3,12 +3,12 @@
  * Runs on: the test process, over a fake shard.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { codecNames } from '../../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { nodePacker } from '../../../src/client/platform/node-packers.js'
-import type { PackerName } from '../../../src/client/platform/platform.js'
-import { jsonFields } from '../../../src/gateway/json-requests.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { codecNames } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { nodePacker } from '#src/client/platform/node-packers.js'
+import type { PackerName } from '#src/client/platform/platform.js'
+import { jsonFields } from '#src/broker/gateway/json-requests.js'
 import { codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 import { readText } from '../../tidy/source-tree.js'
 
@@ -245,7 +245,7 @@ describe('streambus.json.v1', () => {
       const { error } = await answerTo(text)
       expect(error).to.include({ name: 'INVALID_REQUEST' })
       expect(error.message).to.contain(problem)
-      expect(error.remedy).to.be.a('string').and.not.contain('docs/protocol.md')
+      expect(error.remedy).to.be.a('string').and.not.contain('docs/reference/protocol.md')
       expect(fixture.shards[0]!.producedCount).to.equal(0)
     })
   }
@@ -260,7 +260,7 @@ describe('streambus.json.v1', () => {
   })
 
   it('has every operation and field on its page', () => {
-    const rows = readText('docs/protocol-json.md').split('\n')
+    const rows = readText('docs/reference/protocol-json.md').split('\n')
     const missing = Object.entries(jsonFields).flatMap(([op, fields]) => {
       const row = rows.find((line) => line.startsWith(`| \`${op}\` |`)) ?? ''
       return row === ''

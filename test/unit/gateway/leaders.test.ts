@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { TokenTable } from '../../../native-free-core/frontend/token-table.js'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter } from '../../../native-free-core/protocol/frame.js'
-import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { TokenTable } from '#core/frontend/auth/token-table.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
+import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 describe('a broker in a cluster', () => {

@@ -3,8 +3,8 @@
  * Runs on: the test process, over fake shards.
  */
 import { expect } from 'chai'
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 describe('lists for the console', () => {

@@ -3,11 +3,11 @@
  * Runs on: the test process, over fake shards.
  */
 import { expect } from 'chai'
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import type { ByteWriter } from '../../../native-free-core/bytes/byte-writer.js'
-import { memoryBoundBytes } from '../../../native-free-core/config/broker-config.js'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter } from '../../../native-free-core/protocol/frame.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { memoryBoundBytes } from '#core/base/config/broker-config.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
 import {
   batchesIn,
   batchOf,

@@ -3,14 +3,14 @@
  * Runs on: the test process, over a fake shard.
  */
 import { expect } from 'chai'
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { codecNames, RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { PlainBatches } from '../../../native-free-core/frontend/plain-batches.js'
-import { UnpackingRoom } from '../../../native-free-core/frontend/unpacking-room.js'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import { nodePacker } from '../../../src/client/platform/node-packers.js'
-import { codecs as brokerCodecs } from '../../../src/gateway/unpackers.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { codecNames, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { PlainBatches } from '#core/frontend/compression/plain-batches.js'
+import { UnpackingRoom } from '#core/frontend/compression/unpacking-room.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { nodePacker } from '#src/client/platform/node-packers.js'
+import { codecs as brokerCodecs } from '#src/broker/gateway/unpackers.js'
 import { GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 /** A batch of one codec whose values begin with the codec's name. */

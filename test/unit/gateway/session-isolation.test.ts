@@ -4,8 +4,8 @@
  * Runs on: the test process, over a fake shard.
  */
 import { expect } from 'chai'
-import type { GatewayContext } from '../../../src/gateway/gateway-context.js'
-import type { Guard } from '../../../native-free-core/frontend/guard.js'
+import type { GatewayContext } from '#src/broker/gateway/gateway-context.js'
+import type { Guard } from '#core/frontend/requests/guard.js'
 import { batchOf, codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 interface Inside {

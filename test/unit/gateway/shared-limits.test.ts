@@ -3,12 +3,12 @@
  * Runs on: the test process, over fake shards.
  */
 import { expect } from 'chai'
-import * as codecs from '../../../native-free-core/protocol/codecs.generated.js'
-import { FrameWriter } from '../../../native-free-core/protocol/frame.js'
-import { LongPolls } from '../../../native-free-core/frontend/long-polls.js'
-import { TokenTable } from '../../../native-free-core/frontend/token-table.js'
-import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
-import { Usage } from '../../../native-free-core/frontend/usage.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter } from '#core/wire/protocol/frame.js'
+import { LongPolls } from '#core/frontend/shards/long-polls.js'
+import { TokenTable } from '#core/frontend/auth/token-table.js'
+import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
+import { Usage } from '#core/frontend/connections/usage.js'
 import { type Answer, batchOf, codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 const throttled = codeOf('THROTTLING_QUOTA_EXCEEDED')

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { PartitionPlace } from '../../../native-free-core/metadata/metadata-image.js'
-import { Principal } from '../../../native-free-core/frontend/principal.js'
-import { slowSubscriptions, type SlowSources, type Subscribed } from '../../../src/gateway/slow-subscriptions.js'
+import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import { Principal } from '#core/frontend/auth/principal.js'
+import { slowSubscriptions, type SlowSources, type Subscribed } from '#src/broker/gateway/slow-subscriptions.js'
 
 type State = 'tail' | 'behind' | 'blocked'
 

@@ -4,9 +4,9 @@
  */
 import { expect } from 'chai'
 import { WebSocket } from 'ws'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { chooseTransport } from '../../../src/gateway/choose-transport.js'
-import { plainAddress, type Socket, type Transport, type TransportOptions } from '../../../src/gateway/transport.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { chooseTransport } from '#src/broker/gateway/choose-transport.js'
+import { plainAddress, type Socket, type Transport, type TransportOptions } from '#src/broker/gateway/transport.js'
 import { frontEnds } from '../../support/gateway-fixture.js'
 
 const frameCount = 300

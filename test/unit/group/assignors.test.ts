@@ -3,13 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import {
-  type Assignor,
-  type Owners,
-  range,
-  type TopicToAssign,
-  uniform,
-} from '../../../native-free-core/group/assignors.js'
+import { type Assignor, type Owners, range, type TopicToAssign, uniform } from '#core/coordinators/group/assignors.js'
 import { type Random, seedOfRun, withSeed } from '../../support/random.js'
 
 function run(assignor: Assignor, memberCount: number, topics: readonly TopicToAssign[]): Owners {

@@ -4,8 +4,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { Uuid } from '../../../native-free-core/bytes/uuid.js'
-import type { AssignedPartition, GroupPartition } from '../../../native-free-core/protocol/codecs.generated.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { AssignedPartition, GroupPartition } from '#core/wire/protocol/codecs.generated.js'
 import { GroupFixture, joinOf, type ResponseOf, uuidOf } from '../../support/group-fixture.js'
 
 const numbersOf = (partitions: readonly GroupPartition[]): number[] => partitions.map(({ partition }) => partition)

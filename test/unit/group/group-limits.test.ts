@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import type { GroupPartition, OffsetToCommit } from '../../../native-free-core/protocol/codecs.generated.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { GroupPartition, OffsetToCommit } from '#core/wire/protocol/codecs.generated.js'
 import { GroupFixture, groupRoomBytes, joinOf } from '../../support/group-fixture.js'
 
 describe('a coordinator of groups limits', () => {

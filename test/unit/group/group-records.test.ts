@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { decodeRecord, encodeRecord, type GroupRecord } from '../../../native-free-core/group/group-records.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { decodeRecord, encodeRecord, type GroupRecord } from '#core/coordinators/group/group-records.js'
 import { seedOfRun, withSeed } from '../../support/random.js'
 import { readText } from '../../tidy/source-tree.js'
 

@@ -4,9 +4,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { encodeAssignment, encodeSubscription } from '../../../native-free-core/kafka/consumer-protocol.js'
-import { Api } from '../../../native-free-core/protocol/codecs.generated.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { encodeAssignment, encodeSubscription } from '#core/wire/kafka/consumer-protocol.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { mutated } from '../../fuzz/mutate.js'
 import {
   classicJoinOf,

@@ -3,16 +3,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import type { Asked } from '../../../native-free-core/coordinator/kafka-messages.js'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import {
-  encodeAssignment,
-  encodeSubscription,
-  readAssignment,
-} from '../../../native-free-core/kafka/consumer-protocol.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { Asked } from '#core/coordinators/common/kafka-messages.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { encodeAssignment, encodeSubscription, readAssignment } from '#core/wire/kafka/consumer-protocol.js'
 import { classicJoinOf, consumerHeartbeatOf, GroupFixture, joinOf } from '../../support/group-fixture.js'
 
 type Join = Partial<Asked<'classicJoin'>>

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { decodeRecord, encodeRecord } from '../../../native-free-core/group/group-records.js'
+import { decodeRecord, encodeRecord } from '#core/coordinators/group/group-records.js'
 import { GroupFixture } from '../../support/group-fixture.js'
 
 const dayMs = 86_400_000

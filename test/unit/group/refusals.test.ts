@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { refusals } from '../../../native-free-core/group/refusals.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { refusals } from '#core/coordinators/group/refusals.js'
 
 describe('refusals of the group coordinator', () => {
   it('name the value, and cut it when it is long', () => {

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Pace } from '../../../native-free-core/group/pace.js'
-import { PatternProblem, TopicPattern } from '../../../native-free-core/group/topic-pattern.js'
+import { Pace } from '#core/coordinators/group/pace.js'
+import { PatternProblem, TopicPattern } from '#core/coordinators/group/topic-pattern.js'
 import { type Random, seedOfRun, withSeed } from '../../support/random.js'
 
 function randomPattern(random: Random, depth: number): string {

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { Backlog } from '../../../native-free-core/http/backlog.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { Backlog } from '#core/frontend/http/backlog.js'
 
 describe('the backlog of answers', () => {
   it('cuts off those that have waited longest, and no more than it must', () => {

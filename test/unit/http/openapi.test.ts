@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { openApiOf } from '../../../native-free-core/http/openapi.js'
-import { RouteFinder } from '../../../native-free-core/http/route-finder.js'
-import { routeTable } from '../../../native-free-core/http/route-table.js'
+import { openApiOf } from '#core/frontend/http/openapi.js'
+import { RouteFinder } from '#core/frontend/http/route-finder.js'
+import { routeTable } from '#core/frontend/http/route-table.js'
 
 const validatorPackage = '@seriousme/openapi-schema-validator'
 

@@ -4,8 +4,8 @@
  */
 import { rejects } from 'node:assert/strict'
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { RequestBody } from '../../../native-free-core/http/request-body.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { RequestBody } from '#core/frontend/http/request-body.js'
 
 describe('RequestBody', () => {
   let isPaused: boolean

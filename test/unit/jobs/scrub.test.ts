@@ -3,8 +3,8 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { scrub, type ScrubReport } from '../../../workers/jobs/scrub.js'
-import type { SegmentedLog } from '../../../workers/shared/segmented-log/segmented-log.js'
+import { scrub, type ScrubReport } from '#workers/jobs/scrub.js'
+import type { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { appendSingles, fileBytes, logFolder, newLog } from '../../support/log-fixture.js'
 import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

@@ -3,15 +3,15 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type ChainEnd, type ChainSource, walkChain } from '../../../native-free-core/journal/chain.js'
+import { type ChainEnd, type ChainSource, walkChain } from '#core/storage/journal/chain.js'
 import {
   commitAlignment,
   commitHeaderBytes,
   roundUpToCommit,
   writeCommitHeader,
-} from '../../../native-free-core/journal/commit-format.js'
-import type { Superblock } from '../../../native-free-core/journal/superblock.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
+} from '#core/storage/journal/commit-format.js'
+import type { Superblock } from '#core/storage/journal/superblock.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 
 const capacityBytes = 16 * commitAlignment
 const runId = 'aaaaaaaaaaaaaaaa'

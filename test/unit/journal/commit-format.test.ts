@@ -12,7 +12,7 @@ import {
   readCommitHeader,
   roundUpToCommit,
   writeCommitHeader,
-} from '../../../native-free-core/journal/commit-format.js'
+} from '#core/storage/journal/commit-format.js'
 import {
   EntryLayout,
   EntryType,
@@ -21,8 +21,8 @@ import {
   type JournalEntry,
   readEntries,
   writeEntryHeader,
-} from '../../../native-free-core/journal/entry-format.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
+} from '#core/storage/journal/entry-format.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 
 const header: Omit<CommitHeader, 'headerCrc'> = {
   position: 4096 * 3_000_000_000,

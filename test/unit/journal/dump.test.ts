@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { dumpJournal } from '../../../native-free-core/journal/dump.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { encodeCommand, type MetadataCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import { writeEnvelope } from '../../../native-free-core/metadata/metadata-envelope.js'
-import { MetadataLog } from '../../../workers/metadata/metadata-log.js'
+import { dumpJournal } from '#core/cluster/replica-set/journal-dump.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { writeEnvelope } from '#core/cluster/metadata/metadata-envelope.js'
+import { MetadataLog } from '#workers/metadata/metadata-log.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'
 

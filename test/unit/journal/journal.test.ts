@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { commitAlignment, commitHeaderBytes } from '../../../native-free-core/journal/commit-format.js'
-import { entryHeaderBytes } from '../../../native-free-core/journal/entry-format.js'
+import { commitAlignment, commitHeaderBytes } from '#core/storage/journal/commit-format.js'
+import { entryHeaderBytes } from '#core/storage/journal/entry-format.js'
 import {
   capacityBytes,
   openJournal,

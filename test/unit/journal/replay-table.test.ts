@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { decideReplay, type ReplayCase } from '../../../native-free-core/journal/replay-table.js'
+import { decideReplay, type ReplayCase } from '#core/storage/journal/replay-table.js'
 
 /** A header of a batch of `count` records at `baseOffset`; `mark` makes bytes differ. */
 function batch(baseOffset: number, count: number, mark = 0): Uint8Array {
@@ -36,7 +36,7 @@ const isBelow = (baseOffset: number, count: number): boolean => baseOffset + cou
 const differs = (what: Stored): boolean => what === 'other' || what === 'shorter' || what === 'none'
 const isCut = (base: number, point: number, journalEnd: number): boolean => base >= point && journalEnd >= segmentEnd
 
-/** The rows of the drawing in native-free-core/journal/replay-table.ts. */
+/** The rows of the drawing in native-free-core/storage/journal/replay-table.ts. */
 const rows: readonly Row[] = [
   { name: "at the segments' end", matches: (base) => base === segmentEnd, outcome: 'append' },
   {

@@ -13,8 +13,8 @@ import {
   superblockMagic,
   superblockVersion,
   writeSuperblock,
-} from '../../../native-free-core/journal/superblock.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
+} from '#core/storage/journal/superblock.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 
 const superblock: Superblock = {
   sequence: 2 ** 33 + 1,

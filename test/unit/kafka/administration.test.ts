@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
-import { advertisedAddresses } from '../../../native-free-core/kafka/advertised.js'
-import { startScreen } from '../../../src/broker/start-screen.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
+import { startScreen } from '#src/broker/process/start-screen.js'
 import { KafkaClient, readResponse, requestFrame } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../../support/kafka-fixture.js'
 

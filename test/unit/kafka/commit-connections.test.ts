@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { CommitConnections } from '../../../workers/kafka/commit-connections.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { CommitConnections } from '#workers/kafka/commit-connections.js'
 
 class FakeConnection {
   principal = { name: 'app' }

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { RequestClock } from '../../../workers/kafka/request-clock.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { RequestClock } from '#workers/kafka/request-clock.js'
 import { produceRequest } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../../support/kafka-fixture.js'
 

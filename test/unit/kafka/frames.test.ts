@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Frames } from '../../../workers/kafka/frames.js'
+import { Frames } from '#workers/kafka/frames.js'
 import { framed } from '../../support/kafka-client.js'
 import { Random } from '../../support/random.js'
 

@@ -6,14 +6,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import {
-  encodeAssignment,
-  encodeSubscription,
-  readSubscription,
-} from '../../../native-free-core/kafka/consumer-protocol.js'
-import { createToken } from '../../../src/gateway/token-hashing.js'
-import { connect } from '../../../src/index.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { encodeAssignment, encodeSubscription, readSubscription } from '#core/wire/kafka/consumer-protocol.js'
+import { createToken } from '#src/broker/gateway/token-hashing.js'
+import { connect } from '#src/index.js'
 import { until } from '../../support/cluster-fixture.js'
 import type { KafkaClient } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../../support/kafka-fixture.js'

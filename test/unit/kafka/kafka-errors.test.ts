@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorNameOf, errorRows } from '../../../native-free-core/errors/error-table.js'
-import { kafkaCodeOf } from '../../../workers/kafka/kafka-errors.js'
+import { errorNameOf, errorRows } from '#core/base/errors/error-table.js'
+import { kafkaCodeOf } from '#workers/kafka/kafka-errors.js'
 
 describe('errors for Kafka clients', () => {
   const rows = Object.entries(errorRows)

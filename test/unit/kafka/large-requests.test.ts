@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { zeroUuid } from '../../../native-free-core/kafka/kafka-wire.js'
-import { LargeRequests } from '../../../workers/kafka/large-requests.js'
+import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import { LargeRequests } from '#workers/kafka/large-requests.js'
 import { byName, readResponse, requestFrame } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../../support/kafka-fixture.js'
 

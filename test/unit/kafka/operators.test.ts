@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect } from 'chai'
-import { createToken } from '../../../src/gateway/token-hashing.js'
+import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { until } from '../../support/cluster-fixture.js'
 import type { KafkaClient } from '../../support/kafka-client.js'
 import { KafkaFixture } from '../../support/kafka-fixture.js'

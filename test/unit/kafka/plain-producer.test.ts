@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { clearUnusedSequence } from '../../../workers/kafka/apis/plain-producer.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { clearUnusedSequence } from '#workers/kafka/apis/plain-producer.js'
 
 function batchOf(producerId: number, number: number): Uint8Array {
   const builder = new RecordBatchBuilder(256)

@@ -4,8 +4,8 @@
  */
 import { gzipSync } from 'node:zlib'
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { batchProblems } from '../../../native-free-core/log/record-batch.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { batchProblems } from '#core/storage/log/record-batch.js'
 import { until } from '../../support/cluster-fixture.js'
 import { baseTimestamp, batchAround, faultyPlainBatches, recordsOf } from '../../support/faulty-batches.js'
 import { fetchRequest, type KafkaClient, produceRequest, requestFrame } from '../../support/kafka-client.js'

@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type Block, BlockPool } from '../../../native-free-core/frontend/block-pool.js'
-import { assignBatch, forEachBatch } from '../../../native-free-core/log/record-batch.js'
-import { anonymousGaps } from '../../../native-free-core/replica-set/gap-batches.js'
-import { encodeMarker } from '../../../native-free-core/transaction/marker.js'
-import { abortedIn, dropEmptyBatches } from '../../../workers/kafka/fetching/served-batches.js'
+import { type Block, BlockPool } from '#core/frontend/shards/block-pool.js'
+import { assignBatch, forEachBatch } from '#core/storage/log/record-batch.js'
+import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
+import { encodeMarker } from '#core/storage/transactions/marker.js'
+import { abortedIn, dropEmptyBatches } from '#workers/kafka/fetching/served-batches.js'
 import { batchOf } from '../../support/kafka-fixture.js'
 
 const makers: Record<string, () => Uint8Array> = {

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { forEachBatch, RecordReader } from '../../../native-free-core/log/record-batch.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { forEachBatch, RecordReader } from '#core/storage/log/record-batch.js'
 import { until } from '../../support/cluster-fixture.js'
 import { type KafkaClient, produceRequest } from '../../support/kafka-client.js'
 import { batchOf, KafkaFixture } from '../../support/kafka-fixture.js'

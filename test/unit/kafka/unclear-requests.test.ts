@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { zeroUuid } from '../../../native-free-core/kafka/kafka-wire.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import type { KafkaClient } from '../../support/kafka-client.js'
 import { KafkaFixture } from '../../support/kafka-fixture.js'
 

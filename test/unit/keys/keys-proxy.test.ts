@@ -3,10 +3,10 @@
  * Runs on: the test process. Touches: nothing.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { KeysProxy } from '../../../src/broker/keys-proxy.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { KeysProxy } from '#src/broker/threads/keys-proxy.js'
 
 describe('the proxy of the keys worker', () => {
   it('limits the size of a query and of all that wait, and keeps room for look-ups', async () => {

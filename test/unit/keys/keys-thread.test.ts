@@ -4,12 +4,12 @@
  */
 import { expect } from 'chai'
 import { rejects } from 'node:assert'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { Expected } from '../../../native-free-core/keys/key-query.js'
-import { Slots } from '../../../workers/keys/slots.js'
-import type { Budget } from '../../../workers/keys/upkeep.js'
-import { mostOpenRuns } from '../../../workers/shared/key-runs/run-cache.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { Expected } from '#core/frontend/keys/key-query.js'
+import { Slots } from '#workers/keys/slots.js'
+import type { Budget } from '#workers/keys/upkeep.js'
+import { mostOpenRuns } from '#workers/shared/key-runs/run-cache.js'
 import { batchOf, bytesOf, KeyIndexFixture, type Pair, recordsIn } from '../../support/key-index-fixture.js'
 import { Random } from '../../support/random.js'
 

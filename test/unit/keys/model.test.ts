@@ -3,10 +3,10 @@
  * Runs on: the test process. Touches: nothing.
  */
 import { deepStrictEqual, ok } from 'node:assert'
-import type { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { Expected, noBytes } from '../../../native-free-core/keys/key-query.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { nameOfKey } from '../../../workers/shared/key-runs/entry.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Expected, noBytes } from '#core/frontend/keys/key-query.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { nameOfKey } from '#workers/shared/key-runs/entry.js'
 import { compacted } from '../../support/compaction.js'
 import {
   batchOf,

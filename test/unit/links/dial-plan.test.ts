@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { DialPlan } from '../../../native-free-core/links/dial-plan.js'
+import { DialPlan } from '#core/cluster/links/dial-plan.js'
 
 function planFor(...addresses: string[]): DialPlan {
   const plan = new DialPlan()

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type RelayFacts, RelaySearch } from '../../../native-free-core/links/relay-search.js'
-import { RouteChoice } from '../../../native-free-core/links/route-choice.js'
-import { type Health, RouteHealth } from '../../../native-free-core/links/route-health.js'
+import { type RelayFacts, RelaySearch } from '#core/cluster/links/relay-search.js'
+import { RouteChoice } from '#core/cluster/links/route-choice.js'
+import { type Health, RouteHealth } from '#core/cluster/links/route-health.js'
 
 describe('the health of a route', () => {
   const whole = { hasControl: true, isProved: true, stalledMs: 0 }

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BatchScanner, type ReadAt } from '../../../native-free-core/log/batch-scanner.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { BatchScanner, type ReadAt } from '#core/storage/log/batch-scanner.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { Random } from '../../support/random.js'
 
 function fileOf(sizes: readonly number[]): { bytes: Uint8Array; positions: number[] } {

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { crc32c, crc32cOf, nativeFromBytes, setNativeCrc32c } from '../../../native-free-core/log/crc32c.js'
-import { installNativeCrc32c } from '../../../workers/shared/native-crc32c.js'
+import { crc32c, crc32cOf, nativeFromBytes, setNativeCrc32c } from '#core/storage/log/crc32c.js'
+import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { Random } from '../../support/random.js'
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)

@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { dumpFile, type DumpOptions } from '../../../native-free-core/log/dump.js'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { dumpFile, type DumpOptions } from '#core/storage/log/dump.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text)
 

@@ -13,8 +13,8 @@ import {
   soundOffsetEntries,
   soundTimeEntries,
   timeEntryBytes,
-} from '../../../native-free-core/log/index-format.js'
-import { writeInt64 } from '../../../native-free-core/bytes/int64.js'
+} from '#core/storage/log/index-format.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
 
 function offsetIndex(entries: readonly (readonly [number, number])[]): DataView {
   const view = new DataView(new ArrayBuffer(entries.length * offsetEntryBytes))

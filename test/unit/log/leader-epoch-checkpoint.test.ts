@@ -3,11 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import {
-  formatLeaderEpochs,
-  LeaderEpochs,
-  parseLeaderEpochs,
-} from '../../../native-free-core/log/leader-epoch-checkpoint.js'
+import { formatLeaderEpochs, LeaderEpochs, parseLeaderEpochs } from '#core/storage/log/leader-epoch-checkpoint.js'
 
 const entry = (epoch: number, startOffset: number) => ({ epoch, startOffset })
 

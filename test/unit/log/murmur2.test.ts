@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { murmur2, partitionForKey } from '../../../native-free-core/log/murmur2.js'
+import { murmur2, partitionForKey } from '#core/storage/log/murmur2.js'
 import { fromHex, kafkaLogVectors } from './kafka-vectors.js'
 
 describe('murmur2', () => {

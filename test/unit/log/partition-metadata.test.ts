@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { formatPartitionMetadata, parsePartitionMetadata } from '../../../native-free-core/log/partition-metadata.js'
+import { formatPartitionMetadata, parsePartitionMetadata } from '#core/storage/log/partition-metadata.js'
 
 const topicId = '0123456789abcdef0123456789abcdef'
 

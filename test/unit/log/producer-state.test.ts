@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { ProducerState, sequenceAfter } from '../../../native-free-core/log/producer-state.js'
-import { snapshotEntryBytes, SnapshotLayout } from '../../../native-free-core/log/producer-snapshot.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { ProducerState, sequenceAfter } from '#core/storage/log/producer-state.js'
+import { snapshotEntryBytes, SnapshotLayout } from '#core/storage/log/producer-snapshot.js'
 import { Random, seedOfRun, withSeed } from '../../support/random.js'
 import { fromHex, kafkaLogVectors, toHex } from './kafka-vectors.js'
 

@@ -4,8 +4,8 @@
  */
 import { expect } from 'chai'
 import fc from 'fast-check'
-import { RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import { type HeaderBytes, RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { type HeaderBytes, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { kafkaLogVectors, toHex } from './kafka-vectors.js'
 
 const utf8 = (text: string | null): Uint8Array | null => (text === null ? null : new TextEncoder().encode(text))

@@ -4,8 +4,8 @@
  */
 import { expect } from 'chai'
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { writeInt64 } from '../../../native-free-core/bytes/int64.js'
-import { crc32c } from '../../../native-free-core/log/crc32c.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
+import { crc32c } from '#core/storage/log/crc32c.js'
 import {
   assignBatch,
   BatchLayout,
@@ -21,9 +21,9 @@ import {
   forEachBatch,
   RecordBatchView,
   RecordReader,
-} from '../../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { RecordCheck } from '../../../native-free-core/log/record-check.js'
+} from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { RecordCheck } from '#core/storage/log/record-check.js'
 import { Random } from '../../support/random.js'
 import { fromHex, kafkaLogVectors } from './kafka-vectors.js'
 import { compacted } from '../../support/compaction.js'

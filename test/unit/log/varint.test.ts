@@ -4,13 +4,7 @@
  */
 import { expect } from 'chai'
 import fc from 'fast-check'
-import {
-  sizeOfVarint32,
-  sizeOfVarint64,
-  VarintCursor,
-  writeVarint32,
-  writeVarint64,
-} from '../../../native-free-core/log/varint.js'
+import { sizeOfVarint32, sizeOfVarint64, VarintCursor, writeVarint32, writeVarint64 } from '#core/storage/log/varint.js'
 
 const bytes32: readonly (readonly [number, readonly number[]])[] = [
   [0, [0]],

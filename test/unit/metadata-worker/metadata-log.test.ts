@@ -3,16 +3,16 @@
  * Runs on: the test process. Replay: STREAMBUS_SEED=N npm test -- test/unit/metadata-worker
  */
 import { expect } from 'chai'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import type { MetadataWork, RestoredRaft } from '../../../native-free-core/metadata/metadata-node.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { MetadataWork, RestoredRaft } from '#core/cluster/metadata/metadata-node.js'
 import {
   confStateOf,
   type HardState,
   type RaftEntry,
   type RaftSnapshot,
-} from '../../../native-free-core/metadata/raft/raft-types.js'
-import { MetadataLog, type OpenedMetadataLog } from '../../../workers/metadata/metadata-log.js'
+} from '#core/cluster/metadata/raft/raft-types.js'
+import { MetadataLog, type OpenedMetadataLog } from '#workers/metadata/metadata-log.js'
 import { MemoryDisk, PowerCut } from '../../support/memory-disk.js'
 import { Random, seedOfRun, withSeed } from '../../support/random.js'
 

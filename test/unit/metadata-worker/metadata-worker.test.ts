@@ -7,10 +7,10 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import type { MetadataCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import type { MetadataSettings } from '../../../native-free-core/metadata/metadata-control.js'
-import { type MetadataListeners, MetadataProxy } from '../../../src/broker/metadata-proxy.js'
-import { MetadataHandle } from '../../../src/broker/metadata-handle.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { MetadataSettings } from '#core/cluster/metadata/metadata-control.js'
+import { type MetadataListeners, MetadataProxy } from '#src/broker/threads/metadata-proxy.js'
+import { MetadataHandle } from '#src/broker/threads/metadata-handle.js'
 
 const workerUrl = new URL('../../../workers/metadata/main.js', import.meta.url)
 const register: MetadataCommand = {

@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { decodeChanges, encodeChanges } from '../../../native-free-core/metadata/metadata-change.js'
-import type { MetadataCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { MetadataState } from '../../../native-free-core/metadata/metadata-state.js'
+import { decodeChanges, encodeChanges } from '#core/cluster/metadata/metadata-change.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
 import { Random, seedOfRun } from '../../support/random.js'
 
 const register = { type: 'registerBroker', version: 1, brokerId: 0, host: 'h', port: 1, incarnation: 'i' } as const

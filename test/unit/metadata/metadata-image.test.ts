@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type ImageContent, MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { type ImageContent, MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
 const content: ImageContent = {
   version: 42,

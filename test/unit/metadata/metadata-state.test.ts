@@ -9,9 +9,9 @@ import {
   maxCommandBytes,
   type MetadataCommand,
   parseCommand,
-} from '../../../native-free-core/metadata/metadata-command.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { type CommandResult, MetadataState } from '../../../native-free-core/metadata/metadata-state.js'
+} from '#core/cluster/metadata/metadata-command.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { type CommandResult, MetadataState } from '#core/cluster/metadata/metadata-state.js'
 
 const clusterId = 'c'.repeat(32)
 const idA = 'a'.repeat(32)

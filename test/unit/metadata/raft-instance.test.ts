@@ -3,14 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { RaftError, RaftErrorCode, type RaftInstance } from '../../../native-free-core/metadata/raft/raft-instance.js'
-import type { RaftNode } from '../../../native-free-core/metadata/raft/raft-node.js'
-import {
-  confStateOf,
-  type HardState,
-  type RaftEntry,
-  RaftRole,
-} from '../../../native-free-core/metadata/raft/raft-types.js'
+import { RaftError, RaftErrorCode, type RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
+import type { RaftNode } from '#core/cluster/metadata/raft/raft-node.js'
+import { confStateOf, type HardState, type RaftEntry, RaftRole } from '#core/cluster/metadata/raft/raft-types.js'
 import { newRaftInstance } from '../../support/raft-module.js'
 
 const snapshot = { index: 0, term: 0, confState: confStateOf([1]), data: new Uint8Array(0) }

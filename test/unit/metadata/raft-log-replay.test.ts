@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { confStateOf } from '../../../native-free-core/metadata/raft/raft-types.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { confStateOf } from '#core/cluster/metadata/raft/raft-types.js'
 import {
   entryRecord,
   hardStateRecord,
@@ -14,15 +14,15 @@ import {
   snapshotRecord,
   truncateRecord,
   writeRaftRecord,
-} from '../../../native-free-core/metadata/raft-log-format.js'
-import { RaftLogReplay } from '../../../native-free-core/metadata/raft-log-replay.js'
+} from '#core/cluster/metadata/raft-log-format.js'
+import { RaftLogReplay } from '#core/cluster/metadata/raft-log-replay.js'
 import {
   readSnapshot,
   snapshotFileName,
   snapshotHeaderBytes,
   snapshotIndexOf,
   writeSnapshot,
-} from '../../../native-free-core/metadata/snapshot-format.js'
+} from '#core/cluster/metadata/snapshot-format.js'
 
 const entry = (index: number, term: number): RaftRecord =>
   entryRecord({ index, term, type: 0, data: new Uint8Array([index, term]) })

@@ -6,9 +6,9 @@
 import { expect } from 'chai'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { createMetricsMemory, MetricsWriter } from '../../../native-free-core/metrics/shared-metrics.js'
-import { MainGauges } from '../../../src/gateway/main-gauges.js'
-import { ShardMetrics } from '../../../workers/shard/shard-metrics.js'
+import { createMetricsMemory, MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
+import { MainGauges } from '#src/broker/gateway/main-gauges.js'
+import { ShardMetrics } from '#workers/shard/shard-metrics.js'
 
 const MiB = 2 ** 20
 const windows = 200

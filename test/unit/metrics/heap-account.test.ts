@@ -5,8 +5,8 @@
 import { expect } from 'chai'
 import { getHeapStatistics } from 'node:v8'
 import { Worker } from 'node:worker_threads'
-import { HeapAccount } from '../../../native-free-core/metrics/heap-account.js'
-import { sharedClockOffsetMs } from '../../../native-free-core/metrics/shared-clock.js'
+import { HeapAccount } from '#core/threads/metrics/heap-account.js'
+import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 
 describe('HeapAccount', () => {
   it('adds what the heap grew by from look to look, and nothing for a look with a collection before it', () => {

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { countsBetween, percentileMs } from '../../../native-free-core/metrics/histogram.js'
+import { countsBetween, percentileMs } from '#core/threads/metrics/histogram.js'
 
 describe('the histogram that a broker answered', () => {
   const histogram = { bounds: [0.001, 0.002, 0.004], counts: [50, 40, 9, 1], sum: 0.1 }

@@ -4,14 +4,14 @@
  */
 import { Worker } from 'node:worker_threads'
 import { expect } from 'chai'
-import { metricRows, type MetricName, slotsPerLabel } from '../../../native-free-core/metrics/metric-table.js'
-import { renderPrometheus } from '../../../native-free-core/metrics/prometheus.js'
+import { metricRows, type MetricName, slotsPerLabel } from '#core/threads/metrics/metric-table.js'
+import { renderPrometheus } from '#core/threads/metrics/prometheus.js'
 import {
   createMetricsMemory,
   metricsSizeBytes,
   MetricsReader,
   MetricsWriter,
-} from '../../../native-free-core/metrics/shared-metrics.js'
+} from '#core/threads/metrics/shared-metrics.js'
 
 describe('metric table', () => {
   for (const name of Object.keys(metricRows) as MetricName[]) {

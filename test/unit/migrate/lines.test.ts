@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { previewTable, verdictLines } from '../../../src/cli/migrate/migration-lines.js'
-import type { Preview } from '../../../src/migrate/preview.js'
-import type { Progress } from '../../../src/migrate/progress.js'
-import type { Route } from '../../../src/migrate/route.js'
-import { whenSlow } from '../../../src/migrate/tasks.js'
+import { previewTable, verdictLines } from '#src/cli/migrate/migration-lines.js'
+import type { Preview } from '#src/tools/migrate/preview.js'
+import type { Progress } from '#src/tools/migrate/progress.js'
+import type { Route } from '#src/tools/migrate/route.js'
+import { whenSlow } from '#src/tools/migrate/tasks.js'
 
 const route = { source: { name: 'Kafka' }, target: { name: 'StreamBus' } } as Route
 

@@ -5,11 +5,11 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect } from 'chai'
-import { topicConfigOf } from '../../../native-free-core/config/topic-config.js'
-import type { DescribedSetting } from '../../../src/migrate/kafka/admin.js'
-import { accessOf } from '../../../src/migrate/kafka/client-config.js'
-import { matches } from '../../../src/migrate/route.js'
-import { carriedSettings, tombstoneMsOf } from '../../../src/migrate/settings.js'
+import { topicConfigOf } from '#core/base/config/topic-config.js'
+import type { DescribedSetting } from '#src/tools/migrate/kafka/admin.js'
+import { accessOf } from '#src/tools/migrate/kafka/client-config.js'
+import { matches } from '#src/tools/migrate/route.js'
+import { carriedSettings, tombstoneMsOf } from '#src/tools/migrate/settings.js'
 
 const noLimit = '9223372036854775807'
 

@@ -4,13 +4,13 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect } from 'chai'
-import { checkAssignmentLimits } from '../../../native-free-core/cluster/assignment-limits.js'
-import { holdsAnything } from '../../../native-free-core/cluster/placement-change.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { checkFeatureLevel } from '../../../native-free-core/metadata/feature-level.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { MetadataState } from '../../../native-free-core/metadata/metadata-state.js'
-import { replicasOf } from '../../../workers/kafka/apis/replicas.js'
+import { checkAssignmentLimits } from '#core/cluster/placement/assignment-limits.js'
+import { holdsAnything } from '#core/cluster/placement/placement-change.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
+import { replicasOf } from '#workers/kafka/apis/replicas.js'
 import { clusterOf, ModelCluster } from './model-cluster.js'
 
 const partitionsOf = (model: ModelCluster, name = 't') => model.image.topicByName(name)!.partitions

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ClusterEvents, type NotableEvent } from '../../../native-free-core/cluster/status/cluster-events.js'
+import { ClusterEvents, type NotableEvent } from '#core/cluster/status/cluster-events.js'
 import { clusterOf, type ModelCluster } from './model-cluster.js'
 
 describe('the outages of a cluster', () => {

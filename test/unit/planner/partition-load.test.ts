@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { placeTopic } from '../../../native-free-core/cluster/place-topic.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { placeTopic } from '#core/cluster/placement/place-topic.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { clusterOf } from './model-cluster.js'
 
 describe('the load of brokers', () => {

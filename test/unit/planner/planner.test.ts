@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Census } from '../../../native-free-core/cluster/census.js'
-import { brokersAt, holdsAnything } from '../../../native-free-core/cluster/placement-change.js'
-import { MemberPlan } from '../../../native-free-core/cluster/planner/plan-members.js'
-import { planRecoveries } from '../../../native-free-core/cluster/planner/plan-recovery.js'
-import { previewRebalance } from '../../../native-free-core/cluster/planner/preview-rebalance.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { PartitionLimit } from '../../../src/broker/partition-limit.js'
+import { Census } from '#core/cluster/placement/census.js'
+import { brokersAt, holdsAnything } from '#core/cluster/placement/placement-change.js'
+import { MemberPlan } from '#core/cluster/planner/plan-members.js'
+import { planRecoveries } from '#core/cluster/planner/plan-recovery.js'
+import { previewRebalance } from '#core/cluster/planner/preview-rebalance.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { PartitionLimit } from '#src/broker/partition-limit.js'
 import { clusterOf, ModelCluster, replaceAfterMs } from './model-cluster.js'
 
 const sharesOf = (model: ModelCluster) => model.document.brokers.map(({ leads, holds }) => ({ leads, holds }))

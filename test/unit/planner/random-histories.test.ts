@@ -3,10 +3,10 @@
  * Runs on: the test process. PLANNER_HISTORIES sets the number of histories.
  */
 import { expect } from 'chai'
-import { factorOf, homeOf } from '../../../native-free-core/cluster/partition-load.js'
-import { holdsAnything, placesOf } from '../../../native-free-core/cluster/placement-change.js'
-import { planRecoveries } from '../../../native-free-core/cluster/planner/plan-recovery.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
+import { holdsAnything, placesOf } from '#core/cluster/placement/placement-change.js'
+import { planRecoveries } from '#core/cluster/planner/plan-recovery.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { type Random, seedOfRun, withSeed } from '../../support/random.js'
 import { ModelCluster } from './model-cluster.js'
 

@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { Peers } from '../../../native-free-core/cluster/peers.js'
-import type { CopyReport } from '../../../native-free-core/cluster/shard-report.js'
-import { ClusterEvents } from '../../../native-free-core/cluster/status/cluster-events.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { ReportExchange } from '../../../src/cluster/report-exchange.js'
+import type { Peers } from '#core/cluster/reports/peers.js'
+import type { CopyReport } from '#core/cluster/reports/shard-report.js'
+import { ClusterEvents } from '#core/cluster/status/cluster-events.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { ReportExchange } from '#src/broker/cluster/report-exchange.js'
 import { clusterOf, type ModelCluster } from './model-cluster.js'
 
 describe('the reports of brokers', () => {

@@ -4,20 +4,20 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import type { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import type { ByteWriter } from '../../../native-free-core/bytes/byte-writer.js'
-import { clientActionRows } from '../../../native-free-core/errors/client-actions.js'
-import { errorRows, type ErrorName } from '../../../native-free-core/errors/error-table.js'
-import { murmur2, partitionForKey } from '../../../native-free-core/log/murmur2.js'
-import { RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import { closeCodeRows } from '../../../native-free-core/protocol/close-codes.js'
-import { codecs, readErrorBody, writeErrorBody } from '../../../native-free-core/protocol/codecs.generated.js'
-import { exampleMessages } from '../../../native-free-core/protocol/example-messages.js'
-import { FrameWriter, MessageFlag, readFrame } from '../../../native-free-core/protocol/frame.js'
-import { errorsOf, type FieldRow, messageRows, structRows } from '../../../native-free-core/protocol/message-table.js'
-import { decompressWith } from '../../../src/client/compression.js'
-import { nodePlatform } from '../../../src/client/platform/node-platform.js'
-import { closeCodes } from '../../../src/gateway/front-door.js'
+import type { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { clientActionRows } from '#core/base/errors/client-actions.js'
+import { errorRows, type ErrorName } from '#core/base/errors/error-table.js'
+import { murmur2, partitionForKey } from '#core/storage/log/murmur2.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { closeCodeRows } from '#core/wire/protocol/close-codes.js'
+import { codecs, readErrorBody, writeErrorBody } from '#core/wire/protocol/codecs.generated.js'
+import { exampleMessages } from '#core/wire/protocol/example-messages.js'
+import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
+import { errorsOf, type FieldRow, messageRows, structRows } from '#core/wire/protocol/message-table.js'
+import { decompressWith } from '#src/client/compression.js'
+import { nodePlatform } from '#src/client/platform/node-platform.js'
+import { closeCodes } from '#src/broker/gateway/front-door.js'
 import { readText } from '../../tidy/source-tree.js'
 
 type Fields = Readonly<Record<string, unknown>>
@@ -103,7 +103,7 @@ describe('the protocol files', () => {
   })
 
   it('have the first frame of "Writing a client", byte for byte', () => {
-    const [, block] = /```text\n(.*?)```/s.exec(readText('docs/writing-a-client.md'))!
+    const [, block] = /```text\n(.*?)```/s.exec(readText('docs/reference/writing-a-client.md'))!
     const hex = block!.split('\n').map((line) => line.split('   ')[0]!.replaceAll(' ', ''))
     expect(hex.join('')).to.equal(frames.find(({ name }) => name === 'two messages in one frame')!.hex)
   })
@@ -161,7 +161,7 @@ describe('the protocol files', () => {
 
   it('have the close codes that the broker uses, each with the errors of a Failure', () => {
     expect(closeCodeRows.map(({ code }) => code)).to.have.members(Object.values(closeCodes))
-    const page = readText('docs/protocol.md')
+    const page = readText('docs/reference/protocol.md')
     for (const { code, about, errors, reconnect } of closeCodeRows) {
       const names = errors.map((name) => `\`${name}\``).join(', ')
       expect(page).to.include(`| ${code} | ${about} | ${names} | ${reconnect ? 'yes' : 'no'} |\n`)

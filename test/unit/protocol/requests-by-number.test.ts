@@ -3,7 +3,7 @@
  * Runs on: the test process, whose garbage it collects.
  */
 import { expect } from 'chai'
-import { RequestsByNumber } from '../../../native-free-core/protocol/requests-by-number.js'
+import { RequestsByNumber } from '#core/wire/protocol/requests-by-number.js'
 import { keptBytes } from '../../support/young-objects.js'
 
 function nthKey(map: ReadonlyMap<number, object>, index: number): number {

@@ -2,11 +2,11 @@
  * Identities and a freshly founded cluster, for the tests of this folder.
  * Runs on: the test process.
  */
-import { copyIdOf } from '../../../native-free-core/cluster/cluster-image.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { confStateOf, type RaftSnapshot } from '../../../native-free-core/metadata/raft/raft-types.js'
-import type { Identity } from '../../../native-free-core/quorum/admission.js'
-import { foundingSnapshot } from '../../../native-free-core/quorum/first-snapshot.js'
+import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { confStateOf, type RaftSnapshot } from '#core/cluster/metadata/raft/raft-types.js'
+import type { Identity } from '#core/cluster/quorum/admission.js'
+import { foundingSnapshot } from '#core/cluster/quorum/first-snapshot.js'
 
 export const clusterId = 'c'.repeat(32)
 export const noSnapshot = {

@@ -3,12 +3,12 @@
  * Runs on: the test process, with a disk in memory.
  */
 import { expect } from 'chai'
-import { copyIdOf } from '../../../native-free-core/cluster/cluster-image.js'
-import { encodeCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import { writeEnvelope } from '../../../native-free-core/metadata/metadata-envelope.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { ClusterFolder } from '../../../workers/metadata/cluster-folder.js'
-import { openDataFolder } from '../../../workers/shared/data-folder.js'
+import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
+import { encodeCommand } from '#core/cluster/metadata/metadata-command.js'
+import { writeEnvelope } from '#core/cluster/metadata/metadata-envelope.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { ClusterFolder } from '#workers/metadata/cluster-folder.js'
+import { openDataFolder } from '#workers/shared/data-folder.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'
 import { clusterId, empty, founded, newTopic } from './brokers.js'

@@ -5,12 +5,12 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { expect } from 'chai'
-import { freePort } from '../../../src/bench/free-port.js'
-import { readOptions } from '../../../src/broker/config-layers.js'
-import { silentLog } from '../../../src/broker/log-sink.js'
-import { ProducerIds } from '../../../src/broker/producer-ids.js'
-import { checkClusterConfig, shardCountFor } from '../../../src/cluster/cluster-config.js'
-import { WaitingRoom } from '../../../src/cluster/waiting-room.js'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { readOptions } from '#src/broker/config/config-layers.js'
+import { silentLog } from '#src/broker/process/log-sink.js'
+import { ProducerIds } from '#src/broker/producer-ids.js'
+import { checkClusterConfig, shardCountFor } from '#src/broker/cluster/cluster-config.js'
+import { WaitingRoom } from '#src/broker/cluster/waiting-room.js'
 
 const { config } = readOptions({ clusterPeers: ['a:1', '[::1]:2'], clusterSecret: 's'.repeat(16) })
 

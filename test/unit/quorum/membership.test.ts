@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { copyIdOf } from '../../../native-free-core/cluster/cluster-image.js'
-import { encodeCommand, type MetadataCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { MetadataState } from '../../../native-free-core/metadata/metadata-state.js'
-import { type Identity, isBan, readIdentity, refusalOf } from '../../../native-free-core/quorum/admission.js'
-import { survivorSnapshot } from '../../../native-free-core/quorum/first-snapshot.js'
-import { foundingStep } from '../../../native-free-core/quorum/founding.js'
+import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
+import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
+import { type Identity, isBan, readIdentity, refusalOf } from '#core/cluster/quorum/admission.js'
+import { survivorSnapshot } from '#core/cluster/quorum/first-snapshot.js'
+import { foundingStep } from '#core/cluster/quorum/founding.js'
 import { empty, founded, member, newTopic } from './brokers.js'
 
 describe('founding a cluster', () => {

@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { brokerOfCopy, copyIdOf } from '../../../native-free-core/cluster/cluster-image.js'
-import type { MetadataCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import { MetadataNode, type RestoredRaft } from '../../../native-free-core/metadata/metadata-node.js'
-import { survivorSnapshot } from '../../../native-free-core/quorum/first-snapshot.js'
-import { Quorum } from '../../../native-free-core/quorum/quorum.js'
+import { brokerOfCopy, copyIdOf } from '#core/cluster/placement/cluster-image.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { MetadataNode, type RestoredRaft } from '#core/cluster/metadata/metadata-node.js'
+import { survivorSnapshot } from '#core/cluster/quorum/first-snapshot.js'
+import { Quorum } from '#core/cluster/quorum/quorum.js'
 import { newRaftInstance } from '../../support/raft-module.js'
 import { empty, founded, newTopic, noSnapshot } from './brokers.js'
 

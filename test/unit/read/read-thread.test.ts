@@ -3,8 +3,8 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import {
   ColdReadReply,
   ColdReadRequest,
@@ -12,11 +12,11 @@ import {
   partitionIdAt,
   RequestType,
   segmentGone,
-} from '../../../native-free-core/mailbox/shard-frames.js'
-import { batchLastOffset, batchSizeBytes } from '../../../native-free-core/log/record-batch.js'
-import { createDoorbell } from '../../../native-free-core/ring/doorbell.js'
-import { createRing, RingConsumer, RingProducer } from '../../../native-free-core/ring/ring.js'
-import { ReadThread } from '../../../workers/read/read-thread.js'
+} from '#core/threads/mailbox/shard-frames.js'
+import { batchLastOffset, batchSizeBytes } from '#core/storage/log/record-batch.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
+import { ReadThread } from '#workers/read/read-thread.js'
 import { appendSingles, logFolder, newLog } from '../../support/log-fixture.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

@@ -3,9 +3,9 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { forEachBatch } from '../../../native-free-core/log/record-batch.js'
-import { SegmentReader } from '../../../workers/read/segment-reader.js'
-import type { SegmentRange } from '../../../workers/shared/segmented-log/segmented-log.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
+import { SegmentReader } from '#workers/read/segment-reader.js'
+import type { SegmentRange } from '#workers/shared/segmented-log/segmented-log.js'
 import { appendSingles, newLog, smallConfig } from '../../support/log-fixture.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

@@ -3,8 +3,8 @@
  * Runs on: the test process, everything inline.
  */
 import { expect } from 'chai'
-import { memberOf } from '../../../native-free-core/cluster/holding.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
+import { memberOf } from '#core/cluster/placement/holding.js'
+import { errorTable } from '#core/base/errors/error-table.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import { batchOf, forEver, holds } from './three.js'
 

@@ -3,7 +3,7 @@
  * Runs on: the test process, everything inline.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
+import { errorTable } from '#core/base/errors/error-table.js'
 import type { Coordinated } from '../../simulation/inline-shard.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import type { KeyValueRequest } from '../../support/key-value-machine.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process, everything inline.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
+import { errorTable } from '#core/base/errors/error-table.js'
 import type { Answer } from '../../simulation/inline-shard.js'
 import { batchOf, forEver, holds } from './three.js'
 

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BodyWriter, isBodyOf, referenceTo } from '../../../native-free-core/replica-set/entry-body.js'
-import { decodePeerMessage, encodePeerMessage } from '../../../native-free-core/replica-set/peer-codec.js'
-import type { PeerContent } from '../../../native-free-core/replica-set/peer-message.js'
+import { BodyWriter, isBodyOf, referenceTo } from '#core/cluster/replica-set/entry-body.js'
+import { decodePeerMessage, encodePeerMessage } from '#core/cluster/replica-set/peer-codec.js'
+import type { PeerContent } from '#core/cluster/replica-set/peer-message.js'
 
 const bytes = Uint8Array.of(1, 2, 3)
 const bounds = [{ partitionId: 2 ** 31, logStartOffset: 4, highWatermark: 2 ** 40 }]

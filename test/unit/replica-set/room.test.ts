@@ -3,7 +3,7 @@
  * Runs on: the test process, everything inline.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
+import { errorTable } from '#core/base/errors/error-table.js'
 import { batchOf, holds, journalBytes } from './three.js'
 
 describe('a copy without room', () => {

@@ -3,16 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { encodeMembership, unchanged } from '../../../native-free-core/replica-set/membership.js'
-import { SetLog } from '../../../native-free-core/replica-set/set-log.js'
-import {
-  decodeSetPoints,
-  encodeSetPoints,
-  firstPoint,
-  type SetPoint,
-} from '../../../native-free-core/replica-set/set-point.js'
-import { readSetRecord, type SetEntry } from '../../../native-free-core/replica-set/set-record.js'
-import { SetReplay } from '../../../native-free-core/replica-set/set-replay.js'
+import { encodeMembership, unchanged } from '#core/cluster/replica-set/membership.js'
+import { SetLog } from '#core/cluster/replica-set/set-log.js'
+import { decodeSetPoints, encodeSetPoints, firstPoint, type SetPoint } from '#core/cluster/replica-set/set-point.js'
+import { readSetRecord, type SetEntry } from '#core/cluster/replica-set/set-record.js'
+import { SetReplay } from '#core/cluster/replica-set/set-replay.js'
 import { withRareMistake } from '../../simulation/sets/set-canaries.js'
 import { type Random, seedOfRun, withSeed } from '../../support/random.js'
 

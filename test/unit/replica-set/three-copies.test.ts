@@ -3,9 +3,9 @@
  * Runs on: the test process, everything inline. The judge of the simulation checks every step.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { InlineBroker } from '../../simulation/inline-shard.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import { runSetHistory } from '../../simulation/sets/set-history.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process. The judge of the simulation checks every step.
  */
 import { expect } from 'chai'
-import type { PartitionMove, SetImage } from '../../../native-free-core/cluster/cluster-image.js'
+import type { PartitionMove, SetImage } from '#core/cluster/placement/cluster-image.js'
 import type { Answer, FetchAnswer } from '../../simulation/inline-shard.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import { type RareMistake, withRareMistake } from '../../simulation/sets/set-canaries.js'

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import { type Completion, Completions } from '../../../native-free-core/replica/completions.js'
-import { type BatchSummary, Replica } from '../../../native-free-core/replica/replica.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { type Completion, Completions } from '#core/storage/replica/completions.js'
+import { type BatchSummary, Replica } from '#core/storage/replica/replica.js'
 
 function empty(): Replica {
   return new Replica({ logStartOffset: 0, endOffset: 0, leaderEpoch: 0, producers: new ProducerState() })

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { createRing, RingConsumer, RingProducer } from '../../../native-free-core/ring/ring.js'
-import { Journal } from '../../../workers/shared/journal.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
+import { Journal } from '#workers/shared/journal.js'
 import { seedOfRun, withSeed } from '../../support/random.js'
 
 describe('a ring with room for large frames', () => {

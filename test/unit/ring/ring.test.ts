@@ -4,8 +4,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { createDoorbell, Doorbell } from '../../../native-free-core/ring/doorbell.js'
-import { createRing, largestBodyBytes, RingConsumer, RingProducer } from '../../../native-free-core/ring/ring.js'
+import { createDoorbell, Doorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import {
   isRingCapacity,
   ringFrameBytes,
@@ -16,7 +16,7 @@ import {
   ringTailIndex,
   ringUnitBytes,
   ringUnitShift,
-} from '../../../native-free-core/ring/ring-layout.js'
+} from '#core/threads/ring/ring-layout.js'
 import { type Random, seedOfRun, withSeed } from '../../support/random.js'
 
 const capacityBytes = 4096

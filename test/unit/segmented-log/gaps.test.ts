@@ -3,9 +3,9 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { forEachBatch, RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import type { DurablePoint } from '../../../workers/shared/segmented-log/durable-point.js'
-import { SegmentedLog } from '../../../workers/shared/segmented-log/segmented-log.js'
+import { forEachBatch, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import type { DurablePoint } from '#workers/shared/segmented-log/durable-point.js'
+import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { compacted } from '../../support/compaction.js'
 import {
   appendSingles,

@@ -3,8 +3,8 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { OpenFiles } from '../../../workers/shared/segmented-log/open-files.js'
-import { SegmentedLog } from '../../../workers/shared/segmented-log/segmented-log.js'
+import { OpenFiles } from '#workers/shared/segmented-log/open-files.js'
+import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import type { MemoryDisk } from '../../support/memory-disk.js'
 import { appendSingles, memoryDisk, smallConfig, topicId } from '../../support/log-fixture.js'
 

@@ -3,12 +3,12 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import { forEachBatch, RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { segmentFileName } from '../../../native-free-core/log/index-format.js'
-import type { Disk } from '../../../workers/shared/disk.js'
-import type { DurablePoint } from '../../../workers/shared/segmented-log/durable-point.js'
-import { SegmentedLog } from '../../../workers/shared/segmented-log/segmented-log.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { forEachBatch, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { segmentFileName } from '#core/storage/log/index-format.js'
+import type { Disk } from '#workers/shared/disk.js'
+import type { DurablePoint } from '#workers/shared/segmented-log/durable-point.js'
+import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { baseTimestamp, faultyPlainBatches } from '../../support/faulty-batches.js'
 import {
   appendSingles,

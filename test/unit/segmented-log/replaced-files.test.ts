@@ -3,8 +3,8 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { ReplacedFiles } from '../../../workers/shared/segmented-log/replaced-files.js'
-import { SyncList } from '../../../workers/shared/segmented-log/sync-list.js'
+import { ReplacedFiles } from '#workers/shared/segmented-log/replaced-files.js'
+import { SyncList } from '#workers/shared/segmented-log/sync-list.js'
 import { contents, logFolder, memoryDisk } from '../../support/log-fixture.js'
 
 describe('files that are replaced', () => {

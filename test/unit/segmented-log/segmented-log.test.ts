@@ -3,9 +3,9 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { forEachBatch, RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { dumpPath } from '../../../workers/shared/segmented-log/dump.js'
-import { SegmentedLog } from '../../../workers/shared/segmented-log/segmented-log.js'
+import { forEachBatch, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { dumpPath } from '#workers/shared/segmented-log/dump.js'
+import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import {
   appendSingles,
   contents,

@@ -3,11 +3,11 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import type { Completion } from '../../../native-free-core/replica/completions.js'
-import type { Replica } from '../../../native-free-core/replica/replica.js'
-import { IncomingBatch } from '../../../workers/shard/incoming-batch.js'
-import { Origin, type Partition } from '../../../workers/shard/partition.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { Completion } from '#core/storage/replica/completions.js'
+import type { Replica } from '#core/storage/replica/replica.js'
+import { IncomingBatch } from '#workers/shard/incoming-batch.js'
+import { Origin, type Partition } from '#workers/shard/partition.js'
 import { makeBatch } from '../../support/log-fixture.js'
 import { OneTopic } from '../../support/one-topic.js'
 

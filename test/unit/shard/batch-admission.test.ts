@@ -3,10 +3,10 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { errorCodeIn, problemIn } from '../../../native-free-core/log/batch-refusal.js'
-import { BatchLayout, batchProblems, RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { errorCodeIn, problemIn } from '#core/storage/log/batch-refusal.js'
+import { BatchLayout, batchProblems, RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Answer, FetchAnswer } from '../../simulation/inline-shard.js'
 import { batchAround, baseTimestamp, faultyPlainBatches, recordsOf } from '../../support/faulty-batches.js'
 import { OneTopic, startMs } from '../../support/one-topic.js'

@@ -3,12 +3,12 @@
  * Runs on: the test process, shards inline on a disk in memory, with a clock of their own.
  */
 import { expect } from 'chai'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { newestSuperblock, readSuperblock, superblockBytes } from '../../../native-free-core/journal/superblock.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { MetadataImage, type DeletedTopic, type TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { isDeletedFolder } from '../../../workers/shared/deleted-folders.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { newestSuperblock, readSuperblock, superblockBytes } from '#core/storage/journal/superblock.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { MetadataImage, type DeletedTopic, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { isDeletedFolder } from '#workers/shared/deleted-folders.js'
 import { InlineBroker } from '../../simulation/inline-shard.js'
 import { ownerOfFolder } from '../../support/folder-owner.js'
 import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'

@@ -3,12 +3,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { brokerOfCopy } from '../../../native-free-core/cluster/cluster-image.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { readChanges } from '../../../native-free-core/replica-set/entry-body.js'
-import { PullAnswers } from '../../../workers/shard/sets/missing-changes.js'
-import type { SetContext } from '../../../workers/shard/sets/set-context.js'
-import { TombstoneLimits } from '../../../workers/shard/sets/tombstone-limits.js'
+import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { readChanges } from '#core/cluster/replica-set/entry-body.js'
+import { PullAnswers } from '#workers/shard/sets/missing-changes.js'
+import type { SetContext } from '#workers/shard/sets/set-context.js'
+import { TombstoneLimits } from '#workers/shard/sets/tombstone-limits.js'
 import { CompactingTopic } from '../../support/compacting-topic.js'
 import { recordsIn } from '../../support/keyed-history.js'
 

@@ -3,8 +3,8 @@
  * Runs on: the test process, a shard inline on a disk in memory, with a small machine.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
 import { answerEarly, coordinatorMistakes, playCoordinator } from '../../simulation/coordinator-history.js'
 import type { Coordinated } from '../../simulation/inline-shard.js'
 import { CoordinatorFixture } from '../../support/coordinator-fixture.js'

@@ -3,9 +3,9 @@
  * Runs on: the test process, on a disk that is a number.
  */
 import { expect } from 'chai'
-import { AppendCounter, createAppendCounter } from '../../../native-free-core/mailbox/append-counter.js'
-import { DiskReserve } from '../../../workers/shard/disk-reserve.js'
-import type { Disk } from '../../../workers/shared/disk.js'
+import { AppendCounter, createAppendCounter } from '#core/threads/mailbox/append-counter.js'
+import { DiskReserve } from '#workers/shard/disk-reserve.js'
+import type { Disk } from '#workers/shared/disk.js'
 import { Random } from '../../support/random.js'
 
 const MiB = 2 ** 20

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ExtentIndex } from '../../../workers/shard/extent-index.js'
+import { ExtentIndex } from '#workers/shard/extent-index.js'
 
 describe('ExtentIndex', () => {
   it('keeps every extent when it grows in the middle of its circle', () => {

@@ -4,8 +4,8 @@
  * Runs on: the test process, shards inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Fault, Operation } from '../../support/memory-disk.js'
 import { OneTopic } from '../../support/one-topic.js'
 

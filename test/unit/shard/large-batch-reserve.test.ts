@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { WriteGate } from '../../../workers/shard/write-gate.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { WriteGate } from '#workers/shard/write-gate.js'
 
 describe('a large batch', () => {
   it('needs more free space than an ordinary one', () => {

@@ -3,8 +3,8 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { InlineBroker } from '../../simulation/inline-shard.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

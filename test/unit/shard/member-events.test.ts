@@ -3,12 +3,12 @@
  * Runs on: the test process, over rings of its own.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { EventsReply } from '../../../native-free-core/mailbox/shard-frames.js'
-import { createDoorbell } from '../../../native-free-core/ring/doorbell.js'
-import { createRing, RingConsumer } from '../../../native-free-core/ring/ring.js'
-import { MemberEvents } from '../../../workers/shard/member-events.js'
-import { ownerOf, ReplyPort } from '../../../workers/shard/reply-port.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { EventsReply } from '#core/threads/mailbox/shard-frames.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, RingConsumer } from '#core/threads/ring/ring.js'
+import { MemberEvents } from '#workers/shard/member-events.js'
+import { ownerOf, ReplyPort } from '#workers/shard/reply-port.js'
 
 function portWithReplies(): { port: ReplyPort; replies: RingConsumer } {
   const rings = { requests: createRing(64 * 1024), replies: createRing(64 * 1024), doorbell: createDoorbell() }

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { largestTime } from '../../../native-free-core/log/time-in-batch.js'
-import { offsetForTime } from '../../../workers/shard/offset-for-time.js'
+import { largestTime } from '#core/storage/log/time-in-batch.js'
+import { offsetForTime } from '#workers/shard/offset-for-time.js'
 import { OneTopic } from '../../support/one-topic.js'
 
 describe('a search by time', () => {

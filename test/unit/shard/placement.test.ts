@@ -3,10 +3,10 @@
  * Runs on: the test process, shards inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { topicConfigOf } from '../../../native-free-core/config/topic-config.js'
-import { MetadataImage, type TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { PartitionFolders } from '../../../workers/shared/partition-folders.js'
+import { topicConfigOf } from '#core/base/config/topic-config.js'
+import { MetadataImage, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { PartitionFolders } from '#workers/shared/partition-folders.js'
 import { InlineBroker } from '../../simulation/inline-shard.js'
 import { MemoryDisk, type MemoryDiskOptions } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

@@ -3,14 +3,14 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { topicConfigOf } from '../../../native-free-core/config/topic-config.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import { Partition, type PartitionHost } from '../../../workers/shard/partition.js'
-import { ProducerLimits } from '../../../workers/shard/producer-limits.js'
-import type { Journal } from '../../../workers/shared/journal.js'
-import type { SegmentedLog } from '../../../workers/shared/segmented-log/segmented-log.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { topicConfigOf } from '#core/base/config/topic-config.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { Partition, type PartitionHost } from '#workers/shard/partition.js'
+import { ProducerLimits } from '#workers/shard/producer-limits.js'
+import type { Journal } from '#workers/shared/journal.js'
+import type { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { makeBatch } from '../../support/log-fixture.js'
 import { OneTopic } from '../../support/one-topic.js'
 

@@ -3,10 +3,10 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { firstPoint } from '../../../native-free-core/replica-set/set-point.js'
-import { decodeRecoveryPoints, encodeRecoveryPoints } from '../../../workers/shared/recovery-point.js'
-import { readWhole, writeWhole } from '../../../workers/shared/segmented-log/replaced-files.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { firstPoint } from '#core/cluster/replica-set/set-point.js'
+import { decodeRecoveryPoints, encodeRecoveryPoints } from '#workers/shared/recovery-point.js'
+import { readWhole, writeWhole } from '#workers/shared/segmented-log/replaced-files.js'
 import { OneTopic } from '../../support/one-topic.js'
 
 const path = '/data/journals/shard-0.recovery-point'

@@ -3,9 +3,9 @@
  * Runs on: the test process, shards inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { decodeRecoveryPoints } from '../../../workers/shared/recovery-point.js'
-import { readWhole } from '../../../workers/shared/segmented-log/replaced-files.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { decodeRecoveryPoints } from '#workers/shared/recovery-point.js'
+import { readWhole } from '#workers/shared/segmented-log/replaced-files.js'
 import { OneTopic } from '../../support/one-topic.js'
 
 describe('recovery points', () => {

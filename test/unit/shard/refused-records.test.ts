@@ -4,10 +4,10 @@
  * Runs on: the test process, shards inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { type Answer, type FetchAnswer, InlineBroker } from '../../simulation/inline-shard.js'
 import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

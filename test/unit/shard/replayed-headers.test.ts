@@ -3,7 +3,7 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { InlineBroker } from '../../simulation/inline-shard.js'
 import { makeBatch } from '../../support/log-fixture.js'
 import { MemoryDisk } from '../../support/memory-disk.js'

@@ -3,11 +3,11 @@
  * Runs on: the test process, a shard's thread without a thread, on a disk in memory.
  */
 import { expect } from 'chai'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { createAppendCounter } from '../../../native-free-core/mailbox/append-counter.js'
-import type { FromShard, ToShard } from '../../../native-free-core/mailbox/control.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { ShardThread } from '../../../workers/shard/shard-thread.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { createAppendCounter } from '#core/threads/mailbox/append-counter.js'
+import type { FromShard, ToShard } from '#core/threads/mailbox/control.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { ShardThread } from '#workers/shard/shard-thread.js'
 import { settingsOf } from '../../simulation/inline-shard.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

@@ -4,8 +4,8 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import type { Partition } from '../../../workers/shard/partition.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import type { Partition } from '#workers/shard/partition.js'
 import { fileBytes, makeBatch } from '../../support/log-fixture.js'
 import { OneTopic } from '../../support/one-topic.js'
 

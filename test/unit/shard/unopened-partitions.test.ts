@@ -3,11 +3,11 @@
  * Runs on: the test process, shards inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { MetadataImage, type TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { EarlySettling } from '../../../workers/shard/early-settling.js'
-import { ExtentIndex } from '../../../workers/shard/extent-index.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { MetadataImage, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { EarlySettling } from '#workers/shard/early-settling.js'
+import { ExtentIndex } from '#workers/shard/extent-index.js'
 import { type Answer, InlineBroker } from '../../simulation/inline-shard.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'

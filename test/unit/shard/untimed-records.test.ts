@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { CompactingTopic, minuteMs } from '../../support/compacting-topic.js'
 
 const minutes = (count: number): string => String(count * minuteMs)

@@ -3,13 +3,13 @@
  * Runs on: the test process. Touches: nothing.
  */
 import { expect } from 'chai'
-import { errorNameOf } from '../../../native-free-core/errors/error-table.js'
-import { errorCodeAt, ProduceIfRequest, RequestType } from '../../../native-free-core/mailbox/shard-frames.js'
-import { createDoorbell } from '../../../native-free-core/ring/doorbell.js'
-import { createRing, RingConsumer, RingProducer } from '../../../native-free-core/ring/ring.js'
-import { ReplyPort } from '../../../workers/shard/reply-port.js'
-import type { Shard } from '../../../workers/shard/shard.js'
-import { WriteConditions } from '../../../workers/shard/write-conditions.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import { errorCodeAt, ProduceIfRequest, RequestType } from '#core/threads/mailbox/shard-frames.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
+import { ReplyPort } from '#workers/shard/reply-port.js'
+import type { Shard } from '#workers/shard/shard.js'
+import { WriteConditions } from '#workers/shard/write-conditions.js'
 import { batchOf } from '../../support/key-index-fixture.js'
 import { OneTopic } from '../../support/one-topic.js'
 

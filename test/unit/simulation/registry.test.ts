@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { BelievedClock } from '../../simulation/believed-clock.js'
 import type { SentBatch } from '../../simulation/partition-model.js'
 import { SimPartition } from '../../simulation/registry.js'

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { streamLimits } from '../../../native-free-core/config/stream-limits.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { MachineFixture } from './machine-fixture.js'
 
 describe('the steps of a fork', () => {

@@ -2,18 +2,18 @@
  * A stream machine on a log in memory, behind the real loader and fork steps. The test owns the clock.
  * Runs on: the test process.
  */
-import { encodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import { ForkSteps } from '../../../native-free-core/streams/fork-steps.js'
-import { lookUpStream } from '../../../native-free-core/streams/look-up-stream.js'
-import { pack, unpack } from '../../../native-free-core/streams/packing.js'
-import { PartitionSweep } from '../../../native-free-core/streams/partition-sweep.js'
-import { StreamCache } from '../../../native-free-core/streams/stream-cache.js'
-import type * as commands from '../../../native-free-core/streams/stream-commands.js'
-import { StreamLoader } from '../../../native-free-core/streams/stream-loader.js'
-import { StreamMachine } from '../../../native-free-core/streams/stream-machine.js'
-import { replyLayout, requestLayout } from '../../../native-free-core/streams/stream-messages.js'
-import type { StreamState } from '../../../native-free-core/streams/stream-state.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { ForkSteps } from '#core/frontend/streams/fork-steps.js'
+import { lookUpStream } from '#core/frontend/streams/look-up-stream.js'
+import { pack, unpack } from '#core/coordinators/streams/packing.js'
+import { PartitionSweep } from '#core/frontend/streams/partition-sweep.js'
+import { StreamCache } from '#core/coordinators/streams/stream-cache.js'
+import type * as commands from '#core/coordinators/streams/stream-commands.js'
+import { StreamLoader } from '#core/frontend/streams/stream-loader.js'
+import { StreamMachine } from '#core/coordinators/streams/stream-machine.js'
+import { replyLayout, requestLayout } from '#core/coordinators/streams/stream-messages.js'
+import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import { AgreedLogs } from '../../simulation/streams/agreed-logs.js'
 
 export const plain = { contentType: 'text/plain', messages: [], closes: false }

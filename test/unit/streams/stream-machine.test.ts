@@ -3,12 +3,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { encodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { lookUpStream } from '../../../native-free-core/streams/look-up-stream.js'
-import { pack } from '../../../native-free-core/streams/packing.js'
-import { requestLayout } from '../../../native-free-core/streams/stream-messages.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { lookUpStream } from '#core/frontend/streams/look-up-stream.js'
+import { pack } from '#core/coordinators/streams/packing.js'
+import { requestLayout } from '#core/coordinators/streams/stream-messages.js'
 import { MachineFixture, plain } from './machine-fixture.js'
 
 const head = { kind: 'head', touches: false } as const

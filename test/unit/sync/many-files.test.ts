@@ -5,9 +5,9 @@
 import { expect } from 'chai'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { createDisk } from '../../../workers/shared/disk.js'
-import { reportsErrors } from '../../../workers/shared/whole-file-system.js'
-import { ManyFiles } from '../../../workers/sync/many-files.js'
+import { createDisk } from '#workers/shared/disk.js'
+import { reportsErrors } from '#workers/shared/whole-file-system.js'
+import { ManyFiles } from '#workers/sync/many-files.js'
 import { MemoryDisk, type MemoryDiskOptions } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'
 

@@ -3,12 +3,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { syncRingBytes } from '../../../native-free-core/mailbox/sync-frames.js'
-import { createDoorbell } from '../../../native-free-core/ring/doorbell.js'
-import { createRing, RingConsumer } from '../../../native-free-core/ring/ring.js'
-import { SyncPort } from '../../../workers/shard/sync-port.js'
-import { SyncLoop } from '../../../workers/sync/sync-loop.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { syncRingBytes } from '#core/threads/mailbox/sync-frames.js'
+import { createDoorbell } from '#core/threads/ring/doorbell.js'
+import { createRing, RingConsumer } from '#core/threads/ring/ring.js'
+import { SyncPort } from '#workers/shard/sync-port.js'
+import { SyncLoop } from '#workers/sync/sync-loop.js'
 import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'
 

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { settingsText, TextReader, utf8Of } from '../../../native-free-core/text/text-reader.js'
+import { settingsText, TextReader, utf8Of } from '#core/base/text/text-reader.js'
 import { chunksOf, savedForms, utf16, utf32 } from '../../support/saved-text.js'
 
 const text = 'name: Zoë\n上海: 😀\n'

@@ -5,17 +5,17 @@
 import { rejects } from 'node:assert/strict'
 import { createHash, createPrivateKey, sign } from 'node:crypto'
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { Admissions } from '../../../native-free-core/frontend/admissions.js'
-import { Authenticator } from '../../../native-free-core/frontend/authenticator.js'
-import { authorizeByRole } from '../../../native-free-core/frontend/authorize.js'
-import { WriteBudget } from '../../../native-free-core/frontend/streams/write-budget.js'
-import { type TokenEntry, TokenTable } from '../../../native-free-core/frontend/token-table.js'
-import { messageRows } from '../../../native-free-core/protocol/message-table.js'
-import { streamRights } from '../../../native-free-core/tickets/ticket-claims.js'
-import { signTicket, ticketKeyOf, type TicketOptions } from '../../../src/client/sign-ticket.js'
-import { ticketCrypto } from '../../../src/gateway/ticket-crypto.js'
-import { createToken, tokenHashing } from '../../../src/gateway/token-hashing.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { Admissions } from '#core/frontend/connections/admissions.js'
+import { Authenticator } from '#core/frontend/auth/authenticator.js'
+import { authorizeByRole } from '#core/frontend/auth/authorize.js'
+import { WriteBudget } from '#core/frontend/streams/write-budget.js'
+import { type TokenEntry, TokenTable } from '#core/frontend/auth/token-table.js'
+import { messageRows } from '#core/wire/protocol/message-table.js'
+import { streamRights } from '#core/wire/protocol/ticket-claims.js'
+import { signTicket, ticketKeyOf, type TicketOptions } from '#src/client/sign-ticket.js'
+import { ticketCrypto } from '#src/broker/gateway/ticket-crypto.js'
+import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { GatewayFixture } from '../../support/gateway-fixture.js'
 
 const { token, tokenHash } = createToken()
@@ -25,7 +25,7 @@ const tableWith = (changes: Partial<TokenEntry> = {}) => new TokenTable([{ ...ap
 const ticketFor = (options: Partial<TicketOptions> = {}) => signTicket({ token, prefix: 'users/1/', ...options })
 const encoded = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url')
 
-/** As docs/tickets.md describes it for other languages. */
+/** As docs/using/tickets.md describes it for other languages. */
 function signByHand(changes: object, head: object = {}, secret = `streambus ticket key ${token}`): string {
   const d = createHash('sha256').update(secret).digest('base64url')
   const key = createPrivateKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', d, x: ticketKey } })

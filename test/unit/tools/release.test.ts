@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { parse } from 'yaml'
-import { releaseVersion } from '../../../native-free-core/version.js'
+import { releaseVersion } from '#core/version.js'
 import { readText, root } from '../../tidy/source-tree.js'
 
 interface VersionsTool {

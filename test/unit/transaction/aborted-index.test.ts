@@ -3,7 +3,7 @@
  * Runs on: the test process, a disk in memory.
  */
 import { expect } from 'chai'
-import { AbortedIndex } from '../../../workers/shared/segmented-log/aborted-index.js'
+import { AbortedIndex } from '#workers/shared/segmented-log/aborted-index.js'
 import { MemoryDisk } from '../../support/memory-disk.js'
 import { Random } from '../../support/random.js'
 

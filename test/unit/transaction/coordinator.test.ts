@@ -3,22 +3,22 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type BrokerConfig, brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import type { MachineReply } from '../../../native-free-core/coordinator/machine.js'
-import { decode, encode } from '../../../native-free-core/coordinator/shapes.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { RecordBatchBuilder } from '../../../native-free-core/log/record-batch-builder.js'
-import { forEachBatch } from '../../../native-free-core/log/record-batch.js'
+import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-config.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { MachineReply } from '#core/coordinators/common/machine.js'
+import { decode, encode } from '#core/coordinators/common/shapes.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { forEachBatch } from '#core/storage/log/record-batch.js'
 import {
   type Answered,
   type Asked,
   type MessageName,
   transactionMessages,
-} from '../../../native-free-core/transaction/messages.js'
-import { TransactionBudget } from '../../../native-free-core/transaction/transaction-budget.js'
-import { TransactionCoordinator } from '../../../native-free-core/transaction/transaction-coordinator.js'
-import { lastEpoch, nobody, type ProducerEpoch } from '../../../native-free-core/transaction/transaction.js'
+} from '#core/coordinators/transaction/messages.js'
+import { TransactionBudget } from '#core/coordinators/transaction/transaction-budget.js'
+import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'
+import { lastEpoch, nobody, type ProducerEpoch } from '#core/coordinators/transaction/transaction.js'
 
 class Fixture {
   nowMs = 1_000_000

@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { SharedRoom } from '../../../native-free-core/coordinator/shared-room.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { PendingOffsets } from '../../../native-free-core/group/pending-offsets.js'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import { refusalOfTransaction } from '../../../workers/shard/transactions.js'
-import { RecordJournal } from '../../../native-free-core/group/record-journal.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { PendingOffsets } from '#core/coordinators/group/pending-offsets.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { refusalOfTransaction } from '#workers/shard/transactions.js'
+import { RecordJournal } from '#core/coordinators/group/record-journal.js'
 
 describe('transactions in one place', () => {
   it('are limited while an open one keeps aborted ones ahead of readers', () => {

@@ -3,9 +3,9 @@
  * Runs on: the test process, on a disk in memory.
  */
 import { expect } from 'chai'
-import { topicConfigOf } from '../../../native-free-core/config/topic-config.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { PartitionFolders } from '../../../workers/shared/partition-folders.js'
+import { topicConfigOf } from '#core/base/config/topic-config.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { PartitionFolders } from '#workers/shared/partition-folders.js'
 import { ownerOfFolder } from '../../support/folder-owner.js'
 import { makeBatch } from '../../support/log-fixture.js'
 import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'

@@ -1,7 +1,7 @@
 //go:build wasip1
 
 // Command raftwasm gives etcd's raft.RawNode, which does no I/O, to a JavaScript host. It is built by ../build.sh as a
-// WASI reactor; native-free-core/metadata/raft/raft-instance.ts is the other side and must change with it.
+// WASI reactor; native-free-core/cluster/metadata/raft/raft-instance.ts is the other side and must change with it.
 //
 // Integers are little-endian. One input and one output buffer belong to Go; their addresses stand in a control block
 // that never moves:

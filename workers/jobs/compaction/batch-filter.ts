@@ -3,8 +3,8 @@
  * producer's sequence.
  * Runs on: job workers. Touches: the bytes it is given.
  */
-import { writeInt64 } from '../../../native-free-core/bytes/int64.js'
-import { assert } from '../../../native-free-core/errors/assert.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
+import { assert } from '#core/base/errors/assert.js'
 import {
   BatchAttribute,
   batchHeaderBytes,
@@ -13,7 +13,7 @@ import {
   correctMaxTimestamp,
   RecordBatchView,
   RecordReader,
-} from '../../../native-free-core/log/record-batch.js'
+} from '#core/storage/log/record-batch.js'
 import { bufferOf, type EntryCursor } from '../../shared/key-runs/entry.js'
 import { unpack } from '../../shared/unpack.js'
 import { pack, type Packed } from './pack.js'

@@ -8,14 +8,14 @@
  * Aborted batches go, and committed ones become ordinary batches. After that a marker matters only to a copy that still
  * has its transaction as it was written, so it expires as a tombstone does.
  */
-import { assert } from '../../../native-free-core/errors/assert.js'
-import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type {
   CompactionPlan,
   CompactionResult,
   SourceSegment,
   StagedSegment,
-} from '../../../native-free-core/mailbox/compaction-messages.js'
+} from '#core/threads/mailbox/compaction-messages.js'
 import type { Disk } from '../../shared/disk.js'
 import { BatchFilter, emptied } from './batch-filter.js'
 import { findDeadRecords } from './dead-records.js'

@@ -9,9 +9,9 @@
  * | both      | it is the last of its key, a tombstone, and below the plan's limit for those     |
  * | both      | its transaction is aborted, or it is a marker below the limit for tombstones     |
  */
-import { type RecordBatchView, RecordReader } from '../../../native-free-core/log/record-batch.js'
-import type { SourceSegment } from '../../../native-free-core/mailbox/compaction-messages.js'
-import { keptFromOffset } from '../../../native-free-core/streams/stream-record.js'
+import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import type { SourceSegment } from '#core/threads/mailbox/compaction-messages.js'
+import { keptFromOffset } from '#core/coordinators/streams/stream-record.js'
 import {
   bufferOf,
   countBelow,

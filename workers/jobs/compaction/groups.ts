@@ -2,7 +2,7 @@
  * Decides which segments are rewritten, and which neighbours become one.
  * Runs on: job workers. Touches: nothing.
  */
-import type { TopicConfig } from '../../../native-free-core/config/topic-config.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
 import type { CountedSegment } from './dead-records.js'
 
 /** Each is open until its swap, and the shard removes their files within one turn. */

@@ -2,11 +2,11 @@
  * Tells which batches of a pass are aborted, reading the log's index a window at a time.
  * Runs on: job workers. Touches: the partition's .aborted files (reads).
  */
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { assert } from '../../../native-free-core/errors/assert.js'
-import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import type { CompactionPlan } from '../../../native-free-core/mailbox/compaction-messages.js'
-import { type AbortedRange, abortedWindow, isAbortedBy } from '../../../native-free-core/transaction/aborted.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { CompactionPlan } from '#core/threads/mailbox/compaction-messages.js'
+import { type AbortedRange, abortedWindow, isAbortedBy } from '#core/storage/transactions/aborted.js'
 import type { Disk } from '../../shared/disk.js'
 import { AbortedIndex } from '../../shared/segmented-log/aborted-index.js'
 

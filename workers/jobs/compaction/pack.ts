@@ -2,11 +2,12 @@
  * Compresses the records that are left of a batch.
  * Runs on: job workers. Touches: the module loader, once a package.
  */
+import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
-import { assert } from '../../../native-free-core/errors/assert.js'
-import { type CodecName, codecNames, defaultMaxDecompressedBytes } from '../../../native-free-core/log/record-batch.js'
-import { xerialFrame } from '../../../native-free-core/log/xerial.js'
+import { assert } from '#core/base/errors/assert.js'
+import { type CodecName, codecNames } from '#core/storage/log/record-batch.js'
+import { xerialFrame } from '#core/storage/log/xerial.js'
 import { unpack } from '../../shared/unpack.js'
 
 type Pack = (bytes: Buffer) => Uint8Array

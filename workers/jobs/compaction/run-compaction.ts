@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises'
 import type { MessagePort } from 'node:worker_threads'
-import type { CompactionPlan, CompactionResult } from '../../../native-free-core/mailbox/compaction-messages.js'
+import type { CompactionPlan, CompactionResult } from '#core/threads/mailbox/compaction-messages.js'
 import { loadDisk } from '../../shared/disk.js'
 import { giveWay } from '../../shared/give-way.js'
 import { installNativeCrc32c } from '../../shared/native-crc32c.js'

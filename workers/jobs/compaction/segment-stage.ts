@@ -2,9 +2,9 @@
  * Writes a segment and its indexes under temporary names.
  * Runs on: job workers. Touches: those three files.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { forEachBatch, type RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import type { StagedSegment } from '../../../native-free-core/mailbox/compaction-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { forEachBatch, type RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { StagedSegment } from '#core/threads/mailbox/compaction-messages.js'
 import { syncFile } from '../../shared/segmented-log/replaced-files.js'
 import { Segment } from '../../shared/segmented-log/segment.js'
 import { stagedSuffix } from '../../shared/segmented-log/segment-swap.js'

@@ -3,11 +3,11 @@
  * Runs on: job workers. Touches: the partition's folder.
  */
 import { randomBytes } from 'node:crypto'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { BatchScanner } from '../../../native-free-core/log/batch-scanner.js'
-import { segmentFileName } from '../../../native-free-core/log/index-format.js'
-import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import type { CompactionPlan, SealedSegment } from '../../../native-free-core/mailbox/compaction-messages.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { BatchScanner } from '#core/storage/log/batch-scanner.js'
+import { segmentFileName } from '#core/storage/log/index-format.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { CompactionPlan, SealedSegment } from '#core/threads/mailbox/compaction-messages.js'
 import type { Disk, FileHandle } from '../../shared/disk.js'
 import { RunCache } from '../../shared/key-runs/run-cache.js'
 import { damagedSegment } from '../../shared/segmented-log/batch-finder.js'

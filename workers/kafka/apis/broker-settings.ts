@@ -2,13 +2,13 @@
  * The broker's configuration under the names that Kafka's tools look for.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { defaultFactor } from '../../../native-free-core/cluster/copy-rules.js'
-import { type BrokerConfig, brokerConfigOf } from '../../../native-free-core/config/broker-config.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { type DescribedSetting, describeKafkaSettings } from '../../../native-free-core/config/kafka-topic-config.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import { addressText } from '../../../native-free-core/kafka/advertised.js'
+import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
+import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-config.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { type DescribedSetting, describeKafkaSettings } from '#core/base/config/kafka-topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import { addressText } from '#core/frontend/workers/advertised.js'
 import type { ListenerCall } from '../api.js'
 import type { KafkaThread } from '../kafka-thread.js'
 

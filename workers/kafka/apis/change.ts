@@ -2,14 +2,14 @@
  * Changes a topic for a caller: checks the right, writes the audit log, and can stop short of the change.
  * Runs on: Kafka worker. Touches: the metadata, through main.
  */
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import { checkBatchLimit } from '../../../native-free-core/frontend/batch-size.js'
-import { checkFeatureLevel } from '../../../native-free-core/metadata/feature-level.js'
-import { encodeCommand, type MetadataCommand } from '../../../native-free-core/metadata/metadata-command.js'
-import { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import { MetadataState } from '../../../native-free-core/metadata/metadata-state.js'
-import { checkTopicName } from '../../../native-free-core/metadata/topic-name.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import { checkBatchLimit } from '#core/frontend/requests/batch-size.js'
+import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
+import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
+import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ListenerCall } from '../api.js'
 import { failureOf, type KafkaOutcome, success } from '../kafka-errors.js'
 

@@ -3,12 +3,12 @@
  * Runs on: Kafka worker. Touches: the audit log, a timer.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { isLocalTopic } from '../../../native-free-core/cluster/holding.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { audited } from '../../../native-free-core/frontend/audit.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import { partitionInfoOf } from '../../../native-free-core/frontend/partition-leaders.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
+import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { audited } from '#core/frontend/auth/audit.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import { partitionInfoOf } from '#core/frontend/requests/partition-leaders.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { kafkaOnly, type KafkaOutcome, success } from '../kafka-errors.js'
 import { clusterRefusal, distinct, noSuchPartition } from './lookup.js'

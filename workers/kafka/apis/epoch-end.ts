@@ -5,9 +5,9 @@
  * A consumer reads only what a majority holds, so a new leader keeps all of it. Only `cluster recover-set` gives up
  * such records, and it raises the epoch by a leap. The first batch after that leap is where the logs may differ.
  */
-import { epochsAfterLoss } from '../../../native-free-core/cluster/apply-placement.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { epochsAfterLoss } from '#core/cluster/placement/apply-placement.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { ListenerCall } from '../api.js'
 
 interface BatchHead {

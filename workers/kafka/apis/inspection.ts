@@ -3,10 +3,10 @@
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
 import { isAbsolute, resolve } from 'node:path'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
-import type { TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { measureDisk } from '../../shared/measure-disk.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { kafkaOnly } from '../kafka-errors.js'

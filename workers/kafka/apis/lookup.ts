@@ -2,13 +2,13 @@
  * What most handlers need: topics and partitions that the caller may use, and long requests worked off in turns.
  * Runs on: Kafka worker. Touches: the audit log.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { authorizeByRole } from '../../../native-free-core/frontend/authorize.js'
-import { senderOf } from '../../../native-free-core/frontend/principal.js'
-import { zeroUuid } from '../../../native-free-core/kafka/kafka-wire.js'
-import type { TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
-import type { MessageRow } from '../../../native-free-core/protocol/message-table.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { authorizeByRole } from '#core/frontend/auth/authorize.js'
+import { senderOf } from '#core/frontend/auth/principal.js'
+import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { KafkaCall, ListenerCall } from '../api.js'
 import type { KafkaOutcome } from '../kafka-errors.js'
 

@@ -3,12 +3,12 @@
  * the migration. Choosing offsets is more than a producer may do.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { isMigrating } from '../../../native-free-core/config/topic-config.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { authorizeByRole, rowOf } from '../../../native-free-core/frontend/authorize.js'
-import { writeToMigratingTopic } from '../../../native-free-core/frontend/operation-texts.js'
-import { isCopied } from '../../../native-free-core/log/copied-batch.js'
-import type { PartitionPlace } from '../../../native-free-core/metadata/metadata-image.js'
+import { isMigrating } from '#core/base/config/topic-config.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { authorizeByRole, rowOf } from '#core/frontend/auth/authorize.js'
+import { writeToMigratingTopic } from '#core/frontend/requests/operation-texts.js'
+import { isCopied } from '#core/storage/log/copied-batch.js'
+import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type { KafkaCaller } from '../api.js'
 
 const { operation, resource } = rowOf('AlterTopicConfig')

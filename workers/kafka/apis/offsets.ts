@@ -2,12 +2,12 @@
  * ListOffsets, OffsetForLeaderEpoch and DeleteRecords.
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
-import { isCompacted, isMigrating } from '../../../native-free-core/config/topic-config.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import { offsetForTime } from '../../../native-free-core/frontend/offset-for-time.js'
-import { deleteRecordsOf } from '../../../native-free-core/frontend/operations/offsets.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
+import { isCompacted, isMigrating } from '#core/base/config/topic-config.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import { offsetForTime } from '#core/frontend/reads/offset-for-time.js'
+import { deleteRecordsOf } from '#core/frontend/operations/offsets.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { type ErrorArea, failureOf, kafkaOnly } from '../kafka-errors.js'
 import { endOfEpoch } from './epoch-end.js'

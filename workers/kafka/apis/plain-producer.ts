@@ -3,8 +3,8 @@
  * write 0 there. Our log requires -1.
  * Runs on: Kafka worker. Touches: the batch's header.
  */
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { batchCrcMatches, batchHeaderBytes, BatchLayout } from '../../../native-free-core/log/record-batch.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { batchCrcMatches, batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'
 
 const { producerIdAt, producerEpochAt, baseSequenceAt, recordCountAt, attributesAt, crcAt } = BatchLayout
 

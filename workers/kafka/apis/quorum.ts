@@ -2,11 +2,11 @@
  * DescribeQuorum: the raft log of the metadata, under the name that it has in Kafka.
  * Runs on: Kafka worker. Touches: the leader of the metadata, through main.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
-import type { BrokerImage, MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import type { QuorumProgress } from '../../../native-free-core/quorum/quorum-progress.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import type { BrokerImage, MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import { listenerApi } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { clusterRefusal } from './lookup.js'

@@ -2,17 +2,13 @@
  * AlterPartitionReassignments and ListPartitionReassignments. The wish goes into the metadata; the planner moves.
  * Runs on: Kafka worker. Touches: the metadata, through main.
  */
-import { whyNotAssignable } from '../../../native-free-core/cluster/assignments.js'
-import { checkCopies } from '../../../native-free-core/cluster/copy-rules.js'
-import { isLocalTopic } from '../../../native-free-core/cluster/holding.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
-import type {
-  MetadataImage,
-  PartitionImage,
-  PartitionPlace,
-} from '../../../native-free-core/metadata/metadata-image.js'
+import { whyNotAssignable } from '#core/cluster/placement/assignments.js'
+import { checkCopies } from '#core/cluster/placement/copy-rules.js'
+import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import type { MetadataImage, PartitionImage, PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, kafkaOnly, type KafkaOutcome, success } from '../kafka-errors.js'
 import { outcomeOf } from './change.js'

@@ -2,10 +2,10 @@
  * A partition's replicas as Kafka lists them: the preferred leader first, and those that are leaving last.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { orderedBrokersAt } from '../../../native-free-core/cluster/assignments.js'
-import { brokerOfCopy, type ClusterImage, type SetMember } from '../../../native-free-core/cluster/cluster-image.js'
-import { factorOf, homeOf } from '../../../native-free-core/cluster/partition-load.js'
-import type { PartitionImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { orderedBrokersAt } from '#core/cluster/placement/assignments.js'
+import { brokerOfCopy, type ClusterImage, type SetMember } from '#core/cluster/placement/cluster-image.js'
+import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
+import type { PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 
 export interface Replicas {
   /** With those that are being added and removed. */

@@ -3,10 +3,10 @@
  * Runs on: Kafka worker. Touches: the shards' rings, a timer.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { findTopic, mapInTurns, may, unknownTopic } from '../apis/lookup.js'
 import { latest } from '../apis/offsets.js'

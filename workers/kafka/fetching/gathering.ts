@@ -3,10 +3,10 @@
  * whatever the limits of the response, so a consumer is never stuck.
  * Runs on: Kafka worker. Touches: journals' memory and the read thread, through the router.
  */
-import { type Block, recordCountOf } from '../../../native-free-core/frontend/block-pool.js'
-import type { FetchSink } from '../../../native-free-core/frontend/fetch.js'
-import { uncopiedBytes } from '../../../native-free-core/kafka/parts-writer.js'
-import type { AbortedRange } from '../../../native-free-core/transaction/aborted.js'
+import { type Block, recordCountOf } from '#core/frontend/shards/block-pool.js'
+import type { FetchSink } from '#core/frontend/reads/fetch.js'
+import { uncopiedBytes } from '#core/wire/kafka/parts-writer.js'
+import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 import type { ListenerCall } from '../api.js'
 import { abortedIn, dropEmptyBatches, endOffsetOf } from './served-batches.js'
 import { usualReadBytes } from '../room.js'

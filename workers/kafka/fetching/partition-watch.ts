@@ -3,18 +3,18 @@
  * for however many partitions.
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import type { Router } from '../../../native-free-core/frontend/router.js'
-import type { ShardProxy } from '../../../native-free-core/frontend/shard-proxy.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { Router } from '#core/frontend/shards/router.js'
+import type { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import {
   EndsReply,
   mostSurveyed,
   type PartitionEnd,
   RequestType,
   UnreadRequest,
-} from '../../../native-free-core/mailbox/shard-frames.js'
-import { FetchFlag } from '../../../native-free-core/transaction/committed-reads.js'
-import type { RingConsumer } from '../../../native-free-core/ring/ring.js'
+} from '#core/threads/mailbox/shard-frames.js'
+import { FetchFlag } from '#core/storage/transactions/committed-reads.js'
+import type { RingConsumer } from '#core/threads/ring/ring.js'
 
 export interface Watcher {
   readonly partitionId: number

@@ -2,10 +2,10 @@
  * Prepares the batches of one partition for a Kafka client: which of them it gets, and which aborted transactions.
  * Runs on: Kafka worker. Touches: the block it is given.
  */
-import type { Block } from '../../../native-free-core/frontend/block-pool.js'
-import type { FetchResponseAbortedTransaction } from '../../../native-free-core/kafka/messages.generated.js'
-import { batchRecordCount, batchSizeBytes, forEachBatch } from '../../../native-free-core/log/record-batch.js'
-import type { AbortedRange } from '../../../native-free-core/transaction/aborted.js'
+import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { FetchResponseAbortedTransaction } from '#core/wire/kafka/messages.generated.js'
+import { batchRecordCount, batchSizeBytes, forEachBatch } from '#core/storage/log/record-batch.js'
+import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 
 /**
  * Removes batches without records, because kafka-go crashes at two in a row. Clients step over the gap, as in any

@@ -2,10 +2,10 @@
  * One partition of a Fetch request, and its part of the response.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { noBytes } from '../../../native-free-core/kafka/kafka-wire.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
-import type { PartitionEnd } from '../../../native-free-core/mailbox/shard-frames.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { noBytes } from '#core/wire/kafka/kafka-wire.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import type { PartitionEnd } from '#core/threads/mailbox/shard-frames.js'
 import { readCommitted } from '../apis/offsets.js'
 import { kafkaCodeOf } from '../kafka-errors.js'
 import type { Watcher } from './partition-watch.js'

@@ -2,23 +2,23 @@
  * The way from a handler to a group's coordinator, with the checks that every request needs.
  * Runs on: Kafka worker. Touches: the rings through the guard.
  */
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { ByteWriter } from '../../../native-free-core/bytes/byte-writer.js'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { groupPartitionOf } from '../../../native-free-core/coordinator/group-partition.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import {
   type Answered,
   type Asked,
   type KafkaMessageName,
   kafkaMessageRows,
   repeatMs,
-} from '../../../native-free-core/coordinator/kafka-messages.js'
-import type { Shape } from '../../../native-free-core/coordinator/shapes.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { audited } from '../../../native-free-core/frontend/audit.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import type { Operation } from '../../../native-free-core/frontend/principal.js'
-import type { ApiName } from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/coordinators/common/kafka-messages.js'
+import type { Shape } from '#core/coordinators/common/shapes.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { audited } from '#core/frontend/auth/audit.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import type { Operation } from '#core/frontend/auth/principal.js'
+import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaCall } from '../api.js'
 
 interface Message<Request, Response> {

@@ -2,13 +2,13 @@
  * OffsetCommit and OffsetDelete: both change a list of partitions, and answer with a code for each.
  * Runs on: Kafka worker. Touches: coordinators.
  */
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
-import { kafkaMessageRows } from '../../../native-free-core/coordinator/kafka-messages.js'
-import { textBytes } from '../../../native-free-core/coordinator/names.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import * as messages from '../../../native-free-core/kafka/messages.generated.js'
-import type { OffsetToCommit, PartitionProblem } from '../../../native-free-core/protocol/codecs.generated.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { kafkaMessageRows } from '#core/coordinators/common/kafka-messages.js'
+import { textBytes } from '#core/coordinators/common/names.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import * as messages from '#core/wire/kafka/messages.generated.js'
+import type { OffsetToCommit, PartitionProblem } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf } from '../kafka-errors.js'
 import { Coordinator } from './ask.js'

@@ -2,30 +2,27 @@
  * DescribeGroups and ConsumerGroupDescribe, made from the document that our own DescribeGroup returns.
  * Runs on: Kafka worker. Touches: coordinators.
  */
-import { decodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
-import { shown } from '../../../native-free-core/coordinator/names.js'
-import {
-  partialDescriptionApi,
-  partialDescriptionRequest,
-} from '../../../native-free-core/coordinator/partial-description.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { checkGroupName } from '../../../native-free-core/group/join-facts.js'
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import { shown } from '#core/coordinators/common/names.js'
+import { partialDescriptionApi, partialDescriptionRequest } from '#core/coordinators/common/partial-description.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { checkGroupName } from '#core/coordinators/group/join-facts.js'
 import {
   encodeAssignment,
   encodeSubscription,
   type NamedPartitions,
   readAssignment,
   readSubscription,
-} from '../../../native-free-core/kafka/consumer-protocol.js'
-import * as messages from '../../../native-free-core/kafka/messages.generated.js'
-import { Api, codecs } from '../../../native-free-core/protocol/codecs.generated.js'
+} from '#core/wire/kafka/consumer-protocol.js'
+import * as messages from '#core/wire/kafka/messages.generated.js'
+import { Api, codecs } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { type Coordinator, forEachGroup, may } from './ask.js'
 import { classicStateOf, typesOf } from './group-types.js'
 
-/** docs/protocol.md describes all of it. */
+/** docs/reference/protocol.md describes all of it. */
 interface GroupDocument {
   readonly kind: string
   readonly state: string

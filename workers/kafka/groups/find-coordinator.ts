@@ -2,11 +2,11 @@
  * FindCoordinator: names the broker that leads the partition with the state of a group or a transactional id.
  * Runs on: Kafka worker. Touches: metadata, when it creates their topic.
  */
-import { groupPartitionOf } from '../../../native-free-core/coordinator/group-partition.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import * as messages from '../../../native-free-core/kafka/messages.generated.js'
-import type { TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import * as messages from '#core/wire/kafka/messages.generated.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { KafkaApi } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { forEachGroup } from './ask.js'

@@ -2,7 +2,7 @@
  * Kafka's words for the kinds and states of groups.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { consumerProtocolType } from '../../../native-free-core/kafka/consumer-protocol.js'
+import { consumerProtocolType } from '#core/wire/kafka/consumer-protocol.js'
 
 const classicPrefix = 'classic '
 

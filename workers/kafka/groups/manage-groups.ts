@@ -2,10 +2,10 @@
  * ListGroups and DeleteGroups.
  * Runs on: Kafka worker. Touches: coordinators.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { type GroupSource, listPage } from '../../../native-free-core/frontend/group-list.js'
-import * as messages from '../../../native-free-core/kafka/messages.generated.js'
-import { Api, codecs } from '../../../native-free-core/protocol/codecs.generated.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type GroupSource, listPage } from '#core/frontend/groups/group-list.js'
+import * as messages from '#core/wire/kafka/messages.generated.js'
+import { Api, codecs } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf } from '../kafka-errors.js'
 import { forEachGroup, may } from './ask.js'

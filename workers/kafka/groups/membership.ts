@@ -3,10 +3,10 @@
  * Runs on: Kafka worker. Touches: coordinators.
  */
 import { randomUUID } from 'node:crypto'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { noBytes } from '../../../native-free-core/kafka/kafka-wire.js'
-import * as messages from '../../../native-free-core/kafka/messages.generated.js'
-import { requireLevel2 } from '../../../native-free-core/metadata/feature-level.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { noBytes } from '#core/wire/kafka/kafka-wire.js'
+import * as messages from '#core/wire/kafka/messages.generated.js'
+import { requireLevel2 } from '#core/cluster/metadata/feature-level.js'
 import type { KafkaApi } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { Coordinator, may, untilAnswered } from './ask.js'

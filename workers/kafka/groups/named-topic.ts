@@ -2,8 +2,8 @@
  * Finds the topic that a request about offsets names.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import type { TopicImage } from '../../../native-free-core/metadata/metadata-image.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { KafkaCall } from '../api.js'
 import { may } from './ask.js'
 

@@ -2,12 +2,12 @@
  * OffsetFetch: the committed offsets of one group or of many.
  * Runs on: Kafka worker. Touches: coordinators.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { zeroUuid } from '../../../native-free-core/kafka/kafka-wire.js'
-import * as messages from '../../../native-free-core/kafka/messages.generated.js'
-import { hasTransactions } from '../../../native-free-core/metadata/feature-level.js'
-import type { CommittedOffset, FetchOffsetsRequest } from '../../../native-free-core/protocol/codecs.generated.js'
-import { transactionMessages } from '../../../native-free-core/transaction/messages.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
+import * as messages from '#core/wire/kafka/messages.generated.js'
+import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
+import type { CommittedOffset, FetchOffsetsRequest } from '#core/wire/protocol/codecs.generated.js'
+import { transactionMessages } from '#core/coordinators/transaction/messages.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { distinct } from '../apis/lookup.js'
 import { failureOf, kafkaOnly } from '../kafka-errors.js'

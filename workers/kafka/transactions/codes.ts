@@ -2,8 +2,8 @@
  * The errors of transactions as Kafka's clients expect them. Older versions of an API lack the newer codes.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { errorNameOf, errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { kafkaCodeOf } from '../kafka-errors.js'
 
 const { INVALID_PRODUCER_EPOCH, NOT_ENOUGH_REPLICAS, COORDINATOR_NOT_AVAILABLE, ILLEGAL_GENERATION } = errorTable

@@ -2,7 +2,7 @@
  * The pattern of ListTransactions: an RE2 expression that has to match a whole transactional id.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { PatternCost } from '../../shared/pattern-cost.js'
 
 /** The instructions of the pattern times the length of an id. A match can't be interrupted. */

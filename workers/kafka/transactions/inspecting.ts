@@ -2,14 +2,14 @@
  * What Kafka's tools ask about transactions, and their way to abort one.
  * Runs on: Kafka worker. Touches: coordinators, the shards' rings.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { audited } from '../../../native-free-core/frontend/audit.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
-import { abortTransaction, producersOf } from '../../../native-free-core/transaction/inspection.js'
-import type { TransactionDescription, TransactionState } from '../../../native-free-core/transaction/messages.js'
-import { checkTransactionalId, refusals } from '../../../native-free-core/transaction/refusals.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { audited } from '#core/frontend/auth/audit.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
+import { abortTransaction, producersOf } from '#core/frontend/transactions/inspection.js'
+import type { TransactionDescription, TransactionState } from '#core/coordinators/transaction/messages.js'
+import { checkTransactionalId, refusals } from '#core/coordinators/transaction/refusals.js'
 import { eventLoop } from '../../shared/event-loop.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { distinct, findTopic, mapInTurns, may, unknownTopic } from '../apis/lookup.js'

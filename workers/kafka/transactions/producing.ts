@@ -2,12 +2,12 @@
  * What a transactional producer asks its coordinators.
  * Runs on: Kafka worker. Touches: coordinators.
  */
-import { isMigrating } from '../../../native-free-core/config/topic-config.js'
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { rowOf } from '../../../native-free-core/frontend/authorize.js'
-import { checkGroupName } from '../../../native-free-core/group/join-facts.js'
-import * as kafka from '../../../native-free-core/kafka/messages.generated.js'
+import { isMigrating } from '#core/base/config/topic-config.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import { checkGroupName } from '#core/coordinators/group/join-facts.js'
+import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { type KafkaCall, type ListenerCall, listenerApi } from '../api.js'
 import { findTopic, unknownTopic } from '../apis/lookup.js'
 import { commitCodeOf, markProblems, offsetsOf, plan } from '../groups/change-offsets.js'

@@ -2,11 +2,7 @@
  * Finds the partitions of a shard that are due for compaction, and runs one pass at a time, the dirtiest first.
  * Runs on: shard worker. Touches: partitions and their checkpoints.
  */
-import type {
-  CompactionResult,
-  FromCompaction,
-  ToCompaction,
-} from '../../../native-free-core/mailbox/compaction-messages.js'
+import type { CompactionResult, FromCompaction, ToCompaction } from '#core/threads/mailbox/compaction-messages.js'
 import { expiredOffset, withMilestone } from '../../shared/segmented-log/compaction-checkpoint.js'
 import type { Partition } from '../partition.js'
 import type { Shard } from '../shard.js'

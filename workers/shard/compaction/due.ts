@@ -4,7 +4,7 @@
  *
  *   |  clean: compacted before  |  dirty  |  younger than the minimum lag, or active  |
  */
-import type { TopicConfig } from '../../../native-free-core/config/topic-config.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
 import type { Segment } from '../../shared/segmented-log/segment.js'
 import type { Partition } from '../partition.js'
 

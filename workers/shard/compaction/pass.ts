@@ -5,13 +5,13 @@
  *
  *   preparing -> (working -> swapping)* -> working -> over
  */
-import { assert } from '../../../native-free-core/errors/assert.js'
+import { assert } from '#core/base/errors/assert.js'
 import type {
   CompactionPlan,
   FromCompaction,
   StagedSegment,
   ToCompaction,
-} from '../../../native-free-core/mailbox/compaction-messages.js'
+} from '#core/threads/mailbox/compaction-messages.js'
 import { isSealedAt } from '../../shared/segmented-log/durable-point.js'
 import type { Partition } from '../partition.js'
 import type { Shard } from '../shard.js'

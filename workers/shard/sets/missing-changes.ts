@@ -2,11 +2,11 @@
  * Collects the agreed batches and log starts that another copy lacks, as many as fit into one body.
  * Runs on: shard worker. Touches: segment files (reads), the journal's memory.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { endOffsetOf } from '../../../native-free-core/journal/replay-table.js'
-import { BodyWriter, referenceTo } from '../../../native-free-core/replica-set/entry-body.js'
-import { gapBatches } from '../../../native-free-core/replica-set/gap-batches.js'
-import type { PartitionBounds, PullAnswer } from '../../../native-free-core/replica-set/peer-message.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { endOffsetOf } from '#core/storage/journal/replay-table.js'
+import { BodyWriter, referenceTo } from '#core/cluster/replica-set/entry-body.js'
+import { gapBatches } from '#core/cluster/replica-set/gap-batches.js'
+import type { PartitionBounds, PullAnswer } from '#core/cluster/replica-set/peer-message.js'
 import { LogReplay } from '../log-replay.js'
 import type { Partition } from '../partition.js'
 

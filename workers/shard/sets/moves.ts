@@ -6,16 +6,11 @@
  *   copying -> closing: the source takes no more writes -> every target has it all in synced segments -> the metadata
  *   names the new home. So no recovery ever has to join entries of the old home and of the new one.
  */
-import { brokerOfCopy, type PartitionMove } from '../../../native-free-core/cluster/cluster-image.js'
-import type { MoveReport } from '../../../native-free-core/cluster/shard-report.js'
-import { readChanges } from '../../../native-free-core/replica-set/entry-body.js'
-import {
-  noSet,
-  type PeerMessage,
-  type PullAnswer,
-  type PullRequest,
-} from '../../../native-free-core/replica-set/peer-message.js'
-import { Pulling } from '../../../native-free-core/replica-set/pulling.js'
+import { brokerOfCopy, type PartitionMove } from '#core/cluster/placement/cluster-image.js'
+import type { MoveReport } from '#core/cluster/reports/shard-report.js'
+import { readChanges } from '#core/cluster/replica-set/entry-body.js'
+import { noSet, type PeerMessage, type PullAnswer, type PullRequest } from '#core/cluster/replica-set/peer-message.js'
+import { Pulling } from '#core/cluster/replica-set/pulling.js'
 import { IncomingBatch } from '../incoming-batch.js'
 import { Origin, type Partition } from '../partition.js'
 import { boundsOf, isAt } from './missing-changes.js'

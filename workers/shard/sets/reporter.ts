@@ -2,8 +2,8 @@
  * Decides when a shard in a cluster reports to main, and what.
  * Runs on: shard worker, after its turns. Touches: its sets (reads), the journal's superblock.
  */
-import type { ShardReport } from '../../../native-free-core/cluster/shard-report.js'
-import { nextTickAfter } from '../../../native-free-core/replica-set/set-ticker.js'
+import type { ShardReport } from '#core/cluster/reports/shard-report.js'
+import { nextTickAfter } from '#core/cluster/replica-set/set-ticker.js'
 import { Clearing } from '../clearing.js'
 import type { Placement } from '../placement.js'
 import type { Shard } from '../shard.js'

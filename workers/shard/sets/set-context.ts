@@ -2,11 +2,11 @@
  * What the sets and the moves of one shard share.
  * Runs on: shard worker. Touches: types only.
  */
-import type { Holder } from '../../../native-free-core/cluster/holding.js'
-import type { MetadataImage } from '../../../native-free-core/metadata/metadata-image.js'
-import type { RaftInstance } from '../../../native-free-core/metadata/raft/raft-instance.js'
-import type { SetLimits } from '../../../native-free-core/replica-set/leadership.js'
-import type { PeerMessage } from '../../../native-free-core/replica-set/peer-message.js'
+import type { Holder } from '#core/cluster/placement/holding.js'
+import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import type { RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
+import type { SetLimits } from '#core/cluster/replica-set/leadership.js'
+import type { PeerMessage } from '#core/cluster/replica-set/peer-message.js'
 import type { Journal } from '../../shared/journal.js'
 import type { OpenCommit } from '../open-commit.js'
 import type { Partition } from '../partition.js'

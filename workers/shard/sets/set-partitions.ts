@@ -2,14 +2,14 @@
  * The partitions of one replica set on this shard: applies agreed entries to them, and says whether they take writes.
  * Runs on: shard worker. Touches: its partitions.
  */
-import { errorTable } from '../../../native-free-core/errors/error-table.js'
-import { entryBytes } from '../../../native-free-core/journal/entry-format.js'
-import { changeHeaderBytes, readChanges } from '../../../native-free-core/replica-set/entry-body.js'
-import type { Leadership } from '../../../native-free-core/replica-set/leadership.js'
-import type { PartitionBounds, PullAnswer, PullRequest } from '../../../native-free-core/replica-set/peer-message.js'
-import type { ReplicatedPartitions } from '../../../native-free-core/replica-set/replica-set.js'
-import type { PlacedEntry } from '../../../native-free-core/replica-set/set-log.js'
-import { setRecordHeaderBytes } from '../../../native-free-core/replica-set/set-record.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { entryBytes } from '#core/storage/journal/entry-format.js'
+import { changeHeaderBytes, readChanges } from '#core/cluster/replica-set/entry-body.js'
+import type { Leadership } from '#core/cluster/replica-set/leadership.js'
+import type { PartitionBounds, PullAnswer, PullRequest } from '#core/cluster/replica-set/peer-message.js'
+import type { ReplicatedPartitions } from '#core/cluster/replica-set/replica-set.js'
+import type { PlacedEntry } from '#core/cluster/replica-set/set-log.js'
+import { setRecordHeaderBytes } from '#core/cluster/replica-set/set-record.js'
 import { IncomingBatch } from '../incoming-batch.js'
 import { noRoom, type Partition, type PartitionSet } from '../partition.js'
 import { boundsOf, isAt } from './missing-changes.js'

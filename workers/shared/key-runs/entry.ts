@@ -6,7 +6,7 @@
  * plus 1 for a tombstone.
  */
 import { createHash } from 'node:crypto'
-import { fixedLimits } from '../../../native-free-core/config/fixed-limits.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 
 /** Entries in order. `name` and `mark` are valid after `next` has returned true. */
 export interface EntryCursor {

@@ -10,8 +10,8 @@
  *
  * The salt is random for each run, so a block that a crash left from another file is recognised.
  */
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { VarintCursor, writeVarint32, writeVarint64 } from '../../../native-free-core/log/varint.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { VarintCursor, writeVarint32, writeVarint64 } from '#core/storage/log/varint.js'
 
 export const blockBytes = 4096
 export const runFormat = 1

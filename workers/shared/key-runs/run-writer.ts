@@ -3,7 +3,7 @@
  * Runs on: workers. Touches: the run's file.
  */
 import { randomInt } from 'node:crypto'
-import { assert } from '../../../native-free-core/errors/assert.js'
+import { assert } from '#core/base/errors/assert.js'
 import type { Disk, FileHandle } from '../disk.js'
 import { temporarySuffix } from '../segmented-log/replaced-files.js'
 import {

@@ -8,10 +8,10 @@
  * Entries are numbered, and a file is named after its first. The producer snapshot says how many there are, and appears
  * only once they are synced. Those after it are written again when the log's headers are replayed.
  */
-import { readInt64, writeInt64 } from '../../../native-free-core/bytes/int64.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
-import { type AbortedTransaction, countAbortedBelow } from '../../../native-free-core/transaction/aborted.js'
+import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import { type AbortedTransaction, countAbortedBelow } from '#core/storage/transactions/aborted.js'
 import type { Disk, FileHandle } from '../disk.js'
 
 const entryBytes = 36

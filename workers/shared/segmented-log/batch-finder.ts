@@ -2,14 +2,9 @@
  * Finds whole record batches in a segment by their offsets: for shards, recovery and the read thread.
  * Runs on: shards, recovery, the read thread. Touches: the segment's file, reading.
  */
-import { BatchScanner, type ReadAt } from '../../../native-free-core/log/batch-scanner.js'
-import {
-  batchHeaderBytes,
-  batchLastOffset,
-  batchSizeBytes,
-  checkBatchHeader,
-} from '../../../native-free-core/log/record-batch.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { BatchScanner, type ReadAt } from '#core/storage/log/batch-scanner.js'
+import { batchHeaderBytes, batchLastOffset, batchSizeBytes, checkBatchHeader } from '#core/storage/log/record-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Where to look, and for what. */
 export interface WantedBatch {

@@ -4,10 +4,10 @@
  *
  *   crc u32 | format u8 | clean i64 | wanted i64 | unique i64 | tombstone i64 | count u32 | (offset i64, time i64)...
  */
-import { ByteReader } from '../../../native-free-core/bytes/byte-reader.js'
-import { ByteWriter } from '../../../native-free-core/bytes/byte-writer.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { crc32cOf } from '../../../native-free-core/log/crc32c.js'
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
 
 /** Since that time the log has held no record that a tombstone below that offset deletes. */
 interface Milestone {

@@ -2,7 +2,7 @@
  * Says in lines what a file of a partition holds, reading it through the disk.
  * Runs on: jobs, the command line. Touches: the file, reading.
  */
-import { type DumpOptions, dumpFile } from '../../../native-free-core/log/dump.js'
+import { type DumpOptions, dumpFile } from '#core/storage/log/dump.js'
 import type { Disk } from '../disk.js'
 
 /** Calls `onLine` for each line. Throws USAGE for a file that is none of a partition's. */

@@ -2,7 +2,7 @@
  * What compaction needs of a log: its checkpoint, and the swap of segments. Both add to the log's sync work.
  * Runs on: the shard that owns the partition. Touches: the partition's folder.
  */
-import type { StagedSegment } from '../../../native-free-core/mailbox/compaction-messages.js'
+import type { StagedSegment } from '#core/threads/mailbox/compaction-messages.js'
 import {
   type CompactionCheckpoint,
   decodeCheckpoint,

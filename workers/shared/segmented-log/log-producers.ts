@@ -2,18 +2,14 @@
  * Who wrote the records of a log: its producers, their aborted transactions, and its leader epochs.
  * Runs on: the partition's shard; recovery. Touches: snapshots, .aborted files, the leader-epoch-checkpoint.
  */
-import { decodeUtf8, encodeUtf8 } from '../../../native-free-core/bytes/utf8.js'
-import type { BatchScanner } from '../../../native-free-core/log/batch-scanner.js'
-import { leaderEpochFileName } from '../../../native-free-core/log/index-format.js'
-import {
-  formatLeaderEpochs,
-  LeaderEpochs,
-  parseLeaderEpochs,
-} from '../../../native-free-core/log/leader-epoch-checkpoint.js'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
-import type { AbortedTransaction } from '../../../native-free-core/transaction/aborted.js'
-import { markerAt } from '../../../native-free-core/transaction/marker.js'
+import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { BatchScanner } from '#core/storage/log/batch-scanner.js'
+import { leaderEpochFileName } from '#core/storage/log/index-format.js'
+import { formatLeaderEpochs, LeaderEpochs, parseLeaderEpochs } from '#core/storage/log/leader-epoch-checkpoint.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { AbortedTransaction } from '#core/storage/transactions/aborted.js'
+import { markerAt } from '#core/storage/transactions/marker.js'
 import { systemErrorCode } from '../disk.js'
 import { AbortedIndex } from './aborted-index.js'
 import { damagedSegment } from './batch-finder.js'

@@ -2,8 +2,8 @@
  * Appends to a log: cuts what comes into runs, one for each segment, and begins new segments.
  * Runs on: the shard that owns the partition; recovery. Touches: the active segment's files.
  */
-import { assert } from '../../../native-free-core/errors/assert.js'
-import { batchSizeBytes, checkBatchHeader, RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { assert } from '#core/base/errors/assert.js'
+import { batchSizeBytes, checkBatchHeader, RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { LogProducers } from './log-producers.js'
 import type { Segment } from './segment.js'
 import type { SegmentedLogConfig } from './segmented-log.js'

@@ -3,7 +3,7 @@
  * large the segment is.
  * Runs on: shards. Touches: the segment's time index, reading.
  */
-import { timeEntryBytes, timeRelativeOffsetAt, timestampAt } from '../../../native-free-core/log/index-format.js'
+import { timeEntryBytes, timeRelativeOffsetAt, timestampAt } from '#core/storage/log/index-format.js'
 import type { Disk } from '../disk.js'
 import type { Segment } from './segment.js'
 

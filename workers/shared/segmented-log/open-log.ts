@@ -3,12 +3,8 @@
  * and cuts the log behind the last sound batch.
  * Runs on: recovery and shards, when a log is opened. Touches: the files of the partition's folder.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import {
-  parseSegmentFileName,
-  partitionMetadataFileName,
-  segmentFileName,
-} from '../../../native-free-core/log/index-format.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { parseSegmentFileName, partitionMetadataFileName, segmentFileName } from '#core/storage/log/index-format.js'
 import { type DurablePoint, isSealedAt } from './durable-point.js'
 import type { LogProducers } from './log-producers.js'
 import { temporarySuffix } from './replaced-files.js'

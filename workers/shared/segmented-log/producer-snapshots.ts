@@ -2,9 +2,9 @@
  * The producer snapshots of a partition: at the start of each segment, and one at the latest recovery point.
  * Runs on: the shard that owns the partition, recovery. Touches: the partition's .snapshot files.
  */
-import { parseSegmentFileName, segmentFileName } from '../../../native-free-core/log/index-format.js'
-import { ProducerState } from '../../../native-free-core/log/producer-state.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
+import { parseSegmentFileName, segmentFileName } from '#core/storage/log/index-format.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Disk } from '../disk.js'
 import { type ReplacedFiles, readWhole } from './replaced-files.js'
 import type { SyncWork } from './sync-list.js'

@@ -5,8 +5,8 @@
  * The shard moves the log start to `retentionStart`, as DeleteRecords does, and deletes files once a recovery point on
  * disk names that start.
  */
-import { segmentFileName } from '../../../native-free-core/log/index-format.js'
-import type { TopicConfig } from '../../../native-free-core/config/topic-config.js'
+import { segmentFileName } from '#core/storage/log/index-format.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { type DurablePoint, isSealedAt } from './durable-point.js'
 import type { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'

@@ -17,8 +17,8 @@ import {
   timeEntryBytes,
   timeRelativeOffsetAt,
   timestampAt,
-} from '../../../native-free-core/log/index-format.js'
-import { writeInt64 } from '../../../native-free-core/bytes/int64.js'
+} from '#core/storage/log/index-format.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
 import type { Disk, FileHandle } from '../disk.js'
 import { readWhole } from './replaced-files.js'
 

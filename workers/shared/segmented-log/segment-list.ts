@@ -2,8 +2,8 @@
  * The segments of one log, oldest first, and what has to be synced when one comes or goes.
  * Runs on: the shard that owns the partition; recovery. Touches: the segments' files.
  */
-import { assert } from '../../../native-free-core/errors/assert.js'
-import type { SealedSegment } from '../../../native-free-core/mailbox/compaction-messages.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { SealedSegment } from '#core/threads/mailbox/compaction-messages.js'
 import type { Disk } from '../disk.js'
 import { type FoundBatch, findBatch } from './batch-finder.js'
 import { Segment } from './segment.js'

@@ -13,9 +13,9 @@
  * The time index gets its entry in the same moment as the offset index, so the walk starts at the last offset entry
  * that the time index keeps up with: figures and entries then come out as if the process had never stopped.
  */
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import { BatchScanner } from '../../../native-free-core/log/batch-scanner.js'
-import { describeProblem, type RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { BatchScanner } from '#core/storage/log/batch-scanner.js'
+import { describeProblem, type RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Segment } from './segment.js'
 
 export interface SegmentRecovery {

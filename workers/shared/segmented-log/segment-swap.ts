@@ -8,8 +8,8 @@
  * A power cut can keep any subset of the renames and removals. But the marker is on disk by then, and the next open
  * repeats them. Without a marker nothing was touched, and the open deletes the staged files.
  */
-import { parseSegmentFileName, segmentFileName } from '../../../native-free-core/log/index-format.js'
-import type { StagedSegment } from '../../../native-free-core/mailbox/compaction-messages.js'
+import { parseSegmentFileName, segmentFileName } from '#core/storage/log/index-format.js'
+import type { StagedSegment } from '#core/threads/mailbox/compaction-messages.js'
 import type { Disk } from '../disk.js'
 import { temporarySuffix } from './replaced-files.js'
 

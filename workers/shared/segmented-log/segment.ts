@@ -8,12 +8,12 @@
  * A batch is untimed if its largest timestamp is negative. A segment that begins with such a batch takes its age from
  * its file. LogWriter puts untimed batches into no other segment, so older records never make them expire early.
  */
-import { assert } from '../../../native-free-core/errors/assert.js'
-import { StreamBusError } from '../../../native-free-core/errors/streambus-error.js'
-import type { ReadAt } from '../../../native-free-core/log/batch-scanner.js'
-import { segmentFileName, timeEntryBytes } from '../../../native-free-core/log/index-format.js'
-import { batchHeaderBytes, batchMaxTimestamp } from '../../../native-free-core/log/record-batch.js'
-import { readInt64 } from '../../../native-free-core/bytes/int64.js'
+import { assert } from '#core/base/errors/assert.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ReadAt } from '#core/storage/log/batch-scanner.js'
+import { segmentFileName, timeEntryBytes } from '#core/storage/log/index-format.js'
+import { batchHeaderBytes, batchMaxTimestamp } from '#core/storage/log/record-batch.js'
+import { readInt64 } from '#core/base/bytes/int64.js'
 import type { Disk, FileHandle } from '../disk.js'
 import { SegmentIndex } from './segment-index.js'
 

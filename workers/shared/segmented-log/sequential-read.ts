@@ -2,8 +2,8 @@
  * Reads whole batches of a segment one after another, and checks every byte of them.
  * Runs on: shards. Touches: the segment's file, reading.
  */
-import type { ReadAt } from '../../../native-free-core/log/batch-scanner.js'
-import type { RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+import type { ReadAt } from '#core/storage/log/batch-scanner.js'
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { damagedSegment } from './batch-finder.js'
 import type { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'

@@ -6,7 +6,7 @@
  *              ^                     |
  *              +----- mark ----------+     what is marked while outstanding is dirty again
  */
-import { assert } from '../../../native-free-core/errors/assert.js'
+import { assert } from '#core/base/errors/assert.js'
 
 /** One sync for the sync thread. A path that no longer exists by then needs none and counts as synced. */
 export interface SyncWork {

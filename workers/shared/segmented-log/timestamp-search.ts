@@ -2,7 +2,7 @@
  * Finds records by their time in one segment, as Kafka's ListOffsets means it.
  * Runs on: shards, the read thread. Touches: the segment's files, reading.
  */
-import { findInBatch, largestTime, type TimestampOffset } from '../../../native-free-core/log/time-in-batch.js'
+import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
 import { damagedSegment } from './batch-finder.js'
 import type { Segment } from './segment.js'
 import { sharedScanner } from './segment-recovery.js'

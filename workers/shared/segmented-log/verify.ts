@@ -2,7 +2,7 @@
  * Reads a segment from its first to its last byte and says what is damaged.
  * Runs on: jobs (the scrubber), the command line. Touches: the segment's files, reading.
  */
-import { BatchScanner, type ReadAt } from '../../../native-free-core/log/batch-scanner.js'
+import { BatchScanner, type ReadAt } from '#core/storage/log/batch-scanner.js'
 import {
   hasTimestamp,
   offsetEntryBytes,
@@ -11,8 +11,8 @@ import {
   segmentFileName,
   timeEntryBytes,
   timeRelativeOffsetAt,
-} from '../../../native-free-core/log/index-format.js'
-import { describeProblem, type RecordBatchView } from '../../../native-free-core/log/record-batch.js'
+} from '#core/storage/log/index-format.js'
+import { describeProblem, type RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Disk } from '../disk.js'
 import { readWhole } from './replaced-files.js'
 

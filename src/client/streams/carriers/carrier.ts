@@ -3,7 +3,7 @@
  * It fails with plain errors, which keeps the error table out of the shared worker.
  * Runs on: main thread of clients, browsers, the shared worker. Touches: nothing.
  */
-import type { RequestHead, TunnelHeaders } from '../../../../native-free-core/protocol/tunnel-frame.js'
+import type { RequestHead, TunnelHeaders } from '#core/wire/protocol/tunnel-frame.js'
 
 export interface CarriedRequest extends RequestHead {
   /** An http: or https: URL without a slash at its end. */

@@ -9,7 +9,7 @@ import {
   readTunnelFrame,
   tunnelFrame,
   tunnelWindowBytes,
-} from '../../../../native-free-core/protocol/tunnel-frame.js'
+} from '#core/wire/protocol/tunnel-frame.js'
 import type { Socket, SocketListener } from '../../platform/platform.js'
 import { type Answer, type AnswerHead, type CarriedRequest, headersOf } from './carrier.js'
 import { Inbox } from './inbox.js'

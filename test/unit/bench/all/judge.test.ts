@@ -9,7 +9,7 @@ import { judge, type Judgement, judgeWs } from '../../../../bench/report/objecti
 import { latencyPlot, throughputPlot } from '../../../../bench/report/images.js'
 import { rendered } from '../../../../bench/report/pages.js'
 import { failuresTable } from '../../../../bench/report/tables.js'
-import { type LatencyResult, type RunResult, runResultVersion } from '../../../../src/bench/run-result.js'
+import { type LatencyResult, type RunResult, runResultVersion } from '#src/tools/bench/run-result.js'
 
 const machine = { processor: 'X', cores: 2, memoryGiB: 4, platform: 'linux x64', fileSystem: 'ext4', node: 'v20.0.0' }
 

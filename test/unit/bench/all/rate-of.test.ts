@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { rateOf } from '../../../../bench/compare/rate-of.js'
 import type { Sample } from '../../../../bench/compare/results.js'
 import { maximumRowOf, rowOf, rows, type SubjectId, withMaximumRows } from '../../../../bench/compare/rows.js'
-import type { RunResult } from '../../../../src/bench/run-result.js'
+import type { RunResult } from '#src/tools/bench/run-result.js'
 
 const base = 'produce-100-64k'
 

@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { diffRows, diffRuns, regressions } from '../../../../src/bench/slo/diff.js'
-import { areEnough, difference, median, ratio } from '../../../../src/bench/statistics.js'
-import type { RunResult } from '../../../../src/bench/run-result.js'
+import { diffRows, diffRuns, regressions } from '#src/tools/bench/slo/diff.js'
+import { areEnough, difference, median, ratio } from '#src/tools/bench/statistics.js'
+import type { RunResult } from '#src/tools/bench/run-result.js'
 import { type Random, seedOfRun, withSeed } from '../../../support/random.js'
 import { runResult } from '../../../support/run-results.js'
 

@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { judge, slownessOf } from '../../../../src/bench/slo/load-objectives.js'
-import type { ProfileLoad } from '../../../../src/bench/slo/profile.js'
-import { parseProfile } from '../../../../src/bench/slo/profile-file.js'
-import { type RunOnce, runProfile } from '../../../../src/bench/slo/run-profile.js'
-import { isGood, type ObjectiveResult } from '../../../../src/bench/slo/slo-report.js'
-import { complaints, objectiveRows, outcomeText, rangeText } from '../../../../src/bench/slo/slo-text.js'
-import type { RunResult } from '../../../../src/bench/run-result.js'
+import { judge, slownessOf } from '#src/tools/bench/slo/load-objectives.js'
+import type { ProfileLoad } from '#src/tools/bench/slo/profile.js'
+import { parseProfile } from '#src/tools/bench/slo/profile-file.js'
+import { type RunOnce, runProfile } from '#src/tools/bench/slo/run-profile.js'
+import { isGood, type ObjectiveResult } from '#src/tools/bench/slo/slo-report.js'
+import { complaints, objectiveRows, outcomeText, rangeText } from '#src/tools/bench/slo/slo-text.js'
+import type { RunResult } from '#src/tools/bench/run-result.js'
 import { runResult } from '../../../support/run-results.js'
 
 const base = runResult(1)

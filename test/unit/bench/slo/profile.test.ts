@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ConfigError } from '../../../../src/broker/config-problems.js'
-import type { Profile } from '../../../../src/bench/slo/profile.js'
-import { changed, parseProfile, readProfile } from '../../../../src/bench/slo/profile-file.js'
-import { profileSchema } from '../../../../src/bench/slo/profile-schema.js'
-import { loadRows, profileParts, profileRows } from '../../../../src/bench/slo/profile-table.js'
+import { ConfigError } from '#src/broker/config/config-problems.js'
+import type { Profile } from '#src/tools/bench/slo/profile.js'
+import { changed, parseProfile, readProfile } from '#src/tools/bench/slo/profile-file.js'
+import { profileSchema } from '#src/tools/bench/slo/profile-schema.js'
+import { loadRows, profileParts, profileRows } from '#src/tools/bench/slo/profile-table.js'
 import { listFiles, readText, root } from '../../../tidy/source-tree.js'
 
 const good = `

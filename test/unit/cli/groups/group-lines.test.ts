@@ -4,14 +4,10 @@
  */
 import { expect } from 'chai'
 import picocolors from 'picocolors'
-import { LagTrack, readingOf } from '../../../../native-free-core/client/lag-track.js'
-import type {
-  GroupDescription,
-  GroupMemberDescription,
-  GroupPartitionDescription,
-} from '../../../../src/client/index.js'
-import { behindText, groupLines } from '../../../../src/cli/groups/group-lines.js'
-import { widthOf } from '../../../../src/cli/terminal/text-width.js'
+import { LagTrack, readingOf } from '#core/client/lag-track.js'
+import type { GroupDescription, GroupMemberDescription, GroupPartitionDescription } from '#src/client/index.js'
+import { behindText, groupLines } from '#src/cli/groups/group-lines.js'
+import { widthOf } from '#src/terminal/text-width.js'
 
 const look = { colours: picocolors.createColors(false), columns: 80, mostRows: 5, typed: 'streambus' }
 

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type FilterOptions, filterText } from '../../../../src/cli/records/filter-text.js'
+import { type FilterOptions, filterText } from '#src/cli/records/filter-text.js'
 import { batchOf, offsetsOf } from '../../../support/filter-fixture.js'
 
 const record = { key: 'user-7', value: 'Error: größe "1"', headers: { trace: '2', empty: '' } }

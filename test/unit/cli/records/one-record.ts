@@ -2,10 +2,10 @@
  * A record as a consumer's reader stands on it, made from parts.
  * Runs on: the test process.
  */
-import { RecordBatchView, RecordReader } from '../../../../native-free-core/log/record-batch.js'
-import { RecordBatchBuilder } from '../../../../native-free-core/log/record-batch-builder.js'
-import { ByteSink } from '../../../../src/cli/records/byte-sink.js'
-import type { WriteRecord } from '../../../../src/cli/records/record-template.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { ByteSink } from '#src/cli/records/byte-sink.js'
+import type { WriteRecord } from '#src/cli/records/record-template.js'
 
 export interface Parts {
   readonly key?: Buffer | string | null

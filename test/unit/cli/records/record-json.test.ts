@@ -4,8 +4,8 @@
  */
 import { expect } from 'chai'
 import fc from 'fast-check'
-import { parseRecordJson as parseBytes, recordJsonWriter } from '../../../../src/cli/records/record-json.js'
-import type { ValueFormat } from '../../../../src/cli/records/formats.js'
+import { parseRecordJson as parseBytes, recordJsonWriter } from '#src/cli/records/record-json.js'
+import type { ValueFormat } from '#src/cli/records/formats.js'
 import { anyText } from '../../../support/any-text.js'
 import { type Parts, printed } from './one-record.js'
 

@@ -4,9 +4,9 @@
  */
 import { expect } from 'chai'
 import { PassThrough, Readable } from 'node:stream'
-import { readRecords, type SourceOptions } from '../../../../src/cli/records/record-source.js'
-import type { ProducerRecord } from '../../../../src/client/index.js'
-import { NumberRanges } from '../../../../src/cli/records/number-ranges.js'
+import { readRecords, type SourceOptions } from '#src/cli/records/record-source.js'
+import type { ProducerRecord } from '#src/client/index.js'
+import { NumberRanges } from '#src/cli/records/number-ranges.js'
 
 const plain: SourceOptions = { topic: 't', format: 'lines', headers: [], nullIfEmpty: false, ignorePartition: false }
 

@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { isoTime, recordTemplate } from '../../../../src/cli/records/record-template.js'
-import { valueWriter } from '../../../../src/cli/records/value-format.js'
+import { isoTime, recordTemplate } from '#src/cli/records/record-template.js'
+import { valueWriter } from '#src/cli/records/value-format.js'
 import { type Parts, printed } from './one-record.js'
 
 function print(template: string, parts: Parts, isForTerminal = false): string {

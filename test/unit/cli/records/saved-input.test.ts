@@ -4,9 +4,9 @@
  */
 import { Readable } from 'node:stream'
 import { expect } from 'chai'
-import { inputLimits } from '../../../../native-free-core/config/input-limits.js'
-import { StreamBusError } from '../../../../native-free-core/errors/streambus-error.js'
-import { readRecords, type SourceOptions } from '../../../../src/cli/records/record-source.js'
+import { inputLimits } from '#core/base/config/input-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { readRecords, type SourceOptions } from '#src/cli/records/record-source.js'
 import { chunksOf, markedForms, savedForms, utf16 } from '../../../support/saved-text.js'
 
 type Options = Partial<SourceOptions>

@@ -4,7 +4,7 @@
  */
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
-import { widthOf } from '../../../../src/cli/terminal/text-width.js'
+import { widthOf } from '#src/terminal/text-width.js'
 import { FakeBroker } from '../../../support/fake-broker.js'
 import { cliOnPty, endPtys, Pty, whyNoPty } from '../../../support/pty.js'
 import { runCli } from '../../../support/run-cli.js'

@@ -3,16 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { bar, sparkline } from '../../../../src/cli/terminal/bars.js'
-import {
-  bytesText,
-  countText,
-  latencyText,
-  percentText,
-  shortCountText,
-  uptimeText,
-} from '../../../../src/cli/terminal/quantities.js'
-import { cut, fit, padEnd, padStart, printable, widthOf } from '../../../../src/cli/terminal/text-width.js'
+import { bar, sparkline } from '#src/terminal/bars.js'
+import { bytesText, countText, latencyText, percentText, shortCountText, uptimeText } from '#src/terminal/quantities.js'
+import { cut, fit, padEnd, padStart, printable, widthOf } from '#src/terminal/text-width.js'
 
 describe('texts on a terminal', () => {
   it('take the columns that the terminal gives them', () => {

@@ -2,7 +2,7 @@
  * A live view for the tests of the terminal: shows its size and the keys that came, and breaks when told to.
  * Runs on: a process of a test, on a pseudo-terminal.
  */
-import { endBySignal, runLiveView } from '../../../../src/cli/terminal/live-view.js'
+import { endBySignal, runLiveView } from '#src/terminal/live-view.js'
 
 const keys: string[] = []
 

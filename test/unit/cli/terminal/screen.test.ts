@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { coloursFor, drawsBlocks, wantsColour } from '../../../../src/cli/terminal/colours.js'
-import { FrameDifference } from '../../../../src/cli/terminal/frame-difference.js'
-import { keysOf } from '../../../../src/cli/terminal/keys.js'
-import { startProgress } from '../../../../src/cli/terminal/progress.js'
+import { coloursFor, drawsBlocks, wantsColour } from '#src/terminal/colours.js'
+import { FrameDifference } from '#src/terminal/frame-difference.js'
+import { keysOf } from '#src/terminal/keys.js'
+import { startProgress } from '#src/terminal/progress.js'
 
 describe('frames of a screen', () => {
   it('are written whole at first, then only in the lines that differ, in one update', () => {

@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BrokerModel } from '../../../../src/cli/top/broker-model.js'
-import { readStatus } from '../../../../src/cli/top/status-sample.js'
-import { topDocument } from '../../../../src/cli/top/top-json.js'
-import { TopicModel } from '../../../../src/cli/top/topic-model.js'
+import { BrokerModel } from '#src/cli/top/broker-model.js'
+import { readStatus } from '#src/cli/top/status-sample.js'
+import { topDocument } from '#src/cli/top/top-json.js'
+import { TopicModel } from '#src/cli/top/topic-model.js'
 import { sampleAt, topicAt } from './samples.js'
 
 describe('top', () => {

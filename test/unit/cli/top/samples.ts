@@ -2,8 +2,8 @@
  * Answers of a broker, made up, for the tests of `top`.
  * Runs on: the test process.
  */
-import type { TopicDescription } from '../../../../src/client/index.js'
-import { readStatus, type StatusSample } from '../../../../src/cli/top/status-sample.js'
+import type { TopicDescription } from '#src/client/index.js'
+import { readStatus, type StatusSample } from '#src/cli/top/status-sample.js'
 
 const bounds = [0.001, 0.002, 0.005, 0.01]
 

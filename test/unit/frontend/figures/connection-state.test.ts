@@ -3,14 +3,14 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ConnectionTraffic } from '../../../../native-free-core/frontend/connection-traffic.js'
+import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
 import {
   type PartitionEnds,
   type SeenConnection,
   type SeenSubscription,
   stateOf,
-} from '../../../../native-free-core/frontend/figures/connection-state.js'
-import { anonymous } from '../../../../native-free-core/frontend/principal.js'
+} from '#core/frontend/figures/connection-state.js'
+import { anonymous } from '#core/frontend/auth/principal.js'
 
 const nowMs = 100_000
 const ends: PartitionEnds = { highWatermarkOf: (partitionId) => (partitionId === 7 ? 1000 : -1), rateOf: () => 50 }

@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { encodeUtf8 } from '../../../../native-free-core/bytes/utf8.js'
-import { HistoryLog, type HistoryLogOptions } from '../../../../native-free-core/frontend/figures/history-log.js'
-import type { Past } from '../../../../native-free-core/frontend/figures/history.js'
-import { RecordBatchBuilder } from '../../../../native-free-core/log/record-batch-builder.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { HistoryLog, type HistoryLogOptions } from '#core/frontend/figures/history-log.js'
+import type { Past } from '#core/frontend/figures/history.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 
 const timeMs = 1_700_000_040_000
 const figures =

@@ -3,16 +3,10 @@
  * Runs on: the test process, which owns the clock.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../../native-free-core/config/fixed-limits.js'
-import type { AuditEntry } from '../../../../native-free-core/frontend/audit.js'
-import { type BrokerEvent, eventOf } from '../../../../native-free-core/frontend/figures/events.js'
-import {
-  History,
-  hourMs,
-  partOf,
-  sampleIntervalMs,
-  type Traffic,
-} from '../../../../native-free-core/frontend/figures/history.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { AuditEntry } from '#core/frontend/auth/audit.js'
+import { type BrokerEvent, eventOf } from '#core/frontend/figures/events.js'
+import { History, hourMs, partOf, sampleIntervalMs, type Traffic } from '#core/frontend/figures/history.js'
 
 const startMs = 1_700_000_000_000
 

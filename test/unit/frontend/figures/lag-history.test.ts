@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../../native-free-core/config/fixed-limits.js'
-import { LagHistory, maxNamedTopics } from '../../../../native-free-core/frontend/figures/lag-history.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { LagHistory, maxNamedTopics } from '#core/frontend/figures/lag-history.js'
 
 const sample = (group: string, lagRecords = 1, topics = ['a']) => ({ group, lagRecords, lagMs: 0, topics })
 const all = () => true

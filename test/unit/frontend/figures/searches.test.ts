@@ -3,8 +3,8 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { fixedLimits } from '../../../../native-free-core/config/fixed-limits.js'
-import { Searches } from '../../../../native-free-core/frontend/figures/searches.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { Searches } from '#core/frontend/figures/searches.js'
 
 describe('searches', () => {
   it('run one at a time, each sender in turn, and go on after one that failed', async () => {

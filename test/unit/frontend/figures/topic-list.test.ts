@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ReadTallies } from '../../../../native-free-core/frontend/figures/read-tallies.js'
-import { TopicFigures } from '../../../../native-free-core/frontend/figures/topic-figures.js'
-import { TopicList } from '../../../../native-free-core/frontend/figures/topic-list.js'
-import { everyTopic, Principal } from '../../../../native-free-core/frontend/principal.js'
-import { createBoard, PartitionBoard } from '../../../../native-free-core/mailbox/partition-board.js'
-import { MetadataImage, type TopicImage } from '../../../../native-free-core/metadata/metadata-image.js'
-import type { ListTopicsRequest, ListTopicsResponse } from '../../../../native-free-core/protocol/codecs.generated.js'
+import { ReadTallies } from '#core/frontend/figures/read-tallies.js'
+import { TopicFigures } from '#core/frontend/figures/topic-figures.js'
+import { TopicList } from '#core/frontend/figures/topic-list.js'
+import { everyTopic, Principal } from '#core/frontend/auth/principal.js'
+import { createBoard, PartitionBoard } from '#core/threads/mailbox/partition-board.js'
+import { MetadataImage, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { ListTopicsRequest, ListTopicsResponse } from '#core/wire/protocol/codecs.generated.js'
 
 const everything: ListTopicsRequest = { query: '', sort: 'name', skip: 0, limit: 500, internal: false, points: 0 }
 const admin = new Principal({ name: 'mara', roles: ['admin'], topics: [] }, '')

@@ -3,20 +3,16 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { isNumber, listOf, isFlag } from '../../../../native-free-core/cluster/json-shape.js'
-import { addSamples, type BrokerSample } from '../../../../native-free-core/frontend/figures/add-samples.js'
-import { partOf } from '../../../../native-free-core/frontend/figures/history.js'
-import {
-  type BrokerQuestion,
-  maxOpenQuestions,
-  OtherBrokers,
-} from '../../../../native-free-core/frontend/figures/other-brokers.js'
-import { naming } from '../../../../native-free-core/frontend/figures/shared-history.js'
-import type { Guard } from '../../../../native-free-core/frontend/guard.js'
-import { Principal, theBroker } from '../../../../native-free-core/frontend/principal.js'
-import { releaseVersion } from '../../../../native-free-core/version.js'
-import type { Log } from '../../../../src/broker/log-sink.js'
-import { PeerCalls } from '../../../../src/cluster/peer-calls.js'
+import { isNumber, listOf, isFlag } from '#core/base/text/json-shape.js'
+import { addSamples, type BrokerSample } from '#core/frontend/figures/add-samples.js'
+import { partOf } from '#core/frontend/figures/history.js'
+import { type BrokerQuestion, maxOpenQuestions, OtherBrokers } from '#core/frontend/figures/other-brokers.js'
+import { naming } from '#core/frontend/figures/shared-history.js'
+import type { Guard } from '#core/frontend/requests/guard.js'
+import { Principal, theBroker } from '#core/frontend/auth/principal.js'
+import { releaseVersion } from '#core/version.js'
+import type { Log } from '#src/broker/process/log-sink.js'
+import { PeerCalls } from '#src/broker/cluster/peer-calls.js'
 
 const mayDescribe: BrokerQuestion<number, boolean[]> = {
   subject: 'rights',

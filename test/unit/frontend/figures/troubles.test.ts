@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { StreamBusError } from '../../../../native-free-core/errors/streambus-error.js'
-import { partOf } from '../../../../native-free-core/frontend/figures/history.js'
-import { Troubles } from '../../../../native-free-core/frontend/figures/troubles.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { partOf } from '#core/frontend/figures/history.js'
+import { Troubles } from '#core/frontend/figures/troubles.js'
 
 const sampleAt = (minute: number, rest = {}) => ({
   ...partOf(minute * 60_000, 20_000, 0, 0),

@@ -4,8 +4,8 @@
  */
 import { setImmediate as settled } from 'node:timers/promises'
 import { expect } from 'chai'
-import { Principal } from '../../../../native-free-core/frontend/principal.js'
-import { ReadSlots } from '../../../../native-free-core/frontend/streams/read-slots.js'
+import { Principal } from '#core/frontend/auth/principal.js'
+import { ReadSlots } from '#core/frontend/streams/read-slots.js'
 
 describe('read slots', () => {
   it('run a few reads of a partition at once, take turns, and drop those of readers who have left', async () => {

@@ -1,0 +1,10 @@
+/**
+ * Sizes that the settings depend on, and that higher layers use too.
+ * Runs on: every thread. Touches: constants only.
+ */
+
+/** A decoded batch may be this large unless the caller says otherwise. */
+export const defaultMaxDecompressedBytes = 64 * 1024 * 1024
+
+/** The size of each ring between a shard and the peer worker. */
+export const peerRingBytes = 16 << 20

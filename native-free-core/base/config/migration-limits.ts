@@ -1,0 +1,19 @@
+/**
+ * What `streambus migrate` holds in memory at most. docs/reference/limits.md explains each.
+ * Runs on: the command line. Touches: constants only.
+ */
+const MiB = 1 << 20
+
+export const migrationLimits = {
+  /** Above Kafka's largest request, so that any batch which it accepted fits. */
+  responseBytes: 128 * MiB,
+  responseElements: 4_000_000,
+  /** A gap takes a segment for every 2^31 offsets, until the log start has passed it. */
+  gapOffsets: 2 ** 44,
+  /** On the way to Kafka, each takes 16 bytes. */
+  gaps: 20_000_000,
+  /** Pairs of a group and a partition whose offset has reached the target. */
+  arrivals: 1_000_000,
+  /** While a compacted partition is verified. */
+  openKeys: 1_000_000,
+} as const

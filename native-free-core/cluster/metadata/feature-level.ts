@@ -1,0 +1,72 @@
+/**
+ * Refuses what a broker of an older release would stop at, while a cluster is being upgraded. The level never falls,
+ * so the broker that proposes a command can decide.
+ * Runs on: main. Touches: nothing.
+ */
+import { effectiveTopicConfig } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { MetadataCommand } from './metadata-command.js'
+import type { MetadataImage } from './metadata-image.js'
+
+const settingsOfLevel1 = new Set([
+  'flush',
+  'flush.ms',
+  'index.interval.bytes',
+  'max.message.bytes',
+  'message.timestamp.type',
+  'message.timestamp.before.max.ms',
+  'message.timestamp.after.max.ms',
+  'min.insync.replicas',
+  'retention.bytes',
+  'retention.ms',
+  'segment.bytes',
+  'segment.index.bytes',
+  'segment.ms',
+])
+
+const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10' }
+
+export function hasTransactions({ cluster }: MetadataImage): boolean {
+  return cluster === undefined || cluster.featureLevel >= 3
+}
+
+export function hasLevel4({ cluster }: MetadataImage): boolean {
+  return cluster === undefined || cluster.featureLevel >= 4
+}
+
+export function requireLevel2(image: MetadataImage, what: string): void {
+  requireLevel(image, 2, what)
+}
+
+export function requireLevel({ cluster, brokers }: MetadataImage, level: 2 | 3 | 4, what: string): void {
+  if (cluster === undefined || cluster.featureLevel >= level) return
+  const old = brokers.filter(({ featureLevel = 0 }) => featureLevel < level).map(({ brokerId }) => brokerId)
+  const release = releaseOfLevel[level]
+  const message = `${what} needs release ${release} or later on every broker; upgrade broker ${old.join(', ')} first`
+  throw new StreamBusError('INVALID_REQUEST', message, { remedy: 'Try again when every broker is upgraded.' })
+}
+
+function isOfLevel4(name: string, text: string): boolean {
+  if (name === 'message.timestamp.type') return text === 'LogAppendTime'
+  return name === 'delete.retention.ms' && text.startsWith('-')
+}
+
+/** Before level 4, brokers know only one order of the two cleanup policies. */
+export function inKnownSpelling(image: MetadataImage, command: MetadataCommand): MetadataCommand {
+  if (hasLevel4(image) || !('configs' in command) || command.configs['cleanup.policy'] !== 'delete,compact')
+    return command
+  return { ...command, configs: { ...command.configs, 'cleanup.policy': 'compact,delete' } }
+}
+
+export function checkFeatureLevel(image: MetadataImage, command: MetadataCommand): void {
+  if (command.type === 'addPartitions') requireLevel2(image, 'adding partitions')
+  if ('assignment' in command || 'assignments' in command) requireLevel(image, 4, 'assigning partitions to brokers')
+  if (!('configs' in command)) return
+  if ('migrating' in command.configs) requireLevel(image, 3, 'a migration')
+  const inForce = effectiveTopicConfig(command.configs)
+  for (const [name, text] of Object.entries(command.configs)) {
+    if (isOfLevel4(name, text)) requireLevel(image, 4, `topic configuration ${name}=${text}`)
+    const isOld = name === 'cleanup.policy' ? text === 'delete' : settingsOfLevel1.has(name) && inForce[name] === text
+    if (!isOld && text !== '') requireLevel2(image, `topic configuration ${name}=${text}`)
+  }
+}

@@ -1,0 +1,359 @@
+/**
+ * The metadata image: all that a thread knows of brokers, topics and partitions. Each thread has its own, and applies
+ * the changes to it in their order. What an image holds is replaced and never altered: a topic may be kept.
+ * Runs on: every thread, and browsers. Touches: the bytes it is given.
+ *
+ * Bytes: JSON in UTF-8, its first field the format. A partition is a row [partitionId, leader, leaderEpoch, replicas,
+ * isr], its number the row's index: a topic may have 10,000. Format 2 has internal topics. An image without them is
+ * written as format 1, which releases up to 0.5 read. Format 3 is that of a cluster: a row may have a sixth field.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { ClusterImage, PartitionMove } from '../placement/cluster-image.js'
+import { assert } from '#core/base/errors/assert.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { MetadataChange } from './metadata-change.js'
+
+export const imageFormat = 3
+const formatWithoutCluster = 2
+const formatWithoutInternalTopics = 1
+
+export interface BrokerImage {
+  readonly brokerId: number
+  /** Where clients reach it. */
+  readonly host: string
+  readonly port: number
+  /** Of the process that registered last: random. */
+  readonly incarnation: string
+  /** These are for brokers in a cluster. */
+  readonly peerAddress?: string
+  readonly rack?: string
+  /** Empty, and `raftId` 0: its data folder was given up as lost. */
+  readonly storageId?: string
+  /** In the metadata quorum. The rest is described in broker-commands.ts. */
+  readonly raftId?: number
+  readonly generation?: number
+  readonly release?: string
+  readonly featureLevel?: number
+  readonly clearedVersion?: number
+  readonly isDraining?: boolean
+}
+
+/** In a cluster. A partition of a set has no leader and no replicas in the image: they are those of its set. */
+export interface PartitionHome {
+  /** Absent: it has one copy, on the broker `leader`. */
+  readonly setId?: number
+  readonly move?: PartitionMove
+  /** Its one copy was on a disk that is gone. It is offline until an operator accepts that. */
+  readonly isLost?: boolean
+  /** The brokers on which an operator has put it. The balancer leaves it there. */
+  readonly assigned?: readonly number[]
+  /** The brokers of a reassignment that is not complete. */
+  readonly wanted?: readonly number[]
+}
+
+export interface PartitionImage extends PartitionHome {
+  /** The number within the topic, from 0. */
+  readonly partition: number
+  /** Uint32, the number within the cluster: never given to another partition. */
+  readonly partitionId: number
+  /** -1: none. */
+  readonly leader: number
+  readonly leaderEpoch: number
+  readonly replicas: readonly number[]
+  readonly isr: readonly number[]
+}
+
+export interface TopicImage {
+  readonly topicId: Uuid
+  readonly name: string
+  /** Entries that differ from the defaults. */
+  readonly configs: Readonly<Record<string, string>>
+  /** In order of their numbers. */
+  readonly partitions: readonly PartitionImage[]
+  /** The broker created it for itself: clients may only read it. */
+  readonly isInternal?: boolean
+  /** The number of copies that an operator last asked for. The planner moves partitions until they have it. */
+  readonly wantedFactor?: number
+}
+
+export interface DeletedTopic {
+  readonly topicId: Uuid
+  /** The image that does not have it any more. */
+  readonly version: number
+}
+
+export interface ImageContent {
+  /** The raft index of the last command that changed anything. */
+  readonly version: number
+  readonly clusterId: Uuid
+  /** Undefined: the broker is on its own. */
+  readonly cluster?: ClusterImage | undefined
+  /** In order of their numbers. */
+  readonly brokers: readonly BrokerImage[]
+  /** In order of creation. */
+  readonly topics: readonly TopicImage[]
+  readonly nextPartitionId: number
+  readonly nextProducerId: number
+  /**
+   * In order of deletion; recovery tells a deleted topic from one that it does not know. Each is remembered until no
+   * journal and no folder names it any more (`forgetDeletedTopics`).
+   */
+  readonly deletedTopics: readonly DeletedTopic[]
+}
+
+type PartitionRow = readonly [number, number, number, readonly number[], readonly number[], PartitionHome?]
+
+export interface EncodedTopic extends Omit<TopicImage, 'partitions'> {
+  readonly partitions: readonly PartitionRow[]
+}
+
+interface EncodedImage extends Omit<ImageContent, 'topics' | 'deletedTopics'> {
+  readonly format: number
+  readonly topics: readonly EncodedTopic[]
+  readonly deletedTopics: readonly (readonly [Uuid, number])[]
+}
+
+export interface PartitionPlace {
+  readonly topic: TopicImage
+  readonly partition: PartitionImage
+}
+
+export class MetadataImage implements ImageContent {
+  readonly clusterId: Uuid
+  private clusterPart: ClusterImage | undefined
+  private newestVersion: number
+  private partitionIdLimit: number
+  private producerIdLimit: number
+  private brokerList: readonly BrokerImage[]
+  private readonly byId: Map<Uuid, TopicImage>
+  private readonly deletions: DeletedTopic[]
+  // Made when they are asked for the first time, and kept up to date from then on: not every thread needs each.
+  private topicList: readonly TopicImage[] | undefined
+  private byName: Map<string, TopicImage> | undefined
+  private byPartitionId: Map<number, PartitionPlace> | undefined
+  private deleted: Set<Uuid> | undefined
+
+  constructor(content: ImageContent) {
+    this.clusterId = content.clusterId
+    this.clusterPart = content.cluster
+    this.newestVersion = content.version
+    this.partitionIdLimit = content.nextPartitionId
+    this.producerIdLimit = content.nextProducerId
+    this.brokerList = content.brokers
+    this.byId = new Map(content.topics.map((topic) => [topic.topicId, topic]))
+    this.deletions = [...content.deletedTopics]
+  }
+
+  get cluster(): ClusterImage | undefined {
+    return this.clusterPart
+  }
+
+  get version(): number {
+    return this.newestVersion
+  }
+
+  get nextPartitionId(): number {
+    return this.partitionIdLimit
+  }
+
+  get nextProducerId(): number {
+    return this.producerIdLimit
+  }
+
+  get brokers(): readonly BrokerImage[] {
+    return this.brokerList
+  }
+
+  get topics(): readonly TopicImage[] {
+    return (this.topicList ??= [...this.byId.values()])
+  }
+
+  get deletedTopics(): readonly DeletedTopic[] {
+    return this.deletions
+  }
+
+  /** What a new cluster starts with. */
+  static empty(clusterId: Uuid): MetadataImage {
+    const nothing = { brokers: [], topics: [], deletedTopics: [] }
+    return new MetadataImage({ version: 0, clusterId, ...nothing, nextPartitionId: 0, nextProducerId: 0 })
+  }
+
+  /** Shared memory is copied first. Throws DATA_FORMAT_TOO_NEW, or INVALID_REQUEST for what is no image. */
+  static parse(bytes: Uint8Array): MetadataImage {
+    const { topics, deletedTopics, ...rest } = readEncoded(bytes)
+    return new MetadataImage({
+      ...rest,
+      topics: topics.map(decodeTopic),
+      deletedTopics: deletedTopics.map(([topicId, version]) => ({ topicId, version })),
+    })
+  }
+
+  /** Equal images have equal bytes. */
+  encode(): Uint8Array<ArrayBuffer> {
+    const topics = Array.from(this.byId.values(), encodeTopic)
+    const hasInternal = topics.some(({ isInternal }) => isInternal === true)
+    const formatAlone = hasInternal ? formatWithoutCluster : formatWithoutInternalTopics
+    const encoded: EncodedImage = {
+      format: this.cluster === undefined ? formatAlone : imageFormat,
+      version: this.version,
+      clusterId: this.clusterId,
+      nextPartitionId: this.nextPartitionId,
+      nextProducerId: this.nextProducerId,
+      cluster: this.cluster,
+      brokers: this.brokers,
+      topics,
+      deletedTopics: this.deletedTopics.map(({ topicId, version }) => [topicId, version]),
+    }
+    return new TextEncoder().encode(JSON.stringify(encoded))
+  }
+
+  /** `encode`, for other threads. */
+  share(): SharedArrayBuffer {
+    const bytes = this.encode()
+    const shared = new SharedArrayBuffer(bytes.length)
+    new Uint8Array(shared).set(bytes)
+    return shared
+  }
+
+  /** Takes the time of what changed, however much the image holds. No change may be left out. */
+  apply(change: MetadataChange): void {
+    assert(change.previousVersion === this.newestVersion, 'a change of metadata was left out')
+    this.newestVersion = change.version
+    this.partitionIdLimit = change.nextPartitionId ?? this.partitionIdLimit
+    this.producerIdLimit = change.nextProducerId ?? this.producerIdLimit
+    this.clusterPart = change.cluster ?? this.clusterPart
+    for (const { topicId, partitions } of change.moved ?? []) this.putPartitions(topicId, partitions)
+    if (change.broker !== undefined) this.putBroker(change.broker)
+    if (change.removedBroker !== undefined) this.removeBroker(change.removedBroker)
+    if (change.topic !== undefined) this.putTopic(change.topic)
+    if (change.deletedTopic !== undefined) this.deleteTopic(change.deletedTopic)
+    if (change.forgottenVersion !== undefined) this.forgetTopics(change.forgottenVersion)
+  }
+
+  private putBroker(broker: BrokerImage): void {
+    const others = this.brokerList.filter(({ brokerId }) => brokerId !== broker.brokerId)
+    this.brokerList = [...others, broker].sort((a, b) => a.brokerId - b.brokerId)
+  }
+
+  private removeBroker(removed: number): void {
+    this.brokerList = this.brokerList.filter(({ brokerId }) => brokerId !== removed)
+  }
+
+  private putTopic(topic: TopicImage): void {
+    this.byId.set(topic.topicId, topic)
+    this.topicList = undefined
+    this.byName?.set(topic.name, topic)
+    if (this.byPartitionId === undefined) return
+    for (const partition of topic.partitions) this.byPartitionId.set(partition.partitionId, { topic, partition })
+  }
+
+  private putPartitions(topicId: Uuid, changed: readonly PartitionImage[]): void {
+    const topic = this.byId.get(topicId)!
+    const partitions = [...topic.partitions]
+    for (const one of changed) partitions[one.partition] = one
+    this.putTopic({ ...topic, partitions })
+  }
+
+  private deleteTopic(topicId: Uuid): void {
+    const topic = this.byId.get(topicId)
+    assert(topic !== undefined, 'a topic is deleted that does not exist')
+    this.byId.delete(topicId)
+    this.topicList = undefined
+    this.byName?.delete(topic.name)
+    for (const { partitionId } of topic.partitions) this.byPartitionId?.delete(partitionId)
+    this.deletions.push({ topicId, version: this.newestVersion })
+    this.deleted?.add(topicId)
+  }
+
+  private forgetTopics(upToVersion: number): void {
+    const kept = this.deletions.findIndex(({ version }) => version > upToVersion)
+    const forgotten = this.deletions.splice(0, kept < 0 ? this.deletions.length : kept)
+    for (const { topicId } of forgotten) this.deleted?.delete(topicId)
+  }
+
+  topicByName(name: string): TopicImage | undefined {
+    this.byName ??= new Map(this.topics.map((topic) => [topic.name, topic]))
+    return this.byName.get(name)
+  }
+
+  topicById(topicId: Uuid): TopicImage | undefined {
+    return this.byId.get(topicId)
+  }
+
+  partitionById(partitionId: number): PartitionPlace | undefined {
+    this.byPartitionId ??= new Map(
+      this.topics.flatMap((topic) =>
+        topic.partitions.map((partition) => [partition.partitionId, { topic, partition }] as const),
+      ),
+    )
+    return this.byPartitionId.get(partitionId)
+  }
+
+  brokerById(brokerId: number): BrokerImage | undefined {
+    return this.brokers.find((broker) => broker.brokerId === brokerId)
+  }
+
+  /** True for a topic that was deleted and is remembered; false for one that exists, or is forgotten or unknown. */
+  isDeleted(topicId: Uuid): boolean {
+    this.deleted ??= new Set(this.deletions.map((topic) => topic.topicId))
+    return this.deleted.has(topicId)
+  }
+}
+
+export function encodeTopic(topic: TopicImage): EncodedTopic {
+  const { topicId, name, configs, partitions, isInternal, wantedFactor } = topic
+  const rows = partitions.map((partition): PartitionRow => {
+    const { partitionId, leader, leaderEpoch, replicas, isr, setId, move, isLost, assigned, wanted } = partition
+    const row = [partitionId, leader, leaderEpoch, replicas, isr] as const
+    if ((setId ?? move ?? isLost ?? assigned ?? wanted) === undefined) return row
+    return [...row, { setId, move, isLost, assigned, wanted } as PartitionHome]
+  })
+  return { topicId, name, configs, partitions: rows, ...markOf(isInternal), ...wishOf(wantedFactor) }
+}
+
+/** Ordinary topics have no field for it: their bytes are those of earlier releases. */
+function markOf(isInternal: boolean | undefined): { isInternal?: true } {
+  return isInternal === true ? { isInternal } : {}
+}
+
+function wishOf(wantedFactor: number | undefined): { wantedFactor?: number } {
+  return wantedFactor === undefined ? {} : { wantedFactor }
+}
+
+export function decodeTopic(topic: EncodedTopic): TopicImage {
+  const { topicId, name, configs, partitions: rows, isInternal, wantedFactor } = topic
+  const partitions = rows.map(([partitionId, leader, leaderEpoch, replicas, isr, home], partition) => ({
+    partition,
+    partitionId,
+    leader,
+    leaderEpoch,
+    replicas,
+    isr,
+    ...home,
+  }))
+  return { topicId, name, configs, partitions, ...markOf(isInternal), ...wishOf(wantedFactor) }
+}
+
+const decoder = new TextDecoder('utf-8', { fatal: true })
+
+function readEncoded(bytes: Uint8Array): EncodedImage {
+  let value: Partial<EncodedImage> | null
+  try {
+    value = JSON.parse(decoder.decode(bytes.slice())) as Partial<EncodedImage> | null
+  } catch (cause) {
+    throw new StreamBusError('INVALID_REQUEST', `a metadata image of ${bytes.length} bytes is not JSON`, { cause })
+  }
+  const format = value?.format
+  if (typeof format === 'number' && format > imageFormat) {
+    throw new StreamBusError(
+      'DATA_FORMAT_TOO_NEW',
+      `a metadata image has format ${format}; this version reads ${imageFormat}`,
+    )
+  }
+  const isKnown = format === imageFormat || format === formatWithoutCluster || format === formatWithoutInternalTopics
+  if (!isKnown || !Array.isArray(value?.topics) || !Array.isArray(value.deletedTopics)) {
+    throw new StreamBusError('INVALID_REQUEST', `JSON of ${bytes.length} bytes is not a metadata image`)
+  }
+  const { format: _format, ...content } = value as EncodedImage
+  return content as EncodedImage
+}

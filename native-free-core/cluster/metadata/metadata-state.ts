@@ -1,0 +1,266 @@
+/**
+ * The metadata state machine: committed commands in, answers and changes of the image out. The same commands give the
+ * same answers and the same bytes on every broker.
+ * Runs on: the metadata worker, the simulator. Touches: its image.
+ */
+import { applyPlacement } from '../placement/apply-placement.js'
+import { whyNotAssignable } from '../placement/assignments.js'
+import { checkTopicCopies, checkCopies } from '../placement/copy-rules.js'
+import { type NewPartitions, placeTopic } from '../placement/place-topic.js'
+import { checkCompactionLags } from '#core/base/config/topic-config.js'
+import { checkTopicKind } from '#core/base/config/topic-kind.js'
+import { assert } from '#core/base/errors/assert.js'
+import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import {
+  type AddPartitions,
+  type AllocateProducerIds,
+  type AlterTopicConfig,
+  type CreateInternalTopic,
+  type CreateTopic,
+  type DeleteTopic,
+  type ForgetDeletedTopics,
+  type MetadataCommand,
+  parseCommand,
+  type RegisterBroker,
+} from './metadata-command.js'
+import { brokerChangeOf } from './broker-commands.js'
+import type { MetadataChange } from './metadata-change.js'
+import type { MetadataImage, PartitionImage, TopicImage } from './metadata-image.js'
+import { growthOf } from './topic-growth.js'
+import { collisionKeyOf } from './topic-name.js'
+
+export type CommandValue =
+  | { readonly brokerId: number }
+  | { readonly topicId: Uuid; readonly name: string }
+  /** A block of producer ids, half open. */
+  | { readonly start: number; readonly end: number }
+  /** How many ids of deleted topics are remembered no more. */
+  | { readonly forgottenTopics: number }
+  | { readonly placementVersion: number }
+
+export type CommandResult =
+  | { readonly ok: true; readonly value: CommandValue }
+  | { readonly ok: false; readonly error: ErrorName; readonly code: number; readonly message: string }
+
+const partitionIdLimit = 2 ** 32
+
+export class MetadataState {
+  /** Changes with each command that changes anything. */
+  readonly image: MetadataImage
+  private readonly nameByCollisionKey: Map<string, string>
+  private changes: MetadataChange[] = []
+
+  /** Goes on from an image: an empty one, or a snapshot's. It belongs to the state machine from now on. */
+  constructor(image: MetadataImage) {
+    this.image = image
+    this.nameByCollisionKey = new Map(image.topics.map(({ name }) => [collisionKeyOf(name), name]))
+  }
+
+  /** What changed since the last call. */
+  takeChanges(): readonly MetadataChange[] {
+    const { changes } = this
+    this.changes = []
+    return changes
+  }
+
+  /**
+   * Applies one committed command. `index`: its place in the raft log, the version of what it changes.
+   * Throws UNSUPPORTED_VERSION for a command of a newer release: this node must stop rather than differ from others.
+   */
+  apply(command: Uint8Array, index: number): CommandResult {
+    assert(index > this.image.version, 'a command is applied a second time')
+    try {
+      return { ok: true, value: this.execute(parseCommand(command), index) }
+    } catch (error) {
+      if (!StreamBusError.is(error) || error.name === 'UNSUPPORTED_VERSION') throw error
+      return { ok: false, error: error.name, code: errorTable[error.name].code, message: error.message }
+    }
+  }
+
+  private execute(command: MetadataCommand, index: number): CommandValue {
+    switch (command.type) {
+      case 'registerBroker':
+        return this.registerBroker(command, index)
+      case 'joinBroker':
+      case 'renewBroker':
+      case 'removeBroker':
+        this.change(index, brokerChangeOf(this.image, command, index))
+        return { brokerId: command.brokerId }
+      case 'createTopic':
+      case 'createInternalTopic':
+        return this.createTopic(command, index)
+      case 'deleteTopic':
+        return this.deleteTopic(command, index)
+      case 'alterTopicConfig':
+        return this.alterTopicConfig(command, index)
+      case 'addPartitions':
+        return this.addPartitions(command, index)
+      case 'allocateProducerIds':
+        return this.allocateProducerIds(command, index)
+      case 'forgetDeletedTopics':
+        return this.forgetDeletedTopics(command, index)
+      case 'changePlacement':
+      case 'drainBroker':
+      case 'endDrain':
+      case 'rebalance':
+      case 'wantCopies':
+      case 'assignPartitions':
+        this.change(index, applyPlacement(this.image, command, index))
+        return { placementVersion: index }
+    }
+  }
+
+  private registerBroker({ brokerId, host, port, incarnation }: RegisterBroker, index: number): CommandValue {
+    const known = this.image.brokerById(brokerId)
+    if (known?.host !== host || known.port !== port || known.incarnation !== incarnation) {
+      this.change(index, { broker: { brokerId, host, port, incarnation } })
+    }
+    return { brokerId }
+  }
+
+  private createTopic(command: CreateTopic | CreateInternalTopic, index: number): CommandValue {
+    const { name, topicId, configs } = command
+    this.refuseTakenName(name)
+    if (this.image.topicById(topicId) !== undefined || this.image.isDeleted(topicId)) {
+      throw new StreamBusError('INVALID_REQUEST', `topic ${name}: the id ${topicId} was given to a topic before`)
+    }
+    const { partitions, ...placed } = this.newPartitions(name, command, index)
+    checkTopicKind(name, configs)
+    checkCopies(command, this.image.cluster === undefined ? 1 : command.replicationFactor)
+    checkCompactionLags(configs)
+    const mark = command.type === 'createInternalTopic' ? { isInternal: true } : {}
+    const topic = { topicId, name, configs, partitions, ...mark }
+    this.nameByCollisionKey.set(collisionKeyOf(name), name)
+    this.change(index, { topic, ...placed })
+    return { topicId, name }
+  }
+
+  private addPartitions(command: AddPartitions, index: number): CommandValue {
+    const growth = growthOf(this.image, command)
+    const { topic } = growth
+    const { partitions, ...placed } = this.newPartitions(topic.name, { ...command, ...growth }, index)
+    if (command.assignment !== undefined) checkCopies(topic, growth.replicationFactor)
+    const added = partitions.map((row) => ({ ...row, partition: topic.partitions.length + row.partition }))
+    this.change(index, { topic: { ...topic, partitions: [...topic.partitions, ...added] }, ...placed })
+    return { topicId: topic.topicId, name: topic.name }
+  }
+
+  /** Numbers them from 0, and changes nothing. */
+  private newPartitions(name: string, wanted: NewPartitions, index: number) {
+    if (wanted.replicationFactor < 1 || wanted.replicationFactor > this.image.brokers.length) {
+      throw new StreamBusError(
+        'INVALID_REPLICATION_FACTOR',
+        `topic ${name}: replication factor ${wanted.replicationFactor}, but the number of brokers is ` +
+          `${this.image.brokers.length}`,
+      )
+    }
+    const nextPartitionId = this.image.nextPartitionId + wanted.partitions
+    if (wanted.partitions < 1 || nextPartitionId > partitionIdLimit) {
+      throw new StreamBusError('INVALID_PARTITIONS', `topic ${name}: ${wanted.partitions} partitions can't be numbered`)
+    }
+    this.checkAssignment(name, wanted)
+    if (this.image.cluster === undefined) return { nextPartitionId, partitions: this.placePartitions(wanted) }
+    return { nextPartitionId, ...placeTopic(this.image, wanted, index) }
+  }
+
+  private checkAssignment(name: string, { assignment, partitions, replicationFactor }: NewPartitions): void {
+    if (assignment === undefined) return
+    const fits = assignment.length === partitions && assignment.every(({ length }) => length === replicationFactor)
+    const problem = fits
+      ? assignment.map((brokerIds) => whyNotAssignable(this.image, brokerIds)).find((why) => why !== undefined)
+      : `the assignment must have ${partitions} partitions with ${replicationFactor} brokers each`
+    if (problem !== undefined) throw new StreamBusError('INVALID_REQUEST', `topic ${name}: ${problem}`)
+  }
+
+  private refuseTakenName(name: string): void {
+    const taken = this.nameByCollisionKey.get(collisionKeyOf(name))
+    if (taken === undefined) return
+    throw new StreamBusError(
+      'TOPIC_ALREADY_EXISTS',
+      taken === name
+        ? `topic ${name} exists`
+        : `topic ${name} collides with ${taken}: "." and "_" count as the same character`,
+    )
+  }
+
+  /** Leaders go round the brokers, and so do the copies behind each. */
+  private placePartitions({ partitions, replicationFactor }: NewPartitions): PartitionImage[] {
+    const brokerIds = this.image.brokers.map(({ brokerId }) => brokerId)
+    return Array.from({ length: partitions }, (_, partition) => {
+      const partitionId = this.image.nextPartitionId + partition
+      const replicas = Array.from(
+        { length: replicationFactor },
+        (_copy, copy) => brokerIds[(partitionId + copy) % brokerIds.length]!,
+      )
+      return { partition, partitionId, leader: replicas[0]!, leaderEpoch: 0, replicas, isr: replicas }
+    })
+  }
+
+  private deleteTopic(command: DeleteTopic, index: number): CommandValue {
+    const { topicId, name } = this.findTopic(command)
+    this.nameByCollisionKey.delete(collisionKeyOf(name))
+    this.change(index, { deletedTopic: topicId })
+    return { topicId, name }
+  }
+
+  private alterTopicConfig(command: AlterTopicConfig, index: number): CommandValue {
+    const topic = this.findTopic(command)
+    const merged = Object.entries({ ...topic.configs, ...command.configs }).filter(([, text]) => text !== '')
+    const configs = Object.fromEntries(merged)
+    checkTopicKind(topic.name, configs, topic.configs)
+    checkCompactionLags(configs)
+    checkTopicCopies(this.image, { ...topic, configs })
+    if (JSON.stringify(configs) !== JSON.stringify(topic.configs)) {
+      this.change(index, { topic: { ...topic, configs } })
+    }
+    return { topicId: topic.topicId, name: topic.name }
+  }
+
+  private findTopic({ name, topicId, type }: DeleteTopic | AlterTopicConfig): TopicImage {
+    const topic = topicId === undefined ? this.image.topicByName(name ?? '') : this.image.topicById(topicId)
+    if (topic !== undefined && (name === undefined || topic.name === name)) {
+      if (topic.isInternal !== true) return topic
+      throw new StreamBusError('INVALID_TOPIC_EXCEPTION', `${type}: topic ${topic.name} belongs to the broker`)
+    }
+    if (topicId !== undefined) {
+      const called = name === undefined ? '' : ` called ${name}`
+      throw new StreamBusError('UNKNOWN_TOPIC_ID', `${type}: there is no topic with the id ${topicId}${called}`)
+    }
+    throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `${type}: there is no topic ${name ?? ''}`)
+  }
+
+  private allocateProducerIds({ brokerId, count }: AllocateProducerIds, index: number): CommandValue {
+    if (this.image.brokerById(brokerId) === undefined) {
+      throw new StreamBusError('INVALID_REQUEST', `allocateProducerIds: broker ${brokerId} is not registered`)
+    }
+    const start = this.image.nextProducerId
+    if (count < 1 || !Number.isSafeInteger(start + count)) {
+      throw new StreamBusError('INVALID_REQUEST', `allocateProducerIds: ${count} ids can't follow ${start}`)
+    }
+    this.change(index, { nextProducerId: start + count })
+    return { start, end: start + count }
+  }
+
+  private forgetDeletedTopics({ brokerId, imageVersion }: ForgetDeletedTopics, index: number): CommandValue {
+    if (this.image.brokerById(brokerId) === undefined) {
+      throw new StreamBusError('INVALID_REQUEST', `forgetDeletedTopics: broker ${brokerId} is not registered`)
+    }
+    if (this.image.brokers.length > 1) {
+      throw new StreamBusError(
+        'INVALID_REQUEST',
+        `forgetDeletedTopics: broker ${brokerId} can't speak for all ${this.image.brokers.length} brokers`,
+      )
+    }
+    const forgottenTopics = this.image.deletedTopics.filter(({ version }) => version <= imageVersion).length
+    if (forgottenTopics > 0) this.change(index, { forgottenVersion: imageVersion })
+    return { forgottenTopics }
+  }
+
+  private change(index: number, what: Omit<MetadataChange, 'previousVersion' | 'version'>): void {
+    const change = { previousVersion: this.image.version, version: index, ...what }
+    this.image.apply(change)
+    this.changes.push(change)
+  }
+}

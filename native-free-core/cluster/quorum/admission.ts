@@ -1,0 +1,83 @@
+/**
+ * Admission: whether a broker that knows the cluster's secret may take part. A refused broker gets no link, so it
+ * votes neither on metadata nor in any set.
+ * Runs on: main. Touches: nothing.
+ */
+import { copyIdOf } from '../placement/cluster-image.js'
+import { type Registration, registrationShape, whyIdIsTaken } from '../metadata/broker-commands.js'
+import type { MetadataImage } from '../metadata/metadata-image.js'
+import type { FolderFacts } from './quorum-control.js'
+
+/** What a broker states in its hello. Newer releases may add fields. */
+export interface Identity extends Registration, FolderFacts {
+  /** Its clusterPeers, sorted and joined by commas. */
+  readonly founders: string
+}
+
+/** What the judging broker knows. It may be behind, so it refuses for good only what no newer image would admit. */
+export interface Knowledge {
+  readonly own: Identity
+  readonly image: MetadataImage | undefined
+  readonly voters: readonly number[]
+}
+
+const identityShape = { ...registrationShape, state: 'text', clusterId: 'text', raftId: 'count', founders: 'text' }
+const startEmpty = 'Move the data folder aside and start the broker with an empty one'
+
+export function readIdentity(value: unknown): Identity | undefined {
+  if (typeof value !== 'object' || value === null) return undefined
+  const isWhole = Object.entries(identityShape).every(([name, type]) => {
+    const field = (value as Record<string, unknown>)[name]
+    return type === 'text' ? typeof field === 'string' : Number.isSafeInteger(field)
+  })
+  return isWhole ? (value as Identity) : undefined
+}
+
+/** A broker ends when it is refused with these words, so every release must keep them. */
+function banOf(brokerId: number): string {
+  return `broker ${brokerId} can't take part in the cluster: `
+}
+
+export function isBan(reason: string, brokerId: number): boolean {
+  return reason.startsWith(banOf(brokerId))
+}
+
+/** The reason and the remedy; undefined: the broker is admitted. */
+export function refusalOf(peer: Identity, { own, image, voters }: Knowledge): string | undefined {
+  if (peer.raftId !== 0 && own.raftId !== 0 && peer.clusterId !== own.clusterId) {
+    return (
+      `broker ${peer.brokerId} belongs to cluster ${peer.clusterId}, and broker ${own.brokerId} to cluster ` +
+      `${own.clusterId}. Check clusterPeers and dataFolder of both`
+    )
+  }
+  if (image === undefined) return undefined
+  const ban = whyBanned(peer, image, voters)
+  if (ban !== undefined) return banOf(peer.brokerId) + ban
+  return peer.state === 'empty' ? whyIdIsTaken(image.brokerById(peer.brokerId), peer) : undefined
+}
+
+function whyBanned(peer: Identity, image: MetadataImage, voters: readonly number[]): string | undefined {
+  const { featureLevel, nextCopyNumber } = image.cluster!
+  if (peer.featureLevel < featureLevel) {
+    const knows = `its release ${peer.release} knows feature level ${peer.featureLevel}`
+    return `${knows}, and the cluster uses ${featureLevel}. Upgrade it to the release of the other brokers`
+  }
+  const known = image.brokerById(peer.brokerId)
+  const isKnownFolder = known?.storageId === peer.storageId
+  // What a running broker has become can reach the image before it reaches the link.
+  if (isKnownFolder && peer.incarnation === known.incarnation) return undefined
+  if (peer.state === 'alone') return `its data folder holds the data of a broker on its own. ${startEmpty}`
+  const isNewerThanImage = peer.raftId >= copyIdOf(nextCopyNumber, 0)
+  if ((peer.state === 'empty' && !isKnownFolder) || isNewerThanImage) return undefined
+  if (known === undefined) {
+    // The quorum may need its vote to drop it.
+    if (voters.includes(peer.raftId)) return undefined
+    return 'it was removed. To add it again, start it with an empty data folder'
+  }
+  if (!isKnownFolder) {
+    return `its data folder (storage id ${peer.storageId}) was replaced or given up as lost. ${startEmpty}`
+  }
+  if (peer.generation >= (known.generation ?? 0)) return undefined
+  const generations = `generation ${peer.generation}, but the broker has reached ${known.generation}`
+  return `its data folder is an old copy (${generations}). ${startEmpty}, or with the one that ran last`
+}

@@ -1,0 +1,95 @@
+/**
+ * What the leader of a set has accepted and its majority has not agreed on yet, and who waits for it. It lives for one
+ * term, so no other leader's entry can answer those who wait here.
+ * Runs on: shard worker. Touches: nothing.
+ */
+import { commitAlignment } from '#core/storage/journal/commit-format.js'
+import { type Completion, Completions } from '#core/storage/replica/completions.js'
+import type { Replica } from '#core/storage/replica/replica.js'
+import { BodyWriter, changeHeaderBytes } from './entry-body.js'
+
+export interface SetLimits {
+  /** A quarter of the smallest journal that a copy may have. */
+  readonly entryBytes: number
+  /** One larger batch passes this limit and the next one alone. */
+  readonly bodyBytes: number
+  readonly unagreedBytes: number
+}
+
+interface Proposal {
+  readonly index: number
+  readonly costBytes: number
+  readonly completions: Completions
+}
+
+/** At the limit, writers wait only while the set agreed on something within this time. */
+const patienceMs = 500
+
+export class Leadership {
+  readonly term: number
+  /** Of the next entry. */
+  readonly body = new BodyWriter()
+  private completions: Completions | undefined
+  private readonly limits: SetLimits
+  private readonly proposals: Proposal[] = []
+  private unagreedBytes = 0
+  private progressMs = 0
+
+  constructor(term: number, limits: SetLimits) {
+    this.term = term
+    this.limits = limits
+  }
+
+  /** Whether the next entry can take a change of this size. */
+  roomFor(payloadBytes: number, nowMs: number): 'now' | 'soon' | 'stalled' {
+    const { body, limits, unagreedBytes } = this
+    const bodyBytes = body.sizeBytes + changeHeaderBytes + payloadBytes
+    // Under steady writes something is always unagreed, and a batch far above the limit would wait for ever.
+    const countedBytes = payloadBytes > limits.entryBytes ? 0 : bodyBytes
+    if (unagreedBytes > 0 && unagreedBytes + countedBytes > limits.unagreedBytes) {
+      return nowMs - this.progressMs < patienceMs ? 'soon' : 'stalled'
+    }
+    return body.sizeBytes > 0 && bodyBytes > limits.bodyBytes ? 'soon' : 'now'
+  }
+
+  /** Waits for the next entry, and so for all before it. */
+  push(completion: Completion, ticket: number, replica: Replica, offset: number): void {
+    this.completions ??= new Completions()
+    this.completions.push(completion, ticket, replica, offset)
+  }
+
+  get hasProposal(): boolean {
+    return this.body.sizeBytes > 0 || this.completions !== undefined
+  }
+
+  /** Closes the next entry, which gets this index, and returns its body. */
+  propose(index: number, nowMs: number): Uint8Array {
+    if (this.proposals.length === 0) this.progressMs = nowMs
+    const body = this.body.take()
+    // Even an empty entry may take a commit of its own.
+    const costBytes = Math.max(body.length, commitAlignment)
+    this.proposals.push({ index, costBytes, completions: this.completions ?? new Completions() })
+    this.completions = undefined
+    this.unagreedBytes += costBytes
+    return body
+  }
+
+  /** The last proposal is on this broker's disk. */
+  written(): void {
+    this.proposals.at(-1)?.completions.written()
+  }
+
+  applied(index: number, nowMs: number): void {
+    if (this.proposals[0]?.index !== index) return
+    const { costBytes, completions } = this.proposals.shift()!
+    this.unagreedBytes -= costBytes
+    this.progressMs = nowMs
+    completions.complete()
+  }
+
+  /** Everybody who waits gets this code of the error table. */
+  end(code: number): void {
+    for (const { completions } of this.proposals) completions.takeBack(code)
+    this.completions?.takeBack(code)
+  }
+}

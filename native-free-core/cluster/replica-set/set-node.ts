@@ -1,0 +1,288 @@
+/**
+ * etcd's raft for one copy of a set. Raft sees references only: this takes the bodies off arriving messages, and
+ * attaches them to those that leave.
+ * Runs on: shard worker. Touches: the raft module, the set's log (reads).
+ */
+import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { RaftInstance } from '../metadata/raft/raft-instance.js'
+import type { RaftNode } from '../metadata/raft/raft-node.js'
+import {
+  confStateOf,
+  type ConfState,
+  EntryType,
+  MessageType,
+  type RaftEntry,
+  type RaftMessage,
+  RaftRole,
+  type RaftStatus,
+  waitsForDisk,
+} from '../metadata/raft/raft-types.js'
+import { snapshotRepeatMs } from './catch-up.js'
+import { BodyWriter, emptyBody, isBodyOf, memberChangeOf, referenceScale, referenceTo } from './entry-body.js'
+import type { SetLimits } from './leadership.js'
+import { encodeMembership, type MemberChange, type Membership } from './membership.js'
+import { Outbox } from './outbox.js'
+import type { PeerContent, RaftParcel } from './peer-message.js'
+import { encodeConfChange, type RaftMessageFacts, readRaftMessage } from './raft-message.js'
+import { RaftRound } from './raft-round.js'
+import type { SetLog } from './set-log.js'
+import type { SetEntry } from './set-record.js'
+
+export const tickMs = 40
+export const heartbeatTicks = 3
+/** After that many, the election timeout takes over. */
+const hurriedTicks = 10
+
+export interface SetNodeOptions {
+  readonly raft: RaftInstance
+  readonly log: SetLog
+  /** As of the copy's start. */
+  readonly plan: SetImage
+  readonly limits: SetLimits
+  readonly electionTimeoutMs: number
+  /** Copies the content before it returns. False: the message was dropped. */
+  readonly send: (to: number, content: PeerContent) => boolean
+}
+
+export class SetNode {
+  readonly outbox = new Outbox()
+  private readonly node: RaftNode
+  private readonly log: SetLog
+  private readonly founders: Membership
+  private readonly sendContent: SetNodeOptions['send']
+  /** Of the entries that raft has got since its last Ready, by index and term. */
+  private readonly bodies = new Map<string, Uint8Array>()
+  /** For each member that was sent a snapshot: the ticks until it is sent again. */
+  private readonly snapshotTicks = new Map<number, number>()
+  private snapshotIndex: number
+  private compactedIndex: number
+  private hasNewMembers = false
+  /** The last heartbeat to each member, or answer to one. */
+  private readonly heartbeats = new Map<number, RaftMessage>()
+  /** Nobody leads in this term, so these voters stand for election in turn, without waiting for a timeout. */
+  private hurry: { readonly term: number; readonly voters: readonly number[]; ticks: number } | undefined
+  /** As of the last round. */
+  term: number
+  /** 0: none is known. */
+  leader = 0
+  private role: number = RaftRole.follower
+  /** Raft may have a Ready. */
+  hasNews = true
+  /** Sent as the leader. */
+  heartbeatCount = 0
+
+  constructor({ raft, log, plan, limits, electionTimeoutMs, send }: SetNodeOptions) {
+    const { raftId } = log
+    if (plan.founders.includes(raftId)) log.found()
+    const { base, term, vote, entries: tail } = log.state
+    this.log = log
+    this.sendContent = send
+    this.founders = { version: plan.recoveredVersion, voters: plan.founders, learners: [] }
+    this.snapshotIndex = this.compactedIndex = base.index
+    this.term = term
+    const entries = tail.map((entry) => this.raftEntryOf(entry))
+    // A leader proposes a change only after the one before it is agreed. A copy that forgot that could be elected by
+    // members of two changes ago, whose majority need not overlap with the present one.
+    const commit = entries.filter(({ type }) => type !== EntryType.normal).at(-2)?.index ?? base.index
+    const maxMessageBytes = Math.max(256, Math.floor(limits.bodyBytes / referenceScale))
+    this.node = raft.createNode({
+      id: raftId,
+      electionTicks: Math.ceil(electionTimeoutMs / tickMs),
+      heartbeatTicks,
+      checkQuorum: true,
+      preVote: true,
+      stepDownOnRemoval: true,
+      logLevel: 3,
+      maxMessageBytes,
+      maxInflightBytes: 4 * maxMessageBytes,
+      applied: base.index,
+      hardState: { term, vote, commit },
+      snapshot: { index: base.index, term: base.term, confState: this.confState, data: encodeMembership(this.members) },
+      entries,
+    })
+    const isFirst = term === 1 && brokerOfCopy(raftId) === plan.preferredLeader
+    if (isFirst || this.members.voters.length === 1) this.hurry = { term, voters: [raftId], ticks: 0 }
+  }
+
+  /** As of the last applied entry. A copy that joins knows of none until its snapshot. */
+  get members(): Membership {
+    const { members, appliedIndex } = this.log
+    const isVoid = members.voters.length === 0 || members.version < this.founders.version
+    return isVoid && appliedIndex > 0 ? this.founders : members
+  }
+
+  private get confState(): ConfState {
+    return { ...confStateOf(this.members.voters), learners: this.members.learners }
+  }
+
+  /** Changes from before `recover-set` are void. */
+  private memberChangeIn(body: Uint8Array): MemberChange | undefined {
+    const change = memberChangeOf(body)
+    return change !== undefined && change.result.version >= this.founders.version ? change : undefined
+  }
+
+  private raftEntryOf({ index, term, body }: SetEntry): RaftEntry {
+    const change = this.memberChangeIn(body)
+    if (change === undefined) return { index, term, type: EntryType.normal, data: referenceTo(body) }
+    return { index, term, type: EntryType.confChangeV2, data: encodeConfChange(change, referenceTo(body)) }
+  }
+
+  status(): RaftStatus {
+    return this.node.status()
+  }
+
+  /** As of the last round; 0: this copy doesn't lead. */
+  get leadingTerm(): number {
+    return this.role === RaftRole.leader ? this.term : 0
+  }
+
+  /** Call it before `step` and `tick`: then raft is as the last round left it, and can neither refuse nor forward. */
+  propose(index: number, body: Uint8Array): void {
+    this.bodies.set(`${index}/${this.term}`, body)
+    this.node.propose([referenceTo(body)])
+    this.hasNews = true
+  }
+
+  /** As `propose`; the change before it must be applied. */
+  proposeMembers(index: number, change: MemberChange): void {
+    const body = new BodyWriter().members(change).take()
+    this.bodies.set(`${index}/${this.term}`, body)
+    this.node.proposeConfChange({ changes: [change], context: referenceTo(body) })
+    this.hasNews = true
+  }
+
+  /** The log has just passed this entry. */
+  applied(entry: SetEntry): void {
+    if (this.memberChangeIn(entry.body) === undefined) return
+    const { voters } = this.node.applyConfChange(this.raftEntryOf(entry))
+    this.hasNewMembers = true
+    if (!voters.includes(this.node.id)) this.role = RaftRole.follower
+  }
+
+  transferTo(raftId: number): void {
+    this.node.transferLeader(raftId)
+    this.hasNews = true
+  }
+
+  /** The leader's process is gone. Call `tick` next. */
+  replaceLeader(): void {
+    this.hurry = { term: this.term, voters: this.members.voters.filter((id) => id !== this.leader), ticks: 0 }
+    this.node.forgetLeader()
+    this.leader = 0
+  }
+
+  private hurryElection(): void {
+    if (this.hurry === undefined) return
+    const { term, leader } = this.node.status()
+    const { voters } = this.hurry
+    const ticks = this.hurry.ticks++
+    if (term !== this.hurry.term || leader !== 0 || ticks === hurriedTicks) this.hurry = undefined
+    else if (voters[(ticks >> 1) % voters.length] === this.node.id) this.node.campaign()
+  }
+
+  /** For a round that has to wait: raft can't speak meanwhile, and any message may arrive twice. */
+  repeatHeartbeats(): void {
+    for (const { to, bytes } of this.heartbeats.values()) this.sendContent(to, { kind: 'raft', bytes, bodies: [] })
+  }
+
+  /** Keeps the message's bodies. Undefined: drop it, because it is a proposal or a body is missing or wrong. */
+  unpack({ bytes, bodies }: RaftParcel): RaftMessageFacts | undefined {
+    const facts = readRaftMessage(bytes)
+    if (facts === undefined || facts.type === MessageType.proposal || facts.type === MessageType.transferLeader)
+      return undefined
+    const { entries } = facts
+    if (entries.length !== bodies.length) return undefined
+    if (!entries.every(({ data }, at) => isBodyOf(data, bodies[at]!))) return undefined
+    for (const [at, { index, term }] of entries.entries()) this.bodies.set(`${index}/${term}`, bodies[at]!)
+    return facts
+  }
+
+  step(message: Uint8Array): void {
+    this.node.step([message])
+    this.hasNews = true
+  }
+
+  tick(): void {
+    this.node.tick()
+    this.outbox.tick()
+    this.hurryElection()
+    this.hasNews = true
+    // Raft sends a member nothing until it learns what became of the snapshot.
+    for (const [id, ticks] of this.snapshotTicks) {
+      this.snapshotTicks.set(id, ticks - 1)
+      if (ticks > 1) continue
+      this.snapshotTicks.delete(id)
+      this.node.reportSnapshot(id, false)
+    }
+  }
+
+  /** Raft forgets the entries up to `index`: whoever needs them gets a snapshot. Call it between rounds. */
+  compact(index: number): void {
+    if (index <= this.compactedIndex) return
+    this.renewSnapshot()
+    this.node.compact(index)
+    this.compactedIndex = index
+  }
+
+  private renewSnapshot(): void {
+    const { appliedIndex } = this.log
+    if (appliedIndex > this.snapshotIndex) {
+      this.node.createSnapshot(appliedIndex, this.confState, encodeMembership(this.members))
+    }
+    this.snapshotIndex = appliedIndex
+    this.hasNewMembers = false
+  }
+
+  /** A leader's entries leave at once, so its own write and those of its followers overlap. */
+  beginRound(): RaftRound | undefined {
+    const ready = this.hasNews ? this.node.ready() : undefined
+    this.hasNews = false
+    if (ready === undefined) {
+      this.bodies.clear()
+      return undefined
+    }
+    this.term = ready.hardState?.term ?? this.term
+    this.role = ready.softState?.role ?? this.role
+    this.leader = ready.softState?.leader ?? this.leader
+    if (ready.softState !== undefined) this.heartbeats.clear()
+    if (ready.snapshot !== undefined) this.snapshotIndex = this.compactedIndex = ready.snapshot.index
+    for (const message of ready.messages) if (!waitsForDisk(message)) this.send(message)
+    const entries = ready.entries.map((entry) => {
+      const body = this.bodyOf(entry)
+      assert(body !== undefined, 'raft has an entry whose body never arrived')
+      return { index: entry.index, term: entry.term, body }
+    })
+    this.bodies.clear()
+    return new RaftRound(ready, entries, this.log)
+  }
+
+  /** The round is written and applied. */
+  endRound(): void {
+    this.hasNews = this.node.advance()
+    // Raft ignores a snapshot that doesn't name its receiver.
+    if (this.hasNewMembers) this.renewSnapshot()
+  }
+
+  send(message: RaftMessage): void {
+    const { to, type, bytes } = message
+    if (type === MessageType.heartbeat || type === MessageType.heartbeatReply) this.heartbeats.set(to, message)
+    if (type === MessageType.heartbeat) this.heartbeatCount++
+    if (type === MessageType.snapshot) this.snapshotTicks.set(to, snapshotRepeatMs / tickMs)
+    const bodies = type === MessageType.append ? readRaftMessage(bytes)!.entries.map((one) => this.bodyOf(one)) : []
+    if (!this.outbox.mustLeave(message, bodies.length)) return
+    const isSent = bodies.every((body) => body !== undefined) && this.sendContent(to, { kind: 'raft', bytes, bodies })
+    if (!isSent) this.node.reportUnreachable(to)
+  }
+
+  private bodyOf({ index, term, data }: RaftEntry): Uint8Array | undefined {
+    if (data.length === 0) return emptyBody
+    return this.bodies.get(`${index}/${term}`) ?? this.log.bodyOf(index, term)
+  }
+
+  close(): void {
+    this.role = RaftRole.follower
+    this.leader = 0
+    this.node.destroy()
+  }
+}

@@ -1,0 +1,129 @@
+/**
+ * Decides when one copy of a set goes quiet and when it wakes. quiescence.ts describes the protocol.
+ * Runs on: shard worker. Touches: the copy's ticker, and how long it and its followers count as in sync.
+ */
+import { brokerOfCopy } from '../placement/cluster-image.js'
+import type { InSyncLease } from './in-sync-lease.js'
+import type { LeaderDuties } from './leader-duties.js'
+import type { Quiesce, Standing } from './peer-message.js'
+import { leaseMsOf } from './quiescence.js'
+import { heartbeatTicks, type SetNode, type SetNodeOptions, tickMs } from './set-node.js'
+import type { SetTicker } from './set-ticker.js'
+
+export interface QuietCopy {
+  readonly node: Pick<SetNode, 'leader'>
+  readonly ticker: SetTicker
+  readonly inSync: InSyncLease
+  /** Undefined: it doesn't lead. */
+  duties(): LeaderDuties | undefined
+  isCatchingUp(): boolean
+  wish(nowMs: number): Standing['wish']
+  standing(nowMs: number): Standing
+}
+
+export class SetQuiescence {
+  private readonly copy: QuietCopy
+  private readonly options: SetNodeOptions
+  /** The wish that it went quiet with. Another one wakes it. */
+  private quietWish: Standing['wish'] = 'accepts'
+  private isPlanNew = false
+  /** Ticks that this copy has skipped since a peer stopped answering pings. It is 0 while all peers answer. */
+  private missedTicks = 0
+
+  constructor(copy: QuietCopy, options: SetNodeOptions) {
+    this.copy = copy
+    this.options = options
+  }
+
+  /** True until the next `review`. */
+  get hasNewPlan(): boolean {
+    return this.isPlanNew
+  }
+
+  planChanged(): void {
+    this.isPlanNew = true
+  }
+
+  brokerSilent(brokerId: number, silentMs: number): void {
+    const { copy } = this
+    if (!copy.ticker.quiescence.isQuiet) return
+    const watched = copy.duties()?.others ?? [copy.node.leader]
+    if (!watched.some((raftId) => brokerOfCopy(raftId) === brokerId)) return
+    this.missedTicks = Math.ceil(Math.min(silentMs, this.options.electionTimeoutMs) / tickMs)
+  }
+
+  /** Wakes the copy if it has a reason. Call it before each round. */
+  review(isLeaderDown: boolean, nowMs: number): void {
+    const { copy, missedTicks, isPlanNew } = this
+    const { ticker } = copy
+    this.missedTicks = 0
+    this.isPlanNew = false
+    if (isPlanNew) ticker.worked(nowMs)
+    if (!ticker.quiescence.isQuiet) return
+    if (missedTicks === 0 && !isPlanNew && nowMs < ticker.dueMs && copy.wish(nowMs) === this.quietWish) return
+    // Enough for a leader's heartbeat or a follower's standing, which wake the others.
+    const ticks = Math.max(heartbeatTicks, copy.duties() === undefined ? missedTicks : 0)
+    // After a leader's end the voters take turns, which are counted in ticks.
+    this.wake(isLeaderDown ? 1 : ticks, nowMs, missedTicks * tickMs)
+  }
+
+  /** Makes so many ticks due at once. Does nothing more than withdraw an offer if the copy is awake. */
+  wake(ticks: number, nowMs: number, silentMs = 0): void {
+    const { copy } = this
+    if (!copy.ticker.quiescence.end()) return
+    copy.ticker.resume(ticks, nowMs)
+    copy.duties()?.followers.limitTo(nowMs - silentMs)
+    copy.inSync.limitTo(nowMs - silentMs)
+  }
+
+  /** An idle leader does this with each heartbeat. */
+  offer(nowMs: number): void {
+    const { copy } = this
+    const { quiescence } = copy.ticker
+    this.wake(0, nowMs)
+    const duties = copy.duties()
+    if (duties === undefined || !this.isIdle(nowMs)) return
+    const { others } = duties
+    quiescence.offer(others)
+    for (const raftId of others) this.options.send(raftId, { ...copy.standing(nowMs), kind: 'quiesce' })
+    if (quiescence.isQuiet) this.goQuiet(nowMs)
+  }
+
+  /** Takes a leader's offer, or a follower's acceptance. */
+  receive(from: number, theirs: Quiesce, nowMs: number): void {
+    const { copy } = this
+    const { quiescence } = copy.ticker
+    const own = copy.standing(nowMs)
+    const duties = copy.duties()
+    duties?.followers.note(from, theirs, own, nowMs)
+    if (theirs.appliedIndex !== own.appliedIndex || !this.isIdle(nowMs)) return
+    if (duties !== undefined) {
+      if (quiescence.acceptedBy(from)) this.goQuiet(nowMs)
+    } else if (from === copy.node.leader) {
+      quiescence.accept()
+      this.options.send(from, { ...own, kind: 'quiesce' })
+      this.goQuiet(nowMs)
+    }
+  }
+
+  private isIdle(nowMs: number): boolean {
+    const { copy } = this
+    const { log } = this.options
+    if (!copy.ticker.isIdle(nowMs) || log.appliedIndex < log.lastIndex) return false
+    return copy.duties()?.isDone(copy.wish(nowMs), nowMs) ?? (copy.inSync.holds(nowMs) && !copy.isCatchingUp())
+  }
+
+  private goQuiet(nowMs: number): void {
+    const { copy } = this
+    const { ticker } = copy
+    const duties = copy.duties()
+    this.quietWish = copy.wish(nowMs)
+    if (duties === undefined) {
+      ticker.dueMs = nowMs + leaseMsOf(this.options.electionTimeoutMs)
+      copy.inSync.extendTo(ticker.dueMs)
+    } else {
+      ticker.pauseAsLeader(nowMs)
+      duties.followers.extendTo(ticker.dueMs)
+    }
+  }
+}

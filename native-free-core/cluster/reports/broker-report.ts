@@ -1,0 +1,96 @@
+/**
+ * What each broker sends to all others: at once when a leader changes or a move is ready, four times a second while
+ * anything else changes, and otherwise once a second.
+ * Runs on: main. Touches: nothing.
+ */
+import { isCount, isFlag, isNumber, isText, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
+import type { LinkFault } from './peers.js'
+import type { ShardReport } from './shard-report.js'
+
+export interface HostAndPort {
+  readonly host: string
+  readonly port: number
+}
+
+/** Where Kafka clients reach a broker. */
+export interface KafkaAddresses {
+  readonly internal: HostAndPort
+  readonly external?: HostAndPort
+}
+
+/** A broker to which the reporting one has no direct connection. */
+export interface FailingLink {
+  readonly brokerId: number
+  readonly fault: LinkFault
+  /** The broker that passes the traffic on. Absent: the link is down. */
+  readonly via?: number | undefined
+}
+
+export interface BrokerReport {
+  /** Absent: there is none, or the release is older than 0.11. */
+  readonly failingLinks?: readonly FailingLink[] | undefined
+  /** Absent: it has no Kafka listener. */
+  readonly kafka?: KafkaAddresses | undefined
+  readonly storageId: string
+  readonly release: string
+  readonly uptimeMs: number
+  readonly catchUpBytesPerSecond: number
+  readonly shardCount: number
+  /** Leaves out shards that have been silent lately: they are starting, or their disk hangs. */
+  readonly shards: readonly ShardReport[]
+}
+
+/** What one broker knows about another, or about itself. */
+export interface Sighting {
+  /** Undefined: the broker is down. */
+  readonly report: BrokerReport | undefined
+  /** When its last report arrived. Without any: when this broker began to expect one. */
+  readonly seenMs: number
+}
+
+/** By broker id. */
+export type Reports = ReadonlyMap<number, Sighting>
+
+const progress = objectOf({
+  raftId: isCount,
+  isVoter: isFlag,
+  isInSync: isFlag,
+  behindRecords: isNumber,
+  behindMs: isNumber,
+})
+
+const copy = objectOf({
+  setId: isCount,
+  raftId: isCount,
+  term: isCount,
+  leader: isNumber,
+  lastIndex: isNumber,
+  lastTerm: isNumber,
+  records: isNumber,
+  isInSync: isFlag,
+  lead: maybe(objectOf({ members: listOf(progress), removed: listOf(isCount) })),
+})
+
+const move = objectOf({
+  partitionId: isCount,
+  version: isCount,
+  side: isText,
+  endOffset: isNumber,
+  isFinal: isFlag,
+  leaderEpoch: isNumber,
+})
+
+const shard = objectOf({ followedVersion: isNumber, trouble: maybe(isText), copies: listOf(copy), moves: listOf(move) })
+
+const address = objectOf({ host: isText, port: isCount })
+
+export const isBrokerReport = objectOf({
+  failingLinks: maybe(listOf(objectOf({ brokerId: isCount, fault: isText, via: maybe(isCount) }))),
+  kafka: maybe(objectOf({ internal: address, external: maybe(address) })),
+  storageId: isText,
+  release: isText,
+  uptimeMs: isNumber,
+  catchUpBytesPerSecond: isNumber,
+  shardCount: isCount,
+  shards: listOf(shard),
+}) as (value: unknown) => value is BrokerReport

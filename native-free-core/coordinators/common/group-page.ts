@@ -1,0 +1,22 @@
+/**
+ * Where a page of groups ends: at a number of groups, or earlier if their names are long.
+ * Runs on: front-end threads and shard workers. Touches: nothing.
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { GroupInfo, ListGroupsResponse } from '#core/wire/protocol/codecs.generated.js'
+
+/** Returns the first rows that fit into one answer, and at least one. */
+export function fittingRows<Row extends { readonly group: string; readonly kind?: string }>(rows: Row[]): Row[] {
+  let characters = 0
+  return rows.filter(({ group, kind = '' }) => {
+    const fits = characters < fixedLimits.groupPageCharacters
+    characters += group.length + kind.length
+    return fits
+  })
+}
+
+/** `sorted`: by name. An empty `next` means the end, so a page never ends with the group of the empty name. */
+export function firstPage(sorted: readonly GroupInfo[], limit: number): ListGroupsResponse {
+  const groups = fittingRows(sorted.slice(0, sorted[0]?.group === '' ? Math.max(limit, 2) : limit))
+  return { groups, next: groups.length < sorted.length ? groups.at(-1)!.group : '' }
+}

@@ -1,0 +1,510 @@
+/**
+ * The members of one group and their partitions. A change of members or topics raises the group's epoch; an assignor
+ * makes a new target; each member moves towards it at its own pace.
+ *
+ *   target (who should have it)       assigned                    revoking
+ *   set by `assign`              -->  granted when it is free --> asked for, because the target gave it to another
+ *                                          ^                          |
+ *                                          +-- free <-- given up, or its member was removed
+ *
+ * A partition gets a new owner only after the old one has given it up or was removed: `owners` has one member for each,
+ * and only that one may commit.
+ * Runs on: shard workers. Touches: the journal. Every change of the state is a record there.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { assert } from '#core/base/errors/assert.js'
+import type { GroupRecord } from './group-records.js'
+import type { ClassicMembership } from './kafka/classic-membership.js'
+import { ProtocolVotes } from './kafka/protocol-votes.js'
+import { awayEpoch, Member, type MemberFacts, never } from './member.js'
+import {
+  assignmentRecord,
+  groupRecord,
+  type LoadedGroup,
+  memberRecord,
+  targetEpochRecord,
+  targetRecord,
+} from './membership-records.js'
+import type { Listener } from './news.js'
+import { hasMore, PartitionMap, type PartitionSet } from './partition-map.js'
+import type { PatternCache } from './pattern-cache.js'
+import type { RecordJournal } from './record-journal.js'
+
+/** What a group needs of its coordinator. */
+export interface Surroundings {
+  readonly journal: RecordJournal
+  /** Counts who uses which pattern. */
+  readonly patterns: Pick<PatternCache, 'add' | 'remove'>
+  /** By the wall clock, and by one for deadlines. */
+  readonly clock: { readonly nowMs: number; readonly steadyMs: number }
+  /** The member's assignment has changed. */
+  notify(member: Listener): void
+  /** The member's deadline may be earlier than before. */
+  watch(member: Member): void
+  watchClassic(classic: ClassicMembership, atMs: number): void
+}
+
+/** Ids that a member remembers of those that had its instance id before. */
+const rememberedPredecessors = 4
+
+export class EpochMembership {
+  readonly groupId: string
+  readonly members = new Map<string, Member>()
+  readonly votes = new ProtocolVotes()
+  private readonly surroundings: Surroundings
+  private readonly instances = new Map<string, Member>()
+  /** Who may commit: the member that has the partition assigned or is giving it up. */
+  private readonly owners = new PartitionMap<Member>()
+  /** Whose target has the partition. */
+  private readonly wanted = new PartitionMap<Member>()
+  private currentEpoch = 0
+  private assignedEpoch = 0
+  private lastMemberLeftMs = -1
+  private isForever = false
+  /** The target may be out of date. */
+  private isStale = false
+  private membersHeapBytes = 0
+
+  constructor(groupId: string, surroundings: Surroundings) {
+    this.groupId = groupId
+    this.surroundings = surroundings
+  }
+
+  /** 0: the group never had members. */
+  get epoch(): number {
+    return this.currentEpoch
+  }
+
+  /** Of the group when its target was made. */
+  get targetEpoch(): number {
+    return this.assignedEpoch
+  }
+
+  /** -1 while there are members, or if there never were any. */
+  get emptySinceMs(): number {
+    return this.lastMemberLeftMs
+  }
+
+  get neverExpires(): boolean {
+    return this.isForever
+  }
+
+  get needsAssignment(): boolean {
+    return this.isStale && this.members.size > 0
+  }
+
+  get heapBytes(): number {
+    return this.membersHeapBytes + this.owners.size * 200
+  }
+
+  /** Members that may read and commit; those that keep a place only don't count. */
+  get presentCount(): number {
+    let count = 0
+    for (const member of this.members.values()) if (!member.isAway) count++
+    return count
+  }
+
+  get partitionCount(): number {
+    return this.wanted.size
+  }
+
+  /** The topic has partitions that some member has or should have. */
+  reads(topicId: Uuid): boolean {
+    return this.wanted.hasTopic(topicId) || this.owners.hasTopic(topicId)
+  }
+
+  ownerOf(topicId: Uuid, partition: number): Member | undefined {
+    return this.owners.get(topicId, partition)
+  }
+
+  successorOf(memberId: string): Member | undefined {
+    for (const member of this.instances.values()) if (member.facts.replaced.includes(memberId)) return member
+    return undefined
+  }
+
+  withInstance(instanceId: string): Member | undefined {
+    return this.instances.get(instanceId)
+  }
+
+  // ---- members
+
+  /** Adds a member, changes one, or gives it the place of the last one with its instance id. */
+  join(id: string, facts: MemberFacts): Member {
+    const known = this.members.get(id)
+    if (known !== undefined && !known.isAway && known.facts.instanceId === facts.instanceId) {
+      return this.renew(known, facts)
+    }
+    const holder = this.instances.get(facts.instanceId)
+    if (known !== undefined && holder !== undefined && known !== holder) this.remove(known)
+    const predecessor = holder ?? known
+    if (predecessor !== undefined) return this.takeOver(predecessor, id, facts)
+    const member = new Member(id, facts)
+    this.add(member)
+    this.change()
+    this.saveAssignment(member)
+    return member
+  }
+
+  private renew(member: Member, facts: MemberFacts): Member {
+    const { subscription } = member
+    const next = { ...facts, replaced: member.facts.replaced }
+    // Bytes make long JSON, and those of a classic member change with nearly every join.
+    const hasBytes = next.kind === 'classic' || member.facts.kind === 'classic'
+    if (!hasBytes && JSON.stringify(next) === JSON.stringify(member.facts)) return member
+    const isOther = next.assignor !== member.facts.assignor
+    this.uncount(member)
+    member.facts = next
+    this.count(member)
+    this.saveMember(member)
+    if (isOther || member.subscription !== subscription) this.change()
+    return member
+  }
+
+  private takeOver(predecessor: Member, id: string, facts: MemberFacts): Member {
+    const { target, subscription } = predecessor
+    const isSame = predecessor.id === id
+    const replaced = isSame ? predecessor.facts.replaced : [predecessor.id, ...predecessor.facts.replaced]
+    const member = new Member(id, { ...facts, replaced: replaced.slice(0, rememberedPredecessors) })
+    const freed = this.drop(predecessor)
+    if (!isSame) {
+      this.forget(predecessor)
+      this.surroundings.notify(predecessor)
+    }
+    this.add(member)
+    this.setTarget(member, target)
+    this.saveAssignment(member)
+    this.offer(freed)
+    // The target of an assignment that is being made may name the predecessor.
+    this.isStale = true
+    if (member.subscription !== subscription || facts.assignor !== predecessor.facts.assignor) this.change()
+    return member
+  }
+
+  /** Its partitions are free at once. A member with an instance id keeps its place until its session ends. */
+  leave(member: Member): void {
+    if (member.facts.instanceId === '') return this.remove(member)
+    const freed = this.releaseAll(member)
+    member.epoch = awayEpoch
+    member.giveUpByMs = never
+    member.hasNews = false
+    this.saveAssignment(member)
+    this.offer(freed)
+  }
+
+  /** The member left, or is fenced: nothing that it sends counts from now on. */
+  remove(member: Member): void {
+    const freed = this.drop(member)
+    this.forget(member)
+    this.offer(freed)
+    this.change()
+  }
+
+  private add(member: Member): void {
+    this.members.set(member.id, member)
+    if (member.facts.instanceId !== '') this.instances.set(member.facts.instanceId, member)
+    this.count(member)
+    this.saveMember(member)
+  }
+
+  private count(member: Member): void {
+    this.membersHeapBytes += member.heapBytes
+    this.votes.add(member.facts.protocols)
+    this.surroundings.patterns.add(member.facts)
+  }
+
+  private uncount(member: Member): void {
+    this.membersHeapBytes -= member.heapBytes
+    this.votes.remove(member.facts.protocols)
+    this.surroundings.patterns.remove(member.facts)
+  }
+
+  /** Takes the member and all that it has out of the maps; returns its partitions. */
+  private drop(member: Member): PartitionSet {
+    const freed = this.releaseAll(member)
+    member.target.forEach((topicId, partition) => {
+      if (this.wanted.get(topicId, partition) === member) this.wanted.delete(topicId, partition)
+    })
+    this.members.delete(member.id)
+    member.wakeAtMs = never
+    if (this.instances.get(member.facts.instanceId) === member) this.instances.delete(member.facts.instanceId)
+    this.uncount(member)
+    return freed
+  }
+
+  private forget(member: Member): void {
+    const key = { groupId: this.groupId, memberId: member.id }
+    this.put({ kind: 'assignment', key, value: null })
+    this.put({ kind: 'target', key, value: null })
+    this.put({ kind: 'member', key, value: null })
+  }
+
+  /** Members or their topics are others now. */
+  private change(): void {
+    this.currentEpoch++
+    this.isStale = true
+    this.lastMemberLeftMs = this.members.size === 0 ? this.surroundings.clock.nowMs : -1
+    this.saveGroup()
+    if (this.members.size === 0) this.finishTarget(this.currentEpoch)
+  }
+
+  keepForever(): void {
+    if (this.isForever) return
+    this.isForever = true
+    this.saveGroup()
+  }
+
+  /** The group is deleted, or has another kind of membership from now on. */
+  delete(): void {
+    for (const member of this.members.values()) {
+      this.drop(member)
+      this.forget(member)
+    }
+    if (this.currentEpoch === 0) return
+    this.put({ kind: 'targetEpoch', key: { groupId: this.groupId }, value: null })
+    this.put({ kind: 'group', key: { groupId: this.groupId }, value: null })
+    this.currentEpoch = 0
+  }
+
+  // ---- targets
+
+  /** Topics or members may have changed: the target is made again. */
+  markStale(): void {
+    this.isStale = true
+  }
+
+  /** An assignment begins; what changes from here on needs another. */
+  beginAssignment(): number {
+    this.isStale = false
+    return this.currentEpoch
+  }
+
+  /** Partitions that differ only: the epoch of a target that moves any is its own. */
+  nextTargetEpoch(startedAt: number): number {
+    if (startedAt > this.assignedEpoch) return startedAt
+    this.currentEpoch++
+    this.saveGroup()
+    return this.currentEpoch
+  }
+
+  setTarget(member: Member, target: PartitionSet): void {
+    const { wanted } = this
+    member.target.forEach((topicId, partition) => {
+      if (wanted.get(topicId, partition) === member) wanted.delete(topicId, partition)
+    })
+    target.forEach((topicId, partition) => wanted.set(topicId, partition, member))
+    member.target = target
+    this.saveTarget(member)
+  }
+
+  /** `changed`: those that have another target now. */
+  finishTarget(epoch: number, changed: Iterable<Member> = []): void {
+    // All members may have left meanwhile, or the group may be gone.
+    if (epoch < this.assignedEpoch || this.currentEpoch === 0) return
+    this.assignedEpoch = epoch
+    this.saveTargetEpoch()
+    for (const member of changed) this.lookAt(member)
+  }
+
+  /** Whose target has each partition of the topic. */
+  wantedOwners(topicId: Uuid): ReadonlyMap<number, Member> | undefined {
+    return this.wanted.of(topicId)
+  }
+
+  /** Tells a member that has to give something up, or could have more. */
+  private lookAt(member: Member): void {
+    if (this.members.get(member.id) !== member || member.isAway) return
+    const hasSurplus = hasMore(member.assigned, member.target)
+    if (hasSurplus) this.expectRelease(member)
+    if (hasSurplus || this.couldHaveMore(member)) this.surroundings.notify(member)
+  }
+
+  /** The member has something to give up, or could take more right now. */
+  canMove(member: Member): boolean {
+    const { assigned, revoking, target } = member
+    if (revoking.size > 0 || hasMore(assigned, target)) return true
+    return assigned.size < fixedLimits.partitionsPerMember && this.couldHaveMore(member)
+  }
+
+  private couldHaveMore(member: Member): boolean {
+    let isFree = false
+    member.target.forEach((topicId, partition) => {
+      isFree ||= !this.owners.has(topicId, partition)
+    })
+    return isFree
+  }
+
+  /** Its session counts from now on. */
+  watch(member: Member): void {
+    this.surroundings.watch(member)
+  }
+
+  private expectRelease(member: Member): void {
+    if (member.giveUpByMs !== never) return
+    member.giveUpByMs = this.surroundings.clock.steadyMs + member.facts.rebalanceTimeoutMs
+    this.watch(member)
+  }
+
+  // ---- partitions
+
+  /**
+   * Brings a member closer to its target. `held`: what it says that it holds; undefined: it can't say, because it has
+   * not heard of its last assignment. `mayTake` is asked for each partition that it gets.
+   */
+  reconcile(
+    member: Member,
+    held: PartitionMap<unknown> | undefined,
+    mayTake: (topicId: Uuid, partition: number) => boolean,
+    target = member.target,
+  ): void {
+    const { assigned, revoking } = member
+    const freed: PartitionSet = new PartitionMap()
+    // Each change has an epoch of its own, so that a request from before it is recognized however late it comes.
+    const nextEpoch = Math.max(this.assignedEpoch, member.epoch + 1)
+    // To Kafka clients, epoch 0 means that they have not joined.
+    let isChanged = member.epoch === 0 && member.facts.kind !== 'streambus'
+    const isGivenUp = (topicId: Uuid, partition: number): boolean => held?.has(topicId, partition) === false
+    revoking.forEach((topicId, partition, since) => {
+      if (!isGivenUp(topicId, partition)) return
+      revoking.delete(topicId, partition)
+      this.owners.delete(topicId, partition)
+      freed.set(topicId, partition, since)
+    })
+    assigned.forEach((topicId, partition, since) => {
+      if (target.has(topicId, partition)) return
+      isChanged = true
+      assigned.delete(topicId, partition)
+      if (isGivenUp(topicId, partition)) {
+        this.owners.delete(topicId, partition)
+        freed.set(topicId, partition, since)
+      } else revoking.set(topicId, partition, since)
+    })
+    target.forEach((topicId, partition) => {
+      const isFull = assigned.size + revoking.size >= fixedLimits.partitionsPerMember
+      if (isFull || this.owners.has(topicId, partition) || !mayTake(topicId, partition)) return
+      isChanged = true
+      this.grant(member, topicId, partition, nextEpoch)
+    })
+    if (isChanged || freed.size > 0) {
+      member.previousEpoch = member.epoch
+      member.epoch = nextEpoch
+      this.saveAssignment(member)
+      this.offer(freed)
+    }
+    // Whoever makes progress gets more time for the rest.
+    if (revoking.size === 0 || freed.size > 0) member.giveUpByMs = never
+    if (revoking.size > 0) this.expectRelease(member)
+  }
+
+  private grant(member: Member, topicId: Uuid, partition: number, epoch: number): void {
+    assert(!this.owners.has(topicId, partition), 'a partition has one owner')
+    member.assigned.set(topicId, partition, epoch)
+    this.owners.set(topicId, partition, member)
+  }
+
+  private releaseAll(member: Member): PartitionSet {
+    const freed: PartitionSet = new PartitionMap()
+    for (const held of [member.assigned, member.revoking]) {
+      held.forEach((topicId, partition, since) => {
+        this.owners.delete(topicId, partition)
+        freed.set(topicId, partition, since)
+      })
+    }
+    member.assigned = new PartitionMap()
+    member.revoking = new PartitionMap()
+    return freed
+  }
+
+  /** Tells those whose target has the partitions. */
+  private offer(freed: PartitionSet): void {
+    freed.forEach((topicId, partition) => {
+      const next = this.wanted.get(topicId, partition)
+      if (next !== undefined && !next.isAway) this.surroundings.notify(next)
+    })
+  }
+
+  /** A commit counts from the epoch on in which the member got the partition. */
+  mayCommit(member: Member, epoch: number, topicId: Uuid, partition: number): boolean {
+    if (this.owners.get(topicId, partition) !== member) return false
+    const since = member.assigned.get(topicId, partition) ?? member.revoking.get(topicId, partition)
+    return since !== undefined && since <= epoch
+  }
+
+  /** The member has everything that it is meant to have, and nothing else. */
+  isSettled(member: Member): boolean {
+    const { assigned, revoking, target } = member
+    return revoking.size === 0 && assigned.size === target.size && !hasMore(assigned, target)
+  }
+
+  get isStable(): boolean {
+    return !this.isStale && this.currentEpoch === this.assignedEpoch
+  }
+
+  // ---- records
+
+  private put(record: GroupRecord): void {
+    this.surroundings.journal.put(record)
+  }
+
+  private get state(): LoadedGroup {
+    const { currentEpoch: epoch, assignedEpoch: targetEpoch, lastMemberLeftMs, isForever } = this
+    return { epoch, targetEpoch, emptySinceMs: lastMemberLeftMs, neverExpires: isForever }
+  }
+
+  private saveGroup(): void {
+    this.put(groupRecord(this.groupId, this.state))
+  }
+
+  private saveTargetEpoch(): void {
+    this.put(targetEpochRecord(this.groupId, this.state))
+  }
+
+  private saveMember(member: Member): void {
+    this.put(memberRecord(this.groupId, member))
+  }
+
+  private saveTarget(member: Member): void {
+    this.put(targetRecord(this.groupId, member))
+  }
+
+  private saveAssignment(member: Member): void {
+    this.put(assignmentRecord(this.groupId, member))
+  }
+
+  /** Everything that rebuilds the members, as it is when each part is asked for. */
+  *liveRecords(): Generator<readonly GroupRecord[]> {
+    if (this.currentEpoch === 0) return
+    const { groupId } = this
+    yield [groupRecord(groupId, this.state), targetEpochRecord(groupId, this.state)]
+    for (const member of this.members.values()) {
+      yield [memberRecord(groupId, member), targetRecord(groupId, member), assignmentRecord(groupId, member)]
+    }
+  }
+
+  /** From what `MembershipLoader` has read. Every member gets a whole session. */
+  restore(group: LoadedGroup, members: readonly Member[]): void {
+    this.currentEpoch = group.epoch
+    this.assignedEpoch = group.targetEpoch
+    this.lastMemberLeftMs = group.emptySinceMs
+    this.isForever = group.neverExpires
+    this.isStale = members.length > 0
+    for (const member of members) {
+      this.members.set(member.id, member)
+      if (member.facts.instanceId !== '') this.instances.set(member.facts.instanceId, member)
+      this.count(member)
+      member.target.forEach((topicId, partition) => this.wanted.set(topicId, partition, member))
+      for (const held of [member.assigned, member.revoking]) {
+        held.forEach((topicId, partition) => {
+          assert(!this.owners.has(topicId, partition), 'the log gives a partition to one member')
+          this.owners.set(topicId, partition, member)
+        })
+      }
+    }
+    for (const member of members) {
+      member.lastSeenMs = this.surroundings.clock.steadyMs
+      this.watch(member)
+      if (member.revoking.size > 0) this.expectRelease(member)
+      this.lookAt(member)
+    }
+  }
+}

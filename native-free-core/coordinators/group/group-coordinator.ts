@@ -1,0 +1,318 @@
+/**
+ * The coordinator of consumer groups: turns requests into records, replies and events.
+ * Runs on: shard workers, tests. Touches: nothing outside. coordinator/machine.ts has the contract with its host.
+ *
+ * Requests are checked before they change anything: what throws a StreamBusError has left no trace. Work that may take
+ * long (new targets of large groups, deletions) is done in pieces, and goes on with each `tick`.
+ *
+ *   member-requests, offset-requests   what clients ask
+ *   transaction-requests               offsets that are committed in transactions
+ *   kafka/                             the same for Kafka clients, and their classic groups
+ *   group-store                        the groups, and the log that rebuilds them
+ *   epoch-membership                   who owns which partition
+ *   target-assignment, assignors       who should
+ *   long-work, sweep                   what can be done between requests
+ */
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { firstPage } from '../common/group-page.js'
+import { type GroupProgress, groupProgressApi, writeGroupProgress } from '../common/group-progress.js'
+import type { Effects, Machine, MachineReply, MachineRequest, TopicView, WalkedSlice } from '../common/machine.js'
+import { partialDescriptionApi, partialDescriptionRequest } from '../common/partial-description.js'
+import { encode } from '../common/shapes.js'
+import type { SharedRoom } from '../common/shared-room.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { transactionMessages } from '../transaction/messages.js'
+import { Deadlines } from './deadlines.js'
+import type { Group } from './group.js'
+import { describeGroup, kindOf, membersOf, stateOf, type Viewer } from './group-description.js'
+import { decodeRecord } from './group-records.js'
+import { GroupStore } from './group-store.js'
+import type { ClassicMembership } from './kafka/classic-membership.js'
+import { answerKafkaRequest, KafkaRequests } from './kafka/kafka-requests.js'
+import { LongWork, type Work } from './long-work.js'
+import { type Member, never } from './member.js'
+import { MemberRequests } from './member-requests.js'
+import { News } from './news.js'
+import { OffsetRequests } from './offset-requests.js'
+import { Pace } from './pace.js'
+import { PatternCache } from './pattern-cache.js'
+import { RecordJournal } from './record-journal.js'
+import { refusals } from './refusals.js'
+import { sweep, sweepIntervalMs } from './sweep.js'
+import { TransactionRequests } from './transaction-requests.js'
+
+const { commitOffsets, endOffsets, fetchStableOffsets: stableOffsets } = transactionMessages
+const mostListedGroups = 1000
+const nothing = new Uint8Array(0)
+/** An empty array. */
+const noProblems = new Uint8Array(4)
+
+export class GroupCoordinator implements Machine {
+  private readonly topics: TopicView
+  private readonly retentionMs: number
+  private readonly patterns: PatternCache
+  private readonly journal = new RecordJournal()
+  private readonly deadlines = new Deadlines<Member>()
+  private readonly classicDeadlines = new Deadlines<ClassicMembership>()
+  private readonly news = new News()
+  private readonly clock = { nowMs: 0, steadyMs: 0 }
+  private readonly store: GroupStore
+  private readonly work: LongWork
+  private readonly members: MemberRequests
+  private readonly offsets: OffsetRequests
+  private readonly kafka: KafkaRequests
+  private readonly transactions: TransactionRequests
+  private readonly writer = new ByteWriter(4096)
+  private readonly reader = new RecordReader()
+  private replies: MachineReply[] = []
+  private nextSweepMs = never
+
+  /** `room`: bytes of heap, roughly, which all coordinators of groups on a shard share. */
+  constructor(
+    topics: TopicView,
+    room: SharedRoom,
+    { offsetsRetentionMs }: Pick<BrokerConfig, 'offsetsRetentionMs'>,
+    largestBatchBytes = () => Number.POSITIVE_INFINITY,
+  ) {
+    const { journal, clock, news, deadlines } = this
+    this.topics = topics
+    this.retentionMs = offsetsRetentionMs
+    this.patterns = new PatternCache(topics, clock)
+    this.store = new GroupStore(topics, journal, room, (id) => ({
+      journal,
+      patterns: this.patterns,
+      clock,
+      notify: (member) => news.tell(id, member),
+      watch: (member) => deadlines.watch(member, id),
+      watchClassic: (classic, atMs) => this.classicDeadlines.watch(classic, id, atMs),
+    }))
+    this.work = new LongWork(this.store, journal, { topics, patterns: this.patterns }, clock)
+    // Other steps share the batch.
+    const mostClassicBytes = (): number => Math.min(fixedLimits.classicGroupBytes, Math.floor(largestBatchBytes() / 2))
+    const mostStepBytes = (): number =>
+      Math.floor(Math.max(largestBatchBytes() * 0.75, largestBatchBytes() - 64 * 1024))
+    const { patterns, store, work } = this
+    const parts = { topics, patterns, store, work, news, clock, mostClassicBytes, mostStepBytes }
+    this.members = new MemberRequests(parts)
+    this.offsets = new OffsetRequests(parts, this.members)
+    this.kafka = new KafkaRequests(parts, this.members, this.offsets)
+    this.transactions = new TransactionRequests(parts, this.offsets, this.kafka)
+  }
+
+  // ---- the contract with the host
+
+  step(request: MachineRequest, nowMs: number, steadyMs: number): void {
+    this.setClock(nowMs, steadyMs)
+    const { ticket } = request
+    try {
+      const body = this.answer(request)
+      if (body !== undefined) this.replies.push({ ticket, code: 0, message: '', body })
+    } catch (error) {
+      // Anything else is a mistake of ours that may have left half a change: the host must not go on.
+      if (!StreamBusError.is(error)) throw error
+      // Front ends have read the frame: only a body that some other program made up gets here malformed.
+      const { code } = error.name === 'MALFORMED_FRAME' ? errorTable.INVALID_REQUEST : error
+      this.replies.push({ ticket, code, message: error.message, body: nothing })
+    }
+  }
+
+  tick(nowMs: number, steadyMs: number, trustedMs: number): void {
+    this.setClock(nowMs, steadyMs)
+    this.expireClassic(steadyMs)
+    while (!this.work.hasWrittenMuch) {
+      const due = this.deadlines.takeDue(steadyMs)
+      if (due === undefined) break
+      const { subject: member, groupId } = due
+      // If it is still there, it learns that it is out.
+      this.news.tell(groupId, member)
+      this.members.remove(this.store.get(groupId)!, member)
+    }
+    if (steadyMs >= this.nextSweepMs) {
+      this.nextSweepMs = never
+      this.work.doLater(this.sweep(trustedMs))
+    }
+    this.work.goOn()
+  }
+
+  /** One group in each call, because its record can be large. */
+  private expireClassic(steadyMs: number): void {
+    const classic = this.classicDeadlines.takeDue(steadyMs)?.subject
+    if (classic === undefined) return
+    classic.expire()
+    this.kafka.classic.settle(classic)
+    this.classicDeadlines.watch(classic, classic.groupId)
+  }
+
+  private *sweep(trustedMs: number): Work {
+    yield* sweep(this.store, this.topics, { trustedMs, retentionMs: this.retentionMs })
+    this.patterns.clear()
+    this.planSweep()
+  }
+
+  private planSweep(): void {
+    this.nextSweepMs = this.clock.steadyMs + Math.min(sweepIntervalMs, this.retentionMs / 2)
+  }
+
+  get nextDeadlineMs(): number {
+    if (this.work.isWaiting) return this.clock.steadyMs
+    return Math.min(this.deadlines.nextMs, this.classicDeadlines.nextMs, this.nextSweepMs)
+  }
+
+  apply(batch: RecordBatchView): void {
+    if (batch.isControl) return
+    const reader = this.reader.over(batch)
+    while (reader.next()) {
+      const { key } = reader
+      if (key !== null && !this.store.pending.load(key, reader.value)) this.store.load(decodeRecord(key, reader.value))
+    }
+  }
+
+  finishLoading(nowMs: number, steadyMs: number): void {
+    this.setClock(nowMs, steadyMs)
+    this.store.finishLoading()
+    for (const group of this.store.all()) this.work.assign(group, false)
+    this.planSweep()
+  }
+
+  topicsChanged(nowMs: number, steadyMs: number): void {
+    this.setClock(nowMs, steadyMs)
+    for (const group of this.store.all()) {
+      group.membership.markStale()
+      this.work.assign(group, false)
+    }
+  }
+
+  takeEffects(): Effects {
+    const { replies } = this
+    this.replies = []
+    return { records: this.journal.take(), replies, events: this.news.take() }
+  }
+
+  close(): void {
+    this.store.close()
+  }
+
+  walk(cursor: unknown, budgetBytes: number): WalkedSlice {
+    return this.store.walk(cursor, budgetBytes)
+  }
+
+  dump(): string {
+    return this.store.dump()
+  }
+
+  private setClock(nowMs: number, steadyMs: number): void {
+    this.clock.nowMs = nowMs
+    this.clock.steadyMs = steadyMs
+  }
+
+  // ---- requests
+
+  /** The encoded answer; undefined: it comes later. */
+  private answer(request: MachineRequest): Uint8Array | undefined {
+    const { members, offsets, transactions } = this
+    const body = new ByteReader(request.body)
+    switch (request.api) {
+      case codecs.Api.AdvanceOffsets:
+      case codecs.Api.CommitOffsets: {
+        const problems = offsets.commit(request, codecs.readCommitOffsetsRequest(body))
+        return problems.length === 0 ? noProblems : this.encoded(codecs.writeCommitOffsetsResponse, { problems })
+      }
+      case codecs.Api.GroupHeartbeat: {
+        const heartbeat = codecs.readGroupHeartbeatRequest(body)
+        return this.encoded(codecs.writeGroupHeartbeatResponse, members.heartbeat(request, heartbeat))
+      }
+      case codecs.Api.SyncGroup:
+        return this.encoded(codecs.writeSyncGroupResponse, members.sync(request, codecs.readSyncGroupRequest(body)))
+      case codecs.Api.JoinGroup:
+        return this.encoded(codecs.writeJoinGroupResponse, members.join(request, codecs.readJoinGroupRequest(body)))
+      case codecs.Api.LeaveGroup:
+        members.leave(request, codecs.readLeaveGroupRequest(body))
+        return nothing
+      case codecs.Api.FetchOffsets: {
+        const found = offsets.fetch(codecs.readFetchOffsetsRequest(body))
+        return this.encoded(codecs.writeFetchOffsetsResponse, { offsets: found })
+      }
+      case codecs.Api.DeleteOffsets: {
+        const asked = codecs.readDeleteOffsetsRequest(body)
+        const problems = offsets.delete(asked)
+        this.store.deleteIfVoid(this.store.named(asked.group))
+        return this.encoded(codecs.writeDeleteOffsetsResponse, { problems })
+      }
+      case codecs.Api.DescribeGroup: {
+        const group = this.store.named(codecs.readDescribeGroupRequest(body).group)
+        this.work.doInTurn(this.describeAndReply(group, request.ticket))
+        return undefined
+      }
+      case partialDescriptionApi: {
+        const { group, prefixes } = partialDescriptionRequest.read(body)
+        const viewer = { principal: request.principal, prefixes }
+        this.work.doInTurn(this.describeAndReply(this.store.named(group), request.ticket, viewer))
+        return undefined
+      }
+      case groupProgressApi:
+        return this.encoded(writeGroupProgress, this.progress(codecs.readDescribeGroupRequest(body).group))
+      case codecs.Api.ListGroups:
+        return this.encoded(codecs.writeListGroupsResponse, this.list(codecs.readListGroupsRequest(body)))
+      case codecs.Api.DeleteGroup:
+        return this.delete(request.ticket, codecs.readDeleteGroupRequest(body).group)
+      case commitOffsets.api:
+        return encode(commitOffsets.response, transactions.commitOffsets(commitOffsets.request.read(body), request))
+      case endOffsets.api:
+        return encode(endOffsets.response, transactions.endOffsets(endOffsets.request.read(body)))
+      case stableOffsets.api:
+        return encode(stableOffsets.response, transactions.fetchStableOffsets(stableOffsets.request.read(body)))
+      default:
+        answerKafkaRequest(this.kafka, request, this.writer.reset())
+        return this.writer.copy()
+    }
+  }
+
+  private encoded<Response>(write: (writer: ByteWriter, response: Response) => void, response: Response): Uint8Array {
+    write(this.writer.reset(), response)
+    return this.writer.copy()
+  }
+
+  private list({ prefix, after, limit }: codecs.ListGroupsRequest): codecs.ListGroupsResponse {
+    const most = limit === 0 ? mostListedGroups : Math.min(limit, mostListedGroups)
+    const groups = this.store.namesAfter(after, prefix, most + 2).map((name) => {
+      const group = this.store.get(name)!
+      return { group: name, state: stateOf(group), members: group.memberCount, kind: kindOf(group) }
+    })
+    return firstPage(groups, most)
+  }
+
+  private progress(id: string): GroupProgress {
+    const readers = Array.from(membersOf(this.store.named(id), this.topics)).filter(({ assigned }) => assigned.size > 0)
+    const members = readers.map(({ id: memberId, assigned: set }) => {
+      const assigned: GroupProgress['members'][number]['assigned'][number][] = []
+      set.forEach((topicId, partition) => assigned.push({ topicId, partition }))
+      return { memberId, assigned }
+    })
+    return { offsets: this.offsets.fetch({ group: id, topicIds: [] }), members }
+  }
+
+  private *describeAndReply(group: Group, ticket: number, viewer?: Viewer): Work {
+    const json = yield* describeGroup(group, this.topics, this.clock.steadyMs, new Pace(), viewer)
+    const body = this.encoded(codecs.writeDescribeGroupResponse, { json })
+    this.replies.push({ ticket, code: 0, message: '', body })
+  }
+
+  private delete(ticket: number, id: string): undefined {
+    const group = this.store.named(id)
+    const count = group.presentCount
+    if (count > 0) throw refusals.groupInUse(id, count)
+    group.isDeleting = true
+    this.work.doSoon(this.deleteAndReply(group, ticket))
+  }
+
+  private *deleteAndReply(group: Group, ticket: number): Work {
+    yield* this.store.delete(group)
+    this.replies.push({ ticket, code: 0, message: '', body: nothing })
+  }
+}

@@ -1,0 +1,265 @@
+/**
+ * The groups of a coordinator: found by name, loaded from the log, written to it, and counted by what they take.
+ * Runs on: shard workers. Touches: the journal.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { MachineRecord, TopicView, WalkedSlice } from '../common/machine.js'
+import { nobodyKnown, type SharedRoom } from '../common/shared-room.js'
+import type { Surroundings } from './epoch-membership.js'
+import { Group } from './group.js'
+import { MembershipLoader } from './group-loader.js'
+import { encodeRecord, type GroupRecord } from './group-records.js'
+import type { StoredOffset } from './offset-table.js'
+import { itemsOfRecord, Pace } from './pace.js'
+import { PendingOffsets } from './pending-offsets.js'
+import type { RecordJournal } from './record-journal.js'
+import { refusals } from './refusals.js'
+
+export class GroupStore {
+  readonly pending: PendingOffsets
+  private readonly topics: TopicView
+  private readonly journal: RecordJournal
+  private readonly surroundingsOf: (id: string) => Surroundings
+  private readonly groups = new Map<string, Group>()
+  private readonly loaders = new Map<string, MembershipLoader>()
+  /** Bytes of heap, which all coordinators of the shard share. */
+  private readonly room: SharedRoom
+  /** Until groups come or go. */
+  private sortedNames: string[] | undefined
+
+  constructor(
+    topics: TopicView,
+    journal: RecordJournal,
+    room: SharedRoom,
+    surroundingsOf: (id: string) => Surroundings,
+  ) {
+    this.topics = topics
+    this.journal = journal
+    this.room = room
+    this.pending = new PendingOffsets(journal, room)
+    this.surroundingsOf = surroundingsOf
+  }
+
+  get size(): number {
+    return this.groups.size
+  }
+
+  get(id: string): Group | undefined {
+    return this.groups.get(id)
+  }
+
+  /** Groups may come and go meanwhile. */
+  all(): IterableIterator<Group> {
+    return this.groups.values()
+  }
+
+  /** In order, at most `count` of those that begin with `prefix`. An empty `after` comes before all names. */
+  namesAfter(after: string, prefix: string, count: number): string[] {
+    this.sortedNames ??= [...this.groups.keys()].sort()
+    const { sortedNames: names } = this
+    let [start, end] = [0, names.length]
+    while (start < end) {
+      const middle = (start + end) >>> 1
+      const name = names[middle]!
+      if ((name > after || after === '') && name >= prefix) end = middle
+      else start = middle + 1
+    }
+    const found = names.slice(start, start + count)
+    const others = found.findIndex((name) => !name.startsWith(prefix))
+    return others < 0 ? found : found.slice(0, others)
+  }
+
+  /** Throws GROUP_ID_NOT_FOUND or COORDINATOR_NOT_AVAILABLE. */
+  named(id: string): Group {
+    const group = this.groups.get(id)
+    if (group === undefined) throw refusals.unknownGroup(id)
+    if (group.isDeleting) throw refusals.beingDeleted(id)
+    return group
+  }
+
+  /** Creates the group if there is none. */
+  ensure(id: string): Group {
+    const known = this.groups.get(id)
+    if (known !== undefined) return known
+    const group = new Group(id, this.surroundingsOf(id))
+    this.groups.set(id, group)
+    this.sortedNames = undefined
+    return group
+  }
+
+  // ---- room
+
+  /** The group may not grow, or not be created by the principal. */
+  isFullFor(id: string, principal: string): boolean {
+    return this.room.isFullFor(this.groups.get(id)?.payer || principal)
+  }
+
+  get roomBytes(): number {
+    return this.room.size
+  }
+
+  /** Throws GROUP_MAX_SIZE_REACHED. */
+  refuseWhenFull(id: string, principal: string): void {
+    if (this.isFullFor(id, principal)) throw refusals.noRoomForMember(this.roomBytes)
+  }
+
+  /** Adds to its payer's share what the group has grown by. The principal pays if nobody does yet. */
+  count(group: Group, principal = nobodyKnown): void {
+    if (this.groups.get(group.id) !== group) return
+    if (group.payer === nobodyKnown && principal !== nobodyKnown) {
+      this.room.take(nobodyKnown, -group.countedBytes)
+      this.room.take(principal, group.countedBytes)
+      group.payer = principal
+    }
+    const { heapBytes } = group
+    this.room.take(group.payer, heapBytes - group.countedBytes)
+    group.countedBytes = heapBytes
+  }
+
+  /** Gives the room back: nobody uses these groups any more. */
+  close(): void {
+    for (const group of this.groups.values()) this.giveBack(group)
+    this.pending.close()
+  }
+
+  private giveBack(group: Group): void {
+    this.room.take(group.payer, -group.countedBytes)
+    group.countedBytes = 0
+  }
+
+  // ---- offsets
+
+  committed({ offsets }: Group, topicId: Uuid, partition: number): StoredOffset | undefined {
+    const topic = this.topics.topicById(topicId)
+    const stored = topic === undefined ? undefined : offsets.get(topic, partition)
+    return stored !== undefined && stored.offset >= 0 ? stored : undefined
+  }
+
+  setOffset(group: Group, topic: string, partition: number, stored: StoredOffset): void {
+    group.offsets.set(topic, partition, stored)
+    this.journal.put(offsetRecord(group.id, topic, partition, stored))
+  }
+
+  deleteOffset(group: Group, topic: string, partition: number): void {
+    group.offsets.delete(topic, partition)
+    this.journal.put({ kind: 'offset', key: { group: group.id, topic, partition }, value: null })
+  }
+
+  // ---- deletion
+
+  deleteIfVoid(group: Group): void {
+    if (group.isVoid && !group.isDeleting) this.remove(group)
+  }
+
+  /** In pieces: a crash may leave a part of the offsets. */
+  *delete(group: Group): Generator<undefined, void> {
+    group.isDeleting = true
+    const pace = new Pace()
+    for (const [topic, partition] of group.offsets.entries()) {
+      this.deleteOffset(group, topic, partition)
+      if (pace.isDue(itemsOfRecord(group.id))) yield
+    }
+    for (const member of group.membership.members.values()) {
+      group.membership.remove(member)
+      if (pace.isDue(4 * itemsOfRecord(group.id, member.id))) yield
+    }
+    yield* this.pending.deleteGroup(group.id)
+    this.remove(group)
+  }
+
+  private remove(group: Group): void {
+    if (this.groups.get(group.id) !== group) return
+    group.membership.delete()
+    group.classic?.delete()
+    this.groups.delete(group.id)
+    this.sortedNames = undefined
+    this.giveBack(group)
+  }
+
+  // ---- the log
+
+  load(record: GroupRecord): void {
+    if (record.kind === 'classic') return this.loaderOf(record.key.group).apply(record)
+    if (record.kind !== 'offset') return this.loaderOf(record.key.groupId).apply(record)
+    const { group: id, topic, partition } = record.key
+    if (record.value === null) {
+      this.groups.get(id)?.offsets.delete(topic, partition)
+      return
+    }
+    const { offset, leaderEpoch, metadata, commitTimestamp, keptUntil } = record.value
+    const topicId = this.topics.topicById(record.value.topicId)?.topicId ?? record.value.topicId
+    const stored = { topicId, offset, leaderEpoch, metadata, committedMs: commitTimestamp }
+    this.ensure(id).offsets.set(topic, partition, keptUntil < 0 ? stored : { ...stored, keptUntilMs: keptUntil })
+  }
+
+  private loaderOf(id: string): MembershipLoader {
+    const known = this.loaders.get(id)
+    if (known !== undefined) return known
+    const loader = new MembershipLoader()
+    this.loaders.set(id, loader)
+    return loader
+  }
+
+  finishLoading(): void {
+    for (const [id, loader] of this.loaders) {
+      if (loader.classic === undefined) this.ensure(id).membership.restore(loader.group, loader.members())
+      else this.ensure(id).restoreClassic(loader.classic)
+    }
+    this.loaders.clear()
+    this.sortedNames = undefined
+    for (const group of this.groups.values()) {
+      // Nothing but deletions.
+      if (group.isVoid && group.membership.epoch === 0 && group.classic === undefined) this.groups.delete(group.id)
+      else {
+        const [first] = (group.classic ?? group.membership).members.values()
+        this.count(group, first?.facts.principal)
+      }
+    }
+  }
+
+  /** Each part as it is when it is asked for: changes behind it have records of their own. */
+  *liveRecords(): Generator<readonly GroupRecord[]> {
+    for (const group of this.groups.values()) {
+      if (group.classic === undefined) yield* group.membership.liveRecords()
+      else yield [group.classic.record]
+      for (const [topic, partition, offset] of group.offsets.entries()) {
+        yield [offsetRecord(group.id, topic, partition, offset)]
+      }
+    }
+  }
+
+  private *encodedRecords(): Generator<readonly MachineRecord[]> {
+    for (const records of this.liveRecords()) yield records.map(encodeRecord)
+    for (const record of this.pending.liveRecords()) yield [record]
+  }
+
+  walk(cursor: unknown, budgetBytes: number): WalkedSlice {
+    const live = (cursor as Generator<readonly MachineRecord[]> | undefined) ?? this.encodedRecords()
+    const records: MachineRecord[] = []
+    for (let sizeBytes = 0; sizeBytes < budgetBytes; ) {
+      const next = live.next()
+      if (next.done === true) return { records, cursor: undefined }
+      for (const encoded of next.value) {
+        sizeBytes += encoded.key.length + encoded.value!.length
+        records.push(encoded)
+      }
+    }
+    return { records, cursor: live }
+  }
+
+  dump(): string {
+    const lines = this.pending.dump()
+    for (const records of this.liveRecords()) {
+      for (const record of records) {
+        lines.push(JSON.stringify(record, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value)))
+      }
+    }
+    return lines.sort().join('\n')
+  }
+}
+
+function offsetRecord(group: string, topic: string, partition: number, stored: StoredOffset): GroupRecord {
+  const { topicId, offset, leaderEpoch, metadata, committedMs, keptUntilMs: keptUntil = -1 } = stored
+  const value = { offset, leaderEpoch, metadata, commitTimestamp: committedMs, expireTimestamp: -1, topicId, keptUntil }
+  return { kind: 'offset', key: { group, topic, partition }, value }
+}

@@ -1,0 +1,109 @@
+/**
+ * A consumer group: its committed offsets and its members.
+ * Runs on: shard workers. Touches: itself.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { excessBytes } from '../common/names.js'
+import { nobodyKnown } from '../common/shared-room.js'
+import { EpochMembership, type Surroundings } from './epoch-membership.js'
+import { subscribedTopics } from './kafka/classic-consumers.js'
+import type { ClassicMember } from './kafka/classic-member.js'
+import { ClassicMembership } from './kafka/classic-membership.js'
+import type { LoadedClassic } from './kafka/classic-record.js'
+import type { Member } from './member.js'
+import { OffsetTable } from './offset-table.js'
+
+const groupHeapBytes = 1700
+
+export class Group {
+  readonly id: string
+  /** See `excessBytes`. */
+  readonly longNameBytes: number
+  readonly offsets = new OffsetTable()
+  /** Without members and records while the group is classic. */
+  readonly membership: EpochMembership
+  private classicMembership: ClassicMembership | undefined
+  private readonly surroundings: Surroundings
+  /** A new target is being made. */
+  isAssigning = false
+  /** Its records are being deleted, a few at a time. */
+  isDeleting = false
+  /** Topics with offsets that no member reads, and since when, as far as this coordinator has seen. */
+  readonly unreadSinceMs = new Map<string, number>()
+  /** Members that were not given a partition yet, because a transaction may still change its offset. */
+  readonly awaitingOffsets = new Set<Member>()
+  /** Whose share of the coordinators' room it takes: the first principal that has used it since it was loaded. */
+  payer = nobodyKnown
+  /** As of the coordinator's last count. */
+  countedBytes = 0
+
+  constructor(id: string, surroundings: Surroundings) {
+    this.id = id
+    this.longNameBytes = excessBytes(id)
+    this.surroundings = surroundings
+    this.membership = new EpochMembership(id, surroundings)
+  }
+
+  get classic(): ClassicMembership | undefined {
+    return this.classicMembership
+  }
+
+  get memberCount(): number {
+    return (this.classic ?? this.membership).members.size
+  }
+
+  /** Members that may read and commit. */
+  get presentCount(): number {
+    return this.classic?.members.size ?? this.membership.presentCount
+  }
+
+  /** -1 while there are members, or if there never were any. */
+  get emptySinceMs(): number {
+    return this.memberCount > 0 ? -1 : (this.classic?.state.sinceMs ?? this.membership.emptySinceMs)
+  }
+
+  /** A long name counts for each record, so that the room also limits what a checkpoint writes. */
+  get heapBytes(): number {
+    const { offsets, membership } = this
+    const nameBytes = this.longNameBytes * (2 + offsets.size + 3 * membership.members.size)
+    return groupHeapBytes + nameBytes + offsets.heapBytes + (this.classic ?? membership).heapBytes
+  }
+
+  /** Without it, nothing is lost. */
+  get isVoid(): boolean {
+    return this.offsets.size === 0 && this.memberCount === 0
+  }
+
+  /** Returns a test for whether some member reads a topic. Making it parses the subscriptions of a classic group. */
+  readTopics(): (topicId: Uuid, name: string) => boolean {
+    if (this.classic === undefined) return (topicId) => this.membership.reads(topicId)
+    const names = subscribedTopics(this.classic)
+    return (_, name) => names?.has(name) ?? true
+  }
+
+  restoreClassic(loaded: LoadedClassic): ClassicMembership {
+    this.classicMembership = new ClassicMembership(this.id, this.surroundings, loaded)
+    return this.classicMembership
+  }
+
+  /** Begins with a rebalance. Generations continue from the highest epoch, so that old requests stay fenced. */
+  becomeClassic(protocolType: string, members: readonly ClassicMember[]): ClassicMembership {
+    const { membership, surroundings } = this
+    const generation = Math.max(membership.epoch, ...members.map((member) => member.generation))
+    const state = { protocolType, generation, protocol: membership.votes.winner(members), leader: '' }
+    membership.delete()
+    const sinceMs = surroundings.clock.nowMs
+    const classic = this.restoreClassic({ state: { ...state, phase: 'joining', sinceMs }, members })
+    surroundings.journal.put(classic.record)
+    return classic
+  }
+
+  becomeEpoch(members: readonly Member[]): void {
+    const { membership, surroundings } = this
+    const epoch = this.classic!.state.generation + 1
+    this.classic!.delete()
+    this.classicMembership = undefined
+    membership.restore({ epoch, targetEpoch: epoch, emptySinceMs: -1, neverExpires: false }, members)
+    for (const records of membership.liveRecords()) for (const record of records) surroundings.journal.put(record)
+  }
+}

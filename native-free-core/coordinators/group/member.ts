@@ -1,0 +1,127 @@
+/**
+ * A member of a consumer group: what it said when it joined, what it has, and what it should have.
+ * Runs on: shard workers. Touches: itself. EpochMembership writes it.
+ */
+import { excessBytes } from '../common/names.js'
+import { PartitionMap, type PartitionSet } from './partition-map.js'
+
+/** A way to share the work that a classic member offers, usually an assignor with the member's subscription. */
+export interface ClassicProtocol {
+  readonly name: string
+  readonly metadata: Uint8Array
+}
+
+/** The member's record in the log, but for its id. */
+export interface MemberFacts {
+  /** Our own client, or a Kafka client with this `group.protocol`. */
+  readonly kind: 'streambus' | 'consumer' | 'classic'
+  /** A classic member's, with its favourite first. Others have none. */
+  readonly protocols: readonly ClassicProtocol[]
+  /** Empty: none. */
+  readonly instanceId: string
+  readonly clientName: string
+  readonly address: string
+  /** Only the same principal may send the member's requests. */
+  readonly principal: string
+  /** Prefixes of topics that the principal may read. */
+  readonly readable: readonly string[]
+  readonly topics: readonly string[]
+  readonly pattern: string
+  readonly assignor: string
+  readonly sessionTimeoutMs: number
+  readonly rebalanceTimeoutMs: number
+  readonly leaseMs: number
+  readonly labels: readonly { readonly name: string; readonly value: string }[]
+  /** Members whose instance id and place this one took over, the last first. */
+  readonly replaced: readonly string[]
+}
+
+/** Kafka's epoch of a member that left, but whose instance id keeps its place. */
+export const awayEpoch = -2
+/** No deadline. */
+export const never = Number.POSITIVE_INFINITY
+
+export class Member {
+  readonly id: string
+  private currentFacts: MemberFacts
+  private subscriptionText: string | undefined
+  /** Rises with each change of its assignment, at least to the target's epoch. */
+  epoch = 0
+  previousEpoch = 0
+  /** What it owns, each with the epoch since when. */
+  assigned: PartitionSet = new PartitionMap()
+  /** What it still owns, and was asked to give up. */
+  revoking: PartitionSet = new PartitionMap()
+  target: PartitionSet = new PartitionMap()
+
+  // What follows is not in the log: a coordinator that was loaded begins anew.
+
+  /** The connection that its events go to; 0: none. */
+  owner = 0
+  lastSeenMs = 0
+  /** Since its program last made progress, as of the last heartbeat. */
+  idleMs = 0
+  /** When it has to have given up what others wait for. */
+  giveUpByMs = never
+  /** Its next entry among the coordinator's deadlines. */
+  wakeAtMs = never
+  /** Its assignment has changed since it last heard of it. */
+  hasNews = false
+  /** Its number in the assignment that is being made. */
+  index = 0
+
+  constructor(id: string, facts: MemberFacts) {
+    this.id = id
+    this.currentFacts = facts
+  }
+
+  get facts(): MemberFacts {
+    return this.currentFacts
+  }
+
+  set facts(facts: MemberFacts) {
+    this.currentFacts = facts
+    this.subscriptionText = undefined
+  }
+
+  get isAway(): boolean {
+    return this.epoch === awayEpoch
+  }
+
+  get deadlineMs(): number {
+    return Math.min(this.lastSeenMs + this.facts.sessionTimeoutMs, this.giveUpByMs)
+  }
+
+  /** Members with equal texts read the same topics. */
+  get subscription(): string {
+    const { topics, pattern, readable } = this.facts
+    this.subscriptionText ??= JSON.stringify(pattern === '' ? topics : [topics, pattern, readable])
+    return this.subscriptionText
+  }
+
+  get heapBytes(): number {
+    return 2000 + textBytesOf(this.facts) + longIdBytesOf(this.id, this.facts)
+  }
+}
+
+/** Whether one of the prefixes covers the topic. Front ends check the rights to the broker's own topics. */
+export function mayRead(readable: readonly string[], topic: string): boolean {
+  return readable.some((prefix) => prefix === '*' || topic.startsWith(prefix))
+}
+
+/** Roughly what the texts of a member take on the heap. */
+export function textBytesOf({ topics, labels, clientName, pattern, protocols }: MemberFacts): number {
+  const texts = topics.reduce((sum, topic) => sum + topic.length + 20, clientName.length + pattern.length)
+  return (
+    labels.reduce((sum, { name, value }) => sum + name.length + value.length + 60, texts) + protocolBytesOf(protocols)
+  )
+}
+
+/** What unusually long ids add to a member's three records. */
+export function longIdBytesOf(id: string, { instanceId, replaced }: MemberFacts): number {
+  return replaced.reduce((sum, one) => sum + excessBytes(one), 3 * excessBytes(id) + excessBytes(instanceId))
+}
+
+export function protocolBytesOf(protocols: readonly ClassicProtocol[]): number {
+  return protocols.reduce((sum, { name, metadata }) => sum + 3 * name.length + metadata.length + 50, 0)
+}

@@ -1,0 +1,107 @@
+/**
+ * The rules of the Durable Streams protocol for one stream that exists: which command is refused, and what the others
+ * make of the stream. These functions change nothing, so a write that finds no room needs no undo.
+ * Runs on: shard worker. Touches: nothing.
+ */
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { AppendToStream, CreateStream, Judged } from './stream-commands.js'
+import {
+  type CountedFork,
+  essenceOf,
+  extentOf,
+  type ProducerClaim,
+  type Stream,
+  type StreamProducer,
+  type StreamState,
+} from './stream-state.js'
+
+export type Ruling = Pick<Judged, 'kind' | 'producer' | 'seek'>
+
+export function isSameConfiguration(state: StreamState, wanted: CreateStream): boolean {
+  return (
+    essenceOf(state.contentType) === essenceOf(wanted.contentType) &&
+    state.ttlSeconds === wanted.ttlSeconds &&
+    state.expiresAtMs === wanted.expiresAtMs &&
+    state.isClosed === wanted.closes &&
+    state.source?.key === wanted.fork?.key &&
+    state.source?.position === wanted.fork?.position
+  )
+}
+
+/** Why nothing is appended, if so. */
+export function objectionTo(append: AppendToStream, { state, producers }: Stream): Ruling | undefined {
+  const { producer: claim, messages, contentType = '', seq } = append
+  if (claim !== undefined) {
+    const known = producers.find(({ id }) => id === claim.id)
+    const objection = objectionToProducer(claim, known)
+    const isTheClose = known?.hasClosed === true && known.seq === claim.seq
+    if (objection?.kind === 'repeated' && state.isClosed && !isTheClose) return { kind: 'closed' }
+    if (objection !== undefined) return objection
+  }
+  if (state.isClosed) return { kind: messages.length > 0 || claim !== undefined ? 'closed' : 'repeated' }
+  if (messages.length > 0 && essenceOf(contentType) !== essenceOf(state.contentType)) return { kind: 'wrongType' }
+  return seq !== undefined && state.seq !== undefined && seq <= state.seq ? { kind: 'staleSeq' } : undefined
+}
+
+function objectionToProducer({ epoch, seq }: ProducerClaim, known: StreamProducer | undefined): Ruling | undefined {
+  if (known === undefined) return seq === 0 ? undefined : { kind: 'gap', producer: { epoch, seq: 0 } }
+  if (epoch < known.epoch) return { kind: 'staleEpoch', producer: known }
+  if (epoch > known.epoch) return seq === 0 ? undefined : { kind: 'epochNotAtZero', producer: known }
+  if (seq <= known.seq) return { kind: 'repeated', producer: known }
+  return seq === known.seq + 1 ? undefined : { kind: 'gap', producer: { epoch, seq: known.seq + 1 } }
+}
+
+export function afterAppend({ state, producers, forks }: Stream, append: AppendToStream, nowMs: number): Stream {
+  const { messages, closes, seq = state.seq, producer: claim } = append
+  const next = { ...state, position: state.position + extentOf(state.contentType, messages), isClosed: closes, seq }
+  if (claim === undefined) return { state: next, producers, forks }
+  const producer = { id: claim.id, epoch: claim.epoch, seq: claim.seq, writtenMs: nowMs, hasClosed: closes }
+  return { state: next, producers: withProducer(producers, producer), forks }
+}
+
+/**
+ * Makes room by forgetting those that have been silent longest, but never one that may still repeat an append.
+ * Loading a stream replays this function, so its limits are part of the format.
+ */
+export function withProducer(known: readonly StreamProducer[], producer: StreamProducer): StreamProducer[] {
+  const producers = known.filter(({ id }) => id !== producer.id).concat(producer)
+  if (producers.length === known.length) return producers
+  let excessBytes = producers.reduce((sum, { id }) => sum + entryBytesOf(id), -streamLimits.listBytes)
+  while (excessBytes > 0) {
+    const { id, writtenMs } = producers.shift()!
+    if (producer.writtenMs - writtenMs < fixedLimits.activeProducerMs) {
+      throw new StreamBusError('TOO_MANY_STREAM_PRODUCERS', `the stream has ${known.length} active producers`)
+    }
+    excessBytes -= entryBytesOf(id)
+  }
+  return producers
+}
+
+export function afterDelete({ state, forks }: Stream): Stream {
+  return { state: { ...state, life: forks.length > 0 ? 'deleted' : 'gone' }, producers: [], forks }
+}
+
+export function withFork(stream: Stream, fork: CountedFork, position: number): Stream {
+  const { source, position: end } = stream.state
+  if (position > end) {
+    throw new StreamBusError('INVALID_REQUEST', `the fork begins at position ${position}; its source ends at ${end}`)
+  }
+  if (source !== undefined && source.depth >= streamLimits.forkDepth) {
+    throw new StreamBusError('TOO_MANY_FORKS', `the source is the last in a chain of ${source.depth} forks`)
+  }
+  const forks = stream.forks.concat(fork)
+  if (forks.reduce((sum, { key }) => sum + entryBytesOf(key), 0) <= streamLimits.listBytes) return { ...stream, forks }
+  throw new StreamBusError('TOO_MANY_FORKS', `the source has ${stream.forks.length} forks`)
+}
+
+export function withoutFork(stream: Stream, index: number): Stream {
+  const next = { ...stream, forks: stream.forks.filter((_, other) => other !== index) }
+  return stream.state.life === 'deleted' ? afterDelete(next) : next
+}
+
+function entryBytesOf(name: string): number {
+  return encodeUtf8(name).length + streamLimits.entryBytes
+}

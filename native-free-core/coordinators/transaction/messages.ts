@@ -1,0 +1,119 @@
+/**
+ * What front ends ask coordinators about transactions. Brokers forward these messages to each other, so one that
+ * changes needs a new number.
+ * Runs on: front-end threads and shard workers. Touches: nothing.
+ */
+import {
+  bool,
+  choice,
+  i32,
+  i64,
+  list,
+  nullable,
+  type Shape,
+  struct,
+  text,
+  uuid,
+  type ValueOf,
+} from '../common/shapes.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+
+const producer = { producerId: i64, epoch: i32 }
+/** Null: ask again with a spare producer id. The coordinator can't allocate one. */
+const nextProducer = nullable(struct(producer))
+const nothing = struct({})
+
+export const transactionStates = ['idle', 'open', 'committing', 'aborting', 'committed', 'aborted'] as const
+export type TransactionState = (typeof transactionStates)[number]
+
+const description = struct({
+  id: text,
+  ...producer,
+  principal: text,
+  state: choice(transactionStates),
+  timeoutMs: i32,
+  /** Of the last transaction, by the wall clock; -1: there was none. */
+  startedMs: i64,
+  /** While it is open, all of its partitions. While it ends, those that still lack their marker. */
+  partitionIds: list(i32),
+})
+export type TransactionDescription = ValueOf<typeof description>
+
+const errand = struct({ id: text, ...producer, serial: i32, isCommit: bool, partitionIds: list(i32) })
+/** Markers that have to be written. */
+export type Errand = ValueOf<typeof errand>
+
+const messages = {
+  /** With producer id -1 it fences all earlier producers. Otherwise that producer asks for a new epoch. */
+  init: {
+    api: 0x1_0200,
+    request: struct({ id: text, ...producer, timeoutMs: i32, spareProducerId: i64 }),
+    response: nextProducer,
+  },
+  /** Adds partitions, or only confirms that they were added. The producer id alone finds the transaction. */
+  join: {
+    api: 0x1_0201,
+    request: struct({ ...producer, partitionIds: list(i32), mayAdd: bool }),
+    response: struct({ serial: i32 }),
+  },
+  /** `raisesEpoch`: the producer uses each epoch for one transaction, as KIP-890 asks. */
+  end: {
+    api: 0x1_0202,
+    request: struct({ id: text, ...producer, isCommit: bool, raisesEpoch: bool, spareProducerId: i64 }),
+    response: nextProducer,
+  },
+  /** For operators. It aborts only the open transaction of this epoch. */
+  abort: { api: 0x1_0203, request: struct({ id: text, ...producer }), response: nothing },
+  /** An empty id and producer id -1 match all. `prefixes` are those of the ids that the caller may see. */
+  describe: {
+    api: 0x1_0204,
+    request: struct({ id: text, producerId: i64, prefixes: list(text), onlyUnfinished: bool }),
+    response: struct({ transactions: list(description), isComplete: bool }),
+  },
+  /** Waits until there are some. */
+  takeErrands: { api: 0x1_0205, request: nothing, response: list(errand) },
+  /** The errand, with only the partitions that have their marker now. */
+  marked: { api: 0x1_0206, request: errand, response: nothing },
+  /** `describe` in pages, and without partitions. `after` is the last page's `next`, or 0; `next` is 0 at the end. */
+  list: {
+    api: 0x1_0207,
+    request: struct({ after: i64, producerId: i64, prefixes: list(text), onlyUnfinished: bool }),
+    response: struct({ transactions: list(description), next: i64 }),
+  },
+
+  // To the coordinators of groups.
+  commitOffsets: {
+    api: 0x1_0210,
+    request: struct({
+      producerId: i64,
+      serial: i32,
+      isKafka: bool,
+      instanceId: text,
+      commit: { read: codecs.readCommitOffsetsRequest, write: codecs.writeCommitOffsetsRequest },
+    }),
+    response: { read: codecs.readCommitOffsetsResponse, write: codecs.writeCommitOffsetsResponse },
+  },
+  endOffsets: { api: 0x1_0211, request: struct({ producerId: i64, serial: i32, isCommit: bool }), response: nothing },
+  /** The committed offsets, and the partitions for which an open transaction has a newer one. */
+  fetchStableOffsets: {
+    api: 0x1_0212,
+    request: { read: codecs.readFetchOffsetsRequest, write: codecs.writeFetchOffsetsRequest },
+    response: struct({
+      stored: { read: codecs.readFetchOffsetsResponse, write: codecs.writeFetchOffsetsResponse },
+      unstable: list(struct({ topicId: uuid, partition: i32 })),
+    }),
+  },
+} as const
+
+export type MessageName = keyof typeof messages
+export type Asked<Name extends MessageName> = ValueOf<(typeof messages)[Name]['request']>
+export type Answered<Name extends MessageName> = ValueOf<(typeof messages)[Name]['response']>
+
+/** The table, typed for code that handles any message. */
+export const transactionMessages: {
+  readonly [Name in MessageName]: {
+    readonly api: number
+    readonly request: Shape<Asked<Name>>
+    readonly response: Shape<Answered<Name>>
+  }
+} = messages

@@ -1,0 +1,104 @@
+/**
+ * The audit log: who changed what, whose requests were refused, and who logged in.
+ * Runs on: front-end threads. Touches: the log.
+ * Every change is an entry. Of refusals, failures and logins that repeat, the 1st, 2nd, 4th, 8th ... is one, with its
+ * count: any token can cause thousands a second.
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { isPowerOfTwo, Repeats } from '#core/threads/metrics/repeats.js'
+import type { Principal } from './principal.js'
+
+/** One request, or several equal ones, and its outcome. */
+export interface AuditEntry {
+  /** Empty: unknown, because a login failed. */
+  readonly principal: string
+  /** Where the request came from. */
+  readonly address: string
+  /** The message, as the protocol table calls it. */
+  readonly operation: string
+  readonly resource: 'topic' | 'group' | 'transaction' | 'cluster'
+  readonly resourceName: string
+  readonly outcome: 'done' | 'denied' | 'failed'
+  /** The error's name. */
+  readonly error?: string
+  /** Fields of the request, the message of an error, and `count` if the entry stands for several. */
+  readonly details: Readonly<Record<string, unknown>>
+}
+
+export interface AuditSink {
+  audit(entry: AuditEntry): void
+}
+
+export interface Requester {
+  readonly principal: Principal
+  readonly remoteAddress: string
+}
+
+/** Writes every change, and leaves out most of what repeats without changing anything. */
+export class AuditTrail implements AuditSink {
+  private readonly sink: AuditSink
+  private readonly nowMs: () => number
+  private readonly repeats = new Repeats(fixedLimits.rememberedRefusals, fixedLimits.forgetRepeatsAfterMs)
+
+  constructor(sink: AuditSink, nowMs: () => number) {
+    this.sink = sink
+    this.nowMs = nowMs
+  }
+
+  audit(entry: AuditEntry): void {
+    const { principal, operation, outcome, address, details } = entry
+    const isLogin = operation === 'Authenticate'
+    if (outcome === 'done' && !isLogin) return this.sink.audit(entry)
+    const count = this.repeats.add(`${outcome} ${operation} ${isLogin ? address : ''} ${principal}`, this.nowMs())
+    if (!isPowerOfTwo(count)) return
+    this.sink.audit(count === 1 ? entry : { ...entry, details: { ...details, count } })
+  }
+}
+
+export interface Audited {
+  readonly operation: string
+  readonly resource: 'topic' | 'group' | 'transaction' | 'cluster'
+  readonly resourceName: string
+  readonly details: Readonly<Record<string, unknown>>
+}
+
+/** Carries out an administrative request and logs its outcome. Refusals are logged where rights are checked. */
+export async function audited<Result>(
+  sink: AuditSink,
+  requester: Requester,
+  what: Audited,
+  act: () => Result | Promise<Result>,
+): Promise<Result> {
+  const entry = entryOf(requester, what)
+  try {
+    const result = await act()
+    sink.audit({ ...entry, outcome: 'done' })
+    return result
+  } catch (thrown) {
+    const { name, message } = StreamBusError.from(thrown)
+    // Services create their topics at every start: that they exist is no failure.
+    if (!isRefusal(name) && name !== 'TOPIC_ALREADY_EXISTS') {
+      sink.audit({ ...entry, outcome: 'failed', error: name, details: { ...entry.details, message: cut(message) } })
+    }
+    throw thrown
+  }
+}
+
+export function auditRefusal(sink: AuditSink, requester: Requester, what: Audited, error: StreamBusError): void {
+  const entry = entryOf(requester, what)
+  sink.audit({ ...entry, outcome: 'denied', error: error.name, details: { message: cut(error.message) } })
+}
+
+function entryOf({ principal, remoteAddress }: Requester, what: Audited): Omit<AuditEntry, 'outcome'> {
+  return { principal: principal.name, address: remoteAddress, ...what, resourceName: cut(what.resourceName) }
+}
+
+function isRefusal(name: string): boolean {
+  return name.endsWith('_AUTHORIZATION_FAILED')
+}
+
+/** Names come from requests and may be megabytes long. */
+function cut(text: string): string {
+  return text.length > 300 ? `${text.slice(0, 300)}...` : text
+}

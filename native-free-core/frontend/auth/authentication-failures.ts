@@ -1,0 +1,57 @@
+/**
+ * Answers failed logins slowly, counts them, and logs them.
+ * Runs on: front-end threads. Touches: metrics, the log.
+ * Each failure from an address waits twice as long for its answer as the one before. A client with a valid token gets
+ * its answer at once, even from the same address. The broker remembers a bounded number of addresses.
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { isPowerOfTwo, Repeats } from '#core/threads/metrics/repeats.js'
+import type { AuditSink } from './audit.js'
+import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
+import { networkOf } from '../connections/addresses.js'
+
+export const firstFailureDelayMs = 100
+/** Times the first. */
+const longestDelayFactor = 50
+
+export type FailureReason = 'token' | 'missing' | 'mechanism'
+
+export class AuthenticationFailures {
+  private readonly metrics: FrontEndMetrics
+  private readonly audit: AuditSink
+  private readonly firstDelayMs: number
+  private readonly repeats = new Repeats(fixedLimits.rememberedAddresses, fixedLimits.forgetRepeatsAfterMs)
+
+  constructor(metrics: FrontEndMetrics, audit: AuditSink, firstDelayMs = firstFailureDelayMs) {
+    this.metrics = metrics
+    this.audit = audit
+    this.firstDelayMs = firstDelayMs
+  }
+
+  /** How long the answer has to wait. */
+  add(address: string, reason: FailureReason, nowMs: number): number {
+    this.metrics.authenticationFailed(reason)
+    const network = networkOf(address)
+    const count = this.repeats.add(network, nowMs)
+    this.tell(address, reason, count)
+    return this.firstDelayMs * Math.min(longestDelayFactor, 2 ** Math.min(count - 1, 16))
+  }
+
+  get addressCount(): number {
+    return this.repeats.keyCount
+  }
+
+  /** The 1st, 2nd, 4th, 8th ... of an address: a flood of failures must not become one of lines. */
+  private tell(address: string, reason: FailureReason, count: number): void {
+    if (!isPowerOfTwo(count)) return
+    this.audit.audit({
+      principal: '',
+      address,
+      operation: 'Authenticate',
+      resource: 'cluster',
+      resourceName: '',
+      outcome: 'denied',
+      details: { reason, failuresOfThisAddress: count },
+    })
+  }
+}

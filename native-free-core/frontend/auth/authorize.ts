@@ -1,0 +1,67 @@
+/**
+ * The question that is asked for every row of the protocol table: may this principal do that?
+ * Runs on: front-end threads. Touches: nothing.
+ */
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type MessageRow, messageRows } from '#core/wire/protocol/message-table.js'
+import { type Operation, type Principal, rightBits } from './principal.js'
+
+export type Resource = MessageRow['resource']
+
+/**
+ * `name`: the topic's or the group's. Without one, it asks for the right to any. An empty name does the same, except
+ * for groups, because a group can have that name.
+ */
+export type Authorize = (principal: Principal, operation: Operation, resource: Resource, name?: string) => boolean
+
+/** docs/operating/security.md has it as a table, and a test asks for every message, role and prefix. */
+export const authorizeByRole: Authorize = (principal, operation, resource, name) => {
+  if (principal.isAdmin || operation === 'none') return true
+  return (rightsTo(principal, resource, name) & rightBits[operation]) !== 0
+}
+
+function rightsTo(principal: Principal, resource: Resource, name: string | undefined): number {
+  if (resource === 'topic') return principal.topicRights(name ?? '')
+  if (resource === 'group') return principal.groupRights(name)
+  // Transactional ids share the prefixes of groups, because programs name both alike.
+  return resource === 'transaction' ? principal.groupRights(name || undefined) : principal.clusterRights
+}
+
+const refusalNames = {
+  none: 'CLUSTER_AUTHORIZATION_FAILED',
+  cluster: 'CLUSTER_AUTHORIZATION_FAILED',
+  topic: 'TOPIC_AUTHORIZATION_FAILED',
+  group: 'GROUP_AUTHORIZATION_FAILED',
+  transaction: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+} as const satisfies Record<Resource, ErrorName>
+
+export function refusal(principal: Principal, row: MessageRow, name: string): StreamBusError {
+  const kind = row.resource === 'transaction' ? 'transactional id' : row.resource
+  const what = name === '' ? `the ${kind}` : `${kind} "${name.slice(0, 300)}"`
+  return new StreamBusError(
+    refusalNames[row.resource],
+    `${principal.describe()} lacks the right to ${row.operation} ${what}`,
+  )
+}
+
+/** Does not name the topic, which the principal may not know. */
+export function partitionRefusal(principal: Principal, row: MessageRow, partitionId: number): StreamBusError {
+  return new StreamBusError(
+    'TOPIC_AUTHORIZATION_FAILED',
+    `${principal.describe()} lacks the right to ${row.operation} the topic of partition id ${partitionId}`,
+  )
+}
+
+const messageNames = new Map(Object.entries(messageRows).map(([name, row]) => [row, name]))
+
+export function messageNameOf(row: MessageRow): string {
+  return messageNames.get(row) ?? ''
+}
+
+/** The row of a message; a misspelt name is a programmer's error. */
+export function rowOf(name: string): MessageRow {
+  const row = messageRows[name]
+  if (row === undefined) throw new Error(`invariant broken: no message is called ${name}`)
+  return row
+}

@@ -1,0 +1,196 @@
+/**
+ * Who is at the other end of a connection, and what its roles let it do.
+ * Runs on: front-end threads. Touches: nothing.
+ *
+ *              cluster                    topics that begin with one of its prefixes
+ *   admin      everything                 everything (all topics)
+ *   produce    write (a producer id)      write, describe
+ *   consume                               read, describe
+ *   metrics    describe (status, metrics)
+ *
+ * The holder of a ticket has no roles, so it can use nothing but streams. It has its signer's name, and shares its
+ * signer's limits.
+ *
+ * Rights are bits, found once for a topic's name and kept: a produced batch costs one look-up in a map.
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { anybody, nobodyKnown } from '#core/coordinators/common/shared-room.js'
+import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import type { MessageRow } from '#core/wire/protocol/message-table.js'
+import type { Ticket } from './read-ticket.js'
+import { covers, type StreamRight } from '#core/wire/protocol/ticket-claims.js'
+
+export type Operation = MessageRow['operation']
+
+export const roleNames = ['admin', 'produce', 'consume', 'metrics'] as const
+export type Role = (typeof roleNames)[number]
+
+/** Stands for every topic of users; no topic can be called so. The broker's own need a prefix that names them. */
+export const everyTopic = '*'
+
+export interface PrincipalFacts {
+  readonly name: string
+  readonly roles: readonly Role[]
+  /** Prefixes of topic names, or everyTopic; admin needs none. */
+  readonly topics: readonly string[]
+  /** The same for names of consumer groups. Absent: the prefixes of topics count. */
+  readonly groups?: readonly string[] | undefined
+  /** By the wall clock. Absent: never. */
+  readonly expiresAtMs?: number | undefined
+}
+
+export const rightBits = {
+  none: 0,
+  read: 1,
+  write: 2,
+  describe: 4,
+  create: 8,
+  delete: 16,
+  alter: 32,
+} as const satisfies Record<Operation, number>
+const all = 63
+
+const topicRightsOfRole: Readonly<Record<Role, number>> = {
+  admin: all,
+  produce: rightBits.write | rightBits.describe,
+  consume: rightBits.read | rightBits.describe,
+  metrics: 0,
+}
+
+const clusterRightsOfRole: Readonly<Record<Role, number>> = {
+  admin: all,
+  produce: rightBits.write,
+  consume: 0,
+  metrics: rightBits.describe,
+}
+
+/** Rights to names that begin with certain prefixes. */
+class RightsByName {
+  private readonly rights: number
+  private readonly mayUse: (name: string) => boolean
+  private readonly known = new Map<string, number>()
+
+  constructor(rights: number, mayUse: (name: string) => boolean) {
+    this.rights = rights
+    this.mayUse = mayUse
+  }
+
+  /** An empty name is nothing's: it asks for rights to any. */
+  of(name: string): number {
+    const known = this.known.get(name)
+    if (known !== undefined) return known
+    const rights = name === '' || this.mayUse(name) ? this.rights : 0
+    // Hardly anything has such a name, and a request may hold megabytes of it.
+    if (name.length > 255) return rights
+    if (this.known.size >= fixedLimits.rememberedTopicNames) this.known.clear()
+    this.known.set(name, rights)
+    return rights
+  }
+}
+
+interface HeldTicket extends Ticket {
+  readonly signer: Principal
+}
+
+export class Principal {
+  readonly name: string
+  readonly roles: readonly Role[]
+  readonly topics: readonly string[]
+  /** What it authenticated with, to find it again when the tokens were changed; empty: nobody is asked. */
+  readonly credential: string
+  readonly isAdmin: boolean
+  readonly clusterRights: number
+  /** Absent: those of topics count. */
+  readonly groups: readonly string[] | undefined
+  /** By the wall clock. Undefined: never. */
+  readonly expiresAtMs: number | undefined
+  readonly ticket: HeldTicket | undefined
+  private readonly ofTopics: RightsByName
+  private readonly ofGroups: RightsByName
+
+  constructor({ name, roles, topics, groups, expiresAtMs }: PrincipalFacts, credential: string, ticket?: HeldTicket) {
+    this.expiresAtMs = expiresAtMs
+    this.ticket = ticket
+    this.name = name
+    this.roles = roles
+    this.topics = topics
+    this.groups = groups
+    this.credential = credential
+    this.isAdmin = roles.includes('admin')
+    const rights = roles.reduce((bits, role) => bits | topicRightsOfRole[role], 0)
+    this.ofTopics = new RightsByName(rights, (topic) => this.isAdmin || this.coversTopic(topic))
+    this.ofGroups = new RightsByName(rights, (group) => begins(group, this.groupPrefixes))
+    this.clusterRights = roles.reduce((bits, role) => bits | clusterRightsOfRole[role], 0)
+  }
+
+  /** Bits of rightBits. An empty name is no topic's: it asks for rights to any. */
+  topicRights(name: string): number {
+    return this.ofTopics.of(name)
+  }
+
+  /** The same for consumer groups, one of which can have the empty name. Undefined asks for rights to any. */
+  groupRights(name: string | undefined): number {
+    return name === '' && !begins(name, this.groupPrefixes) ? 0 : this.ofGroups.of(name ?? '')
+  }
+
+  mayUseStream(topic: string, path: string, right: StreamRight): boolean {
+    const { ticket } = this
+    if (ticket === undefined) return (this.topicRights(topic) & rightBits[right === 'read' ? 'read' : 'write']) !== 0
+    return ticket.may.includes(right) && covers(ticket, topic, path) && ticket.signer.mayUseStream(topic, path, right)
+  }
+
+  /** The holder of a ticket that this principal has signed. */
+  holderOf(ticket: Ticket): Principal {
+    const expiresAtMs = Math.min(ticket.exp * 1000, this.expiresAtMs ?? Number.POSITIVE_INFINITY)
+    const facts = { name: this.name, roles: [], topics: [], expiresAtMs }
+    return new Principal(facts, `ticket ${ticket.key} ${ticket.sub}`, { ...ticket, signer: this })
+  }
+
+  /** Prefixes of the topics that it may read; `*`: all but the broker's own. */
+  get readableTopics(): readonly string[] {
+    if (this.isAdmin) return [everyTopic]
+    return (this.ofTopics.of('') & rightBits.read) === 0 ? [] : this.topics
+  }
+
+  /** Prefixes of the groups that it has rights to; `*`: all. */
+  get groupPrefixes(): readonly string[] {
+    return this.isAdmin ? [everyTopic] : (this.groups ?? this.topics)
+  }
+
+  private coversTopic(name: string): boolean {
+    return begins(name, isReservedTopicName(name) ? this.topics.filter((prefix) => prefix !== everyTopic) : this.topics)
+  }
+
+  /** For messages: `orders-app (roles produce; topics orders.)`. */
+  describe(): string {
+    if (this.ticket !== undefined) return describeTicket(this.ticket)
+    const topics = this.isAdmin || this.topics.length === 0 ? '' : `; topics ${this.topics.join(', ')}`
+    const groups = this.isAdmin || this.groups === undefined ? '' : `; groups ${this.groups.join(', ')}`
+    return `${this.name} (roles ${this.roles.join(', ')}${topics}${groups})`
+  }
+}
+
+function describeTicket({ sub, may, prefix, stream, topic, signer }: HeldTicket): string {
+  const scope = prefix === undefined ? `"${stream}"` : `below "${prefix}"`
+  const lacking = may.filter((right) => !signer.mayUseStream(topic, '', right))
+  const caveat = lacking.length === 0 ? '' : `, whose own token may not ${lacking.join(' or ')} there`
+  return `the ticket of ${sub} (${may.join(', ')} ${scope} in topic ${topic}; signed by ${signer.name}${caveat})`
+}
+
+function begins(name: string, prefixes: readonly string[]): boolean {
+  return prefixes.some((prefix) => prefix === everyTopic || name.startsWith(prefix))
+}
+
+/** Everybody, where the broker asks for no token. */
+export const anonymous = new Principal({ name: anybody, roles: ['admin'], topics: [] }, '')
+/** The broker itself, when it looks at its groups. Tokens have names. */
+export const theBroker = new Principal({ name: nobodyKnown, roles: ['admin'], topics: [] }, '')
+/** Whoever has not authenticated yet: asked for nothing but a token. */
+export const nobody = new Principal({ name: 'nobody', roles: [], topics: [] }, '')
+
+/** Who waits for its own work: a principal, or the user of a ticket. Without tokens, each connection. */
+export function senderOf(connection: { readonly principal: Principal }): unknown {
+  const { principal } = connection
+  if (principal === anonymous) return connection
+  return principal.ticket === undefined ? principal.name : principal.credential
+}

@@ -1,0 +1,132 @@
+/**
+ * The tokens and client certificates that a broker knows, and who they stand for.
+ * Runs on: front-end threads. Touches: nothing.
+ *
+ * Why SHA-256 without salt or stretching is enough: a token is 32 bytes from the system's generator, in the one form
+ * that is accepted. Nobody can guess 2^256 of them, however fast the hash; a password that a person chose has not this
+ * form and is refused, whatever the file says.
+ *
+ * Why a look-up takes the same time whoever asks: tokens are found by HMAC of their hash under a key that is new in
+ * every process, so that nobody can choose where in the map a guess lands; then exactly one comparison in constant time
+ * is made, against a hash of the table or against one that fits nothing.
+ */
+import type { EventLoop } from '../event-loop.js'
+import { Principal, type PrincipalFacts } from './principal.js'
+
+/** The core has no cryptography of its own. */
+export interface TokenHashing {
+  /** SHA-256. */
+  hashOf(token: string): Uint8Array
+  /** HMAC under a key that is new in every process. */
+  tagOf(hash: Uint8Array): string
+  /** In constant time. */
+  isEqual(one: Uint8Array, other: Uint8Array): boolean
+}
+
+export interface TokenEntry extends PrincipalFacts {
+  /** SHA-256 of the token, 64 hexadecimal digits; undefined: by certificate only. */
+  readonly tokenHash: string | undefined
+  /** The common name in the subject of a client certificate. */
+  readonly certificateName: string | undefined
+  /** The public Ed25519 key that checks its tickets, as base64url. Absent: it can't sign any. */
+  readonly ticketKey?: string | undefined
+  /** For Kafka clients, as base64url: see kafka/scram-keys.ts. Absent: it can't use SCRAM. */
+  readonly scramKeys?: string | undefined
+}
+
+const entriesPerTurn = 100
+export const tokenPrefix = 'sbt_'
+const tokenForm = /^sbt_[A-Za-z0-9_-]{43}$/
+
+interface Known {
+  readonly hash: Uint8Array
+  readonly principal: Principal
+}
+
+/** Fits no token: nobody knows what it is the hash of. */
+const noHash = new Uint8Array(32)
+
+export class TokenTable {
+  readonly entries: TokenEntry[] = []
+  private readonly hashing: TokenHashing
+  private readonly byTag = new Map<string, Known>()
+  private readonly byCredential = new Map<string, Principal>()
+  private readonly signers = new Map<string, Principal>()
+
+  constructor(entries: readonly TokenEntry[], hashing: TokenHashing) {
+    this.hashing = hashing
+    for (const entry of entries) this.add(entry)
+  }
+
+  /** Of many entries, with the event loop's turn in between. */
+  static async inTurns(
+    entries: readonly TokenEntry[],
+    hashing: TokenHashing,
+    { nextTurn }: Pick<EventLoop, 'nextTurn'>,
+  ): Promise<TokenTable> {
+    const table = new TokenTable([], hashing)
+    for (const [index, entry] of entries.entries()) {
+      table.add(entry)
+      if (index % entriesPerTurn === 0) await new Promise<void>((resolve) => nextTurn(resolve))
+    }
+    return table
+  }
+
+  get entryCount(): number {
+    return this.entries.length
+  }
+
+  private add(entry: TokenEntry): void {
+    this.entries.push(entry)
+    const { tokenHash, certificateName, ticketKey } = entry
+    if (ticketKey !== undefined) this.signers.set(ticketKey, new Principal(entry, `signer ${ticketKey}`))
+    if (tokenHash !== undefined) {
+      const principal = new Principal(entry, `token ${tokenHash}`)
+      const hash = bytesOfHex(tokenHash)
+      this.byTag.set(this.hashing.tagOf(hash), { hash, principal })
+      this.byCredential.set(principal.credential, principal)
+    }
+    if (certificateName !== undefined) {
+      const principal = new Principal(entry, certificateCredential(certificateName))
+      this.byCredential.set(principal.credential, principal)
+    }
+  }
+
+  /** Undefined: no token of the table. Of any text the work is the same, but for one that has not a token's form. */
+  byToken(token: string): Principal | undefined {
+    if (!tokenForm.test(token)) return undefined
+    const hash = this.hashing.hashOf(token)
+    const known = this.byTag.get(this.hashing.tagOf(hash))
+    const isEqual = this.hashing.isEqual(hash, known?.hash ?? noHash)
+    return isEqual ? known?.principal : undefined
+  }
+
+  /** For a client that has proved in another way that it has the token. */
+  byTokenHash(tokenHash: string): Principal | undefined {
+    return this.byCredential.get(`token ${tokenHash}`)
+  }
+
+  byCertificate(commonName: string): Principal | undefined {
+    return this.byCredential.get(certificateCredential(commonName))
+  }
+
+  byTicketKey(key: string): Principal | undefined {
+    return this.signers.get(key)
+  }
+
+  /** Who the credential of `principal` stands for in this table; undefined: it was revoked. */
+  successorOf(principal: Principal): Principal | undefined {
+    const { credential, ticket } = principal
+    if (ticket === undefined) return this.byCredential.get(credential)
+    const signer = this.signers.get(ticket.key)
+    return signer === ticket.signer ? principal : signer?.holderOf(ticket)
+  }
+}
+
+function certificateCredential(commonName: string): string {
+  return `certificate ${commonName}`
+}
+
+function bytesOfHex(text: string): Uint8Array {
+  return Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
+}

@@ -1,0 +1,217 @@
+/**
+ * Compressed batches on their way to a shard: unpacked, and their records checked, before they enter its ring.
+ * Runs on: front-end threads; codecs on threads of their own. Touches: the shards' proxies.
+ *
+ * A shard can't do it: its event loop never turns, and native codecs free their memory only when it does. The batches
+ * of one connection keep their order, so what follows a compressed batch waits for it.
+ */
+import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
+import type { EventLoop } from '../event-loop.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { refusalCode } from '#core/storage/log/batch-refusal.js'
+import { checkCopiedBatch, isCopied, missingRecordsOf } from '#core/storage/log/copied-batch.js'
+import {
+  BatchAttribute,
+  BatchLayout,
+  type BatchProblem,
+  batchHeaderBytes,
+  checkProducedBatch,
+  correctMaxTimestamp,
+  minRecordBytes,
+  RecordBatchView,
+} from '#core/storage/log/record-batch.js'
+import { RecordCheck } from '#core/storage/log/record-check.js'
+import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { type Principal, senderOf } from '../auth/principal.js'
+import {
+  mayWait,
+  type ProducedBatch,
+  type ProduceOwner,
+  type ProduceTarget,
+  type WaitingBudget,
+  waitingOverheadBytes,
+} from '../shards/shard-proxy.js'
+import { UnpackingRoom } from './unpacking-room.js'
+
+/** Rejects for bytes that can't be unpacked, or that unpack to more than `mostBytes` where the codec has a limit. */
+export type Unpack = (bytes: Uint8Array, mostBytes: number) => Promise<Uint8Array>
+
+/** What the thread has for compressed batches. */
+export interface Codecs {
+  /** Called before each batch: loads what makes checksums fast, once. */
+  prepare(): void
+  /** Undefined: the package of this codec is not installed. */
+  unpackerOf(codec: number): Unpack | undefined
+}
+
+interface BatchOwner extends ProduceOwner {
+  readonly principal: Principal
+}
+
+interface WaitingBatch {
+  readonly proxy: ProduceTarget
+  /** With bytes of its own. */
+  readonly produced: ProducedBatch
+  readonly needsKeys: boolean
+  /** Undefined while it is being checked. */
+  verdict: BatchProblem | 'ok' | undefined
+  /** The record with the problem, or -1. */
+  record: number
+}
+
+interface Line {
+  readonly batches: WaitingBatch[]
+  sizeBytes: number
+}
+
+/** Records that are checked in one turn: half a millisecond. Headers take longer. */
+const recordsPerTurn = 50_000
+const headersPerTurn = 10_000
+export class PackedBatches {
+  private readonly lines = new Map<BatchOwner, Line>()
+  private readonly loop: Pick<EventLoop, 'nextTurn'>
+  private readonly budget: WaitingBudget
+  private readonly flushShards: () => void
+  private readonly codecs: Codecs
+  private readonly needsKeys: (partitionId: number) => boolean
+  /** Shared by all who unpack on this thread. */
+  readonly room = new UnpackingRoom()
+
+  /** `flushShards` wakes the shards that got batches. */
+  constructor(
+    loop: Pick<EventLoop, 'nextTurn'>,
+    budget: WaitingBudget,
+    flushShards: () => void,
+    codecs: Codecs,
+    needsKeys: (partitionId: number) => boolean = () => false,
+  ) {
+    this.needsKeys = needsKeys
+    this.loop = loop
+    this.budget = budget
+    this.flushShards = flushShards
+    this.codecs = codecs
+  }
+
+  /** Whether the batch has to come here: it is compressed, or follows one that is. */
+  concerns(owner: BatchOwner, { bytes, start, length }: ProducedBatch): boolean {
+    const isCompressed =
+      length > batchHeaderBytes && (bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask) !== 0
+    return isCompressed || (this.lines.size > 0 && this.lines.has(owner))
+  }
+
+  /** As `ShardProxy.produce`. The owner hears of a refusal later, never during the call. */
+  produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch): number {
+    const { bytes, start, length } = produced
+    if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
+    const line = this.lines.get(owner) ?? { batches: [], sizeBytes: 0 }
+    const cost = length + waitingOverheadBytes
+    if (!mayWait(this.budget, line.sizeBytes, cost)) return errorTable.THROTTLING_QUOTA_EXCEEDED.code
+    this.budget.usedBytes += cost
+    line.sizeBytes += cost
+    this.lines.set(owner, line)
+    const own = new Uint8Array(length)
+    own.set(bytes.subarray(start, start + length))
+    const batch: WaitingBatch = {
+      proxy,
+      produced: { ...produced, bytes: own, start: 0 },
+      needsKeys: this.needsKeys(produced.partitionId),
+      verdict: undefined,
+      record: -1,
+    }
+    line.batches.push(batch)
+    void this.check(batch, senderOf(owner)).then((verdict) => {
+      batch.verdict = verdict
+      this.release(owner, line)
+    })
+    return 0
+  }
+
+  /** Hands over what is checked, up to the first that is not. */
+  private release(owner: BatchOwner, line: Line): void {
+    while (line.batches[0]?.verdict !== undefined) {
+      const batch = line.batches.shift()!
+      const cost = batch.produced.length + waitingOverheadBytes
+      this.budget.usedBytes -= cost
+      line.sizeBytes -= cost
+      this.handOver(owner, batch)
+    }
+    if (line.batches.length === 0) this.lines.delete(owner)
+    this.flushShards()
+  }
+
+  private handOver(owner: BatchOwner, batch: WaitingBatch): void {
+    const { proxy, produced, verdict, record } = batch
+    const { token, partitionId, acks, length: batchBytes, startedMs } = produced
+    const code = verdict === 'ok' ? proxy.produce(owner, produced) : refusalCode(verdict!)
+    if (code === 0 || acks === 0) return
+    owner.produced({ token, code, baseOffset: record, logStartOffset: -1, partitionId, batchBytes, startedMs })
+  }
+
+  /** What the shard refuses by itself passes here, so that it says why. */
+  private async check(waiting: WaitingBatch, sender: unknown): Promise<BatchProblem | 'ok'> {
+    this.codecs.prepare()
+    const batch = new RecordBatchView(waiting.produced.bytes)
+    if (batch.validate() !== 'ok' || batch.codec === 0) return 'ok'
+    const checkHeader = isCopied(batch.view, batch.position, batch.sizeBytes) ? checkCopiedBatch : checkProducedBatch
+    if (checkHeader(batch.view, batch.position) !== 'ok') return 'ok'
+    const packed = batch.bytes.subarray(batchHeaderBytes, batch.sizeBytes)
+    const sizeBytes = unpackedBytesOf(batch.codec, packed)
+    if (sizeBytes < 0) return 'packed'
+    if (sizeBytes > defaultMaxDecompressedBytes) return 'packedSize'
+    if (sizeBytes < batch.recordCount * minRecordBytes) return 'packedCount'
+    const unpack = this.codecs.unpackerOf(batch.codec)
+    if (unpack === undefined) return 'ok'
+    await this.room.enter(sender, sizeBytes)
+    try {
+      return await checkRecords(waiting, batch, await unpack(packed, sizeBytes), () => this.nextTurn())
+    } catch {
+      return 'packed'
+    } finally {
+      this.room.leave(sizeBytes)
+    }
+  }
+
+  private nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.loop.nextTurn(resolve))
+  }
+}
+
+/** At most what the batch unpacks to, by its codec's headers; -1: they are wrong. */
+function unpackedBytesOf(codec: number, packed: Uint8Array): number {
+  try {
+    return mostUnpackedBytes(codec, packed, defaultMaxDecompressedBytes)
+  } catch {
+    return -1
+  }
+}
+
+async function checkRecords(
+  waiting: WaitingBatch,
+  batch: RecordBatchView,
+  records: Uint8Array,
+  nextTurn: () => Promise<void>,
+): Promise<BatchProblem | 'ok'> {
+  const check = new RecordCheck()
+  check.needsKeys = waiting.needsKeys && !isCopied(batch.view, batch.position, batch.sizeBytes)
+  check.mostMissing = missingRecordsOf(batch.view, batch.position)
+  const { recordCount, baseTimestamp } = batch
+  for (let from = 0; from < recordCount; from = check.index + 1) {
+    if (from > 0) await nextTurn()
+    check.headersLeft = headersPerTurn
+    const problem = check.walk(
+      records,
+      check.position,
+      records.length,
+      from,
+      Math.min(recordCount, from + recordsPerTurn),
+    )
+    if (problem === 'ok') continue
+    waiting.record = check.index
+    return problem
+  }
+  if (check.position !== records.length) return 'records'
+  const maxTimestamp = baseTimestamp + check.largestDelta
+  if (!Number.isSafeInteger(maxTimestamp) || !Number.isSafeInteger(baseTimestamp + check.leastDelta)) return 'number'
+  if (maxTimestamp !== batch.maxTimestamp) correctMaxTimestamp(batch.bytes, batch.view, batch.position, maxTimestamp)
+  return 'ok'
+}

@@ -1,0 +1,199 @@
+/**
+ * Serves the requests that come through one channel, on this broker's own shards only: nothing is forwarded twice.
+ * The other broker has checked the client's rights.
+ * Runs on: main. Touches: the router, the group proxy.
+ */
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Fetch } from '../reads/fetch.js'
+import type { GroupSender } from '../groups/group-proxy.js'
+import type { Guard } from '../requests/guard.js'
+import type { ProduceOutcome, ProduceOwner } from '../shards/shard-proxy.js'
+import { streamProxyOf } from '../streams/stream-proxy.js'
+import type { Channel } from './channel.js'
+import { fetchIn } from './fetch-message.js'
+import { groupChangedMessage, partsOf } from './group-messages.js'
+import { answerOf, malformed, type Message, MessageType, type OnAnswer } from './message.js'
+import { askHere } from './questions.js'
+import { askKeysHere } from './routed-keys.js'
+
+type RemoteAsker = { -readonly [Key in keyof GroupSender]: GroupSender[Key] }
+
+const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
+/** Fetches wait while so much is on its way, so that acknowledgements never queue behind more. */
+const recordsUnderWayBytes = 2 << 20
+const mostResumed = 2
+const smallAnswerBytes = 4096
+
+export function passOn(coordinated: Promise<Uint8Array>, onAnswer: OnAnswer): void {
+  coordinated.then(
+    (body) => onAnswer(answerOf(0, -1, -1, body)),
+    (error: unknown) => {
+      const { code, message } = StreamBusError.from(error)
+      onAnswer(answerOf(code, -1, -1, encodeUtf8(message)))
+    },
+  )
+}
+
+export class ChannelAdapter implements ProduceOwner {
+  private readonly channel: Channel
+  private readonly guard: Guard
+  private readonly fetches = new Map<number, Fetch>()
+  /** How to cancel each unanswered key query. */
+  private readonly keyQueries = new Map<number, () => void>()
+  private readonly keptBack = new Set<Fetch>()
+  /** Fetches that were kept back and run again: room is set aside for them. */
+  private readonly resumed = new Set<Fetch>()
+  /** The other broker's connections by their numbers, the longest silent first. */
+  private readonly askers = new Map<number, RemoteAsker>()
+
+  constructor(channel: Channel, guard: Guard) {
+    this.channel = channel
+    this.guard = guard
+  }
+
+  /** Throws if the message is malformed. */
+  take(id: number, message: Message): void {
+    const { context, groups } = this.guard
+    const { type } = message
+    if (type === MessageType.cancel) return this.cancel(id)
+    if (type === MessageType.groupChanged) {
+      const [group, memberId] = partsOf(message).texts
+      return groups.notify(message.second, group, memberId)
+    }
+    if (context.isStopping()) return this.answer(id, answerOf(notLeader))
+    if (type === MessageType.produce) return this.produce(id, message)
+    if (type === MessageType.fetch) return this.fetch(id, message)
+    if (type === MessageType.keys) return this.askKeys(id, message)
+    if (type === MessageType.coordinate) return this.coordinate(id, message)
+    if (type === MessageType.question) return askHere(context.router, message, (answer) => this.answer(id, answer))
+    if (type === MessageType.stream) return this.askStream(id, message)
+    throw malformed(`a message of type ${type}`)
+  }
+
+  produced({ token, code, baseOffset, logStartOffset }: ProduceOutcome): void {
+    this.answer(token, answerOf(code, baseOffset, logStartOffset))
+  }
+
+  /** Resumes fetches in their order and a few at a time, so that no segment is read in vain. */
+  resume(): void {
+    for (const fetch of this.keptBack) {
+      if (!this.hasRoom || this.resumed.size >= mostResumed) return
+      this.keptBack.delete(fetch)
+      this.resumed.add(fetch)
+      this.guard.context.router.fetches.again(fetch)
+    }
+  }
+
+  close(): void {
+    this.keptBack.clear()
+    for (const id of [...this.fetches.keys(), ...this.keyQueries.keys()]) this.cancel(id)
+    for (const asker of this.askers.values()) asker.isClosed = true
+  }
+
+  private get hasRoom(): boolean {
+    return this.channel.untakenBytes < recordsUnderWayBytes
+  }
+
+  /** SHUTTING_DOWN would make the client leave its own broker, which keeps running. */
+  private answer(id: number, answer: Message): void {
+    this.channel.send(id, answer.subject === errorTable.SHUTTING_DOWN.code ? answerOf(notLeader) : answer)
+  }
+
+  private produce(token: number, { subject: partitionId, first: acks, bytes }: Message): void {
+    const { router, loop, cluster } = this.guard.context
+    const topic = cluster.image().partitionById(partitionId)?.topic
+    if (topic?.isInternal === true) throw malformed(`a batch for ${topic.name}`)
+    if (acks !== 0 && acks !== 1 && acks !== -1) throw malformed(`a batch with acks ${acks}`)
+    const batch = { token, partitionId, acks, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
+    const code = router.shardFor(partitionId).proxy.produce(this, batch)
+    if (code !== 0 && acks !== 0) this.answer(token, answerOf(code))
+  }
+
+  private fetch(id: number, message: Message): void {
+    const { fetches, blocks } = this.guard.context.router
+    if (this.fetches.has(id) || this.fetches.size >= peerLimits.forwardedFetches) throw malformed('too many fetches')
+    let isOver = false
+    const end = (answer: Message): void => {
+      isOver = true
+      this.answer(id, answer)
+      this.endFetch(id)
+    }
+    const fetch: Fetch = fetches.startHere(fetchIn(message, this), {
+      canTake: () => this.resumed.has(fetch) || (this.hasRoom && this.keptBack.size === 0),
+      keepBack: () => this.keptBack.add(fetch),
+      onBatches: (block, highWatermark, logStartOffset) => {
+        end(answerOf(0, highWatermark, logStartOffset, block?.bytes.subarray(block.start, block.end)))
+        if (block !== undefined) blocks.release(block)
+      },
+      onFetchError: (code, highWatermark, logStartOffset) => end(answerOf(code, highWatermark, logStartOffset)),
+    })
+    if (!isOver) this.fetches.set(id, fetch)
+  }
+
+  private askKeys(id: number, message: Message): void {
+    const cancel = askKeysHere(this.guard, message, (answer) => {
+      this.keyQueries.delete(id)
+      // The other broker doesn't take what it asks for: large answers must not pile up here.
+      const isTooMuch = this.channel.isFull && answer.bytes.length > smallAnswerBytes
+      this.answer(id, isTooMuch ? answerOf(errorTable.THROTTLING_QUOTA_EXCEEDED.code) : answer)
+    })
+    this.keyQueries.set(id, cancel)
+  }
+
+  private cancel(id: number): void {
+    this.keyQueries.get(id)?.()
+    this.keyQueries.delete(id)
+    this.endFetch(id)
+  }
+
+  private endFetch(id: number): void {
+    const fetch = this.fetches.get(id)
+    if (fetch === undefined) return
+    this.fetches.delete(id)
+    this.keptBack.delete(fetch)
+    this.guard.context.router.fetches.cancel(fetch)
+    if (this.resumed.delete(fetch)) void Promise.resolve().then(() => this.resume())
+  }
+
+  private askStream(id: number, { subject: partitionId, bytes }: Message): void {
+    // A view would keep the whole packet in memory while the stream loads.
+    const reply = streamProxyOf(this.guard).askHere(partitionId, new Uint8Array(bytes))
+    passOn(reply, (answer) => this.answer(id, answer))
+  }
+
+  private coordinate(id: number, message: Message): void {
+    const { subject: partitionId, first: api, second: connection, bytes } = message
+    if (bytes.length > this.guard.context.router.shardFor(partitionId).proxy.largestBatchBytes) {
+      return this.answer(id, answerOf(errorTable.MESSAGE_TOO_LARGE.code))
+    }
+    const { texts, body } = partsOf(message)
+    const [name, remoteAddress, ...readableTopics] = texts
+    const asker = this.askerOf(connection, { principal: { name, readableTopics }, remoteAddress })
+    passOn(this.guard.groups.sendHere(asker, partitionId, api, body), (answer) => this.answer(id, answer))
+  }
+
+  private askerOf(connection: number, who: Pick<GroupSender, 'principal' | 'remoteAddress'>): GroupSender {
+    const { askers } = this
+    const asker = askers.get(connection) ?? this.newAsker(connection, who)
+    asker.principal = who.principal
+    askers.delete(connection)
+    askers.set(connection, asker)
+    if (askers.size > peerLimits.forwardedMembers) {
+      const [number, oldest] = askers.entries().next().value!
+      oldest.isClosed = true
+      askers.delete(number)
+    }
+    return asker
+  }
+
+  /** Events are hints: a member that misses one learns the same from its next heartbeat. */
+  private newAsker(connection: number, who: Pick<GroupSender, 'principal' | 'remoteAddress'>): RemoteAsker {
+    const groupChanged = (group: string, memberId: string): void => {
+      if (!this.channel.isFull) this.channel.send(0, groupChangedMessage(connection, group, memberId))
+    }
+    return { ...who, isClosed: false, groupChanged }
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Sees each request through to its one answer: sends it where it belongs, holds it while nobody can serve it, and gives
+ * up on a broker that is gone or no longer leads. Reads are then repeated elsewhere. Writes never are.
+ * Runs on: main. Touches: channels.
+ */
+import { peerLimits } from '#core/base/config/peer-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { Channel } from './channel.js'
+import { answerOf, type Message, type OnAnswer } from './message.js'
+import { type Need, nobody, type Routes } from './routes.js'
+
+export interface Errand {
+  readonly partitionId: number
+  readonly need: Need
+  readonly isRead: boolean
+  /** What it keeps in memory while it is held. */
+  readonly sizeBytes: number
+  /** How long it waits for records. Infinity: a feed of subscriptions, which is never given up. */
+  readonly waitMs: number
+  /** Runs it on this broker if there is no channel. May return how to give it up. */
+  run(channel: Channel | undefined, onAnswer: OnAnswer): (() => void) | void
+  /** Called once, and never during `submit`. */
+  finish(answer: Message): void
+}
+
+export interface DispatcherOptions {
+  readonly routes: Routes
+  /** How long a request waits for a broker that can serve it. */
+  readonly holdMs: number
+  /** Undefined for this broker, and for one that can't be reached. */
+  channelTo(brokerId: number): Channel | undefined
+  nowMs(): number
+  /** A request is held from now on. */
+  onHeld?(): void
+}
+
+interface Attempt {
+  readonly brokerId: number
+  readonly channel: Channel | undefined
+  giveUp?: (() => void) | void
+}
+
+interface Progress {
+  readonly errand: Errand
+  readonly startedMs: number
+  tried: number[] | undefined
+  heldSinceMs: number | undefined
+  attempt: Attempt | undefined
+}
+
+const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
+const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
+/** A deleted copy looks like a deleted topic. This broker's metadata decides which it is. */
+const passingCodes = [notLeader, errorTable.UNKNOWN_TOPIC_ID.code]
+const codesOfOneCopy = [errorTable.KAFKA_STORAGE_ERROR.code, errorTable.SEGMENT_DAMAGED.code]
+const overheadBytes = 512
+
+export class Dispatcher {
+  private readonly options: DispatcherOptions
+  private readonly running = new Set<Progress>()
+  /** In the order of their arrival. */
+  private readonly held = new Set<Progress>()
+  /** By partition: how many held requests need its leader. Later ones line up behind them. */
+  private readonly lines = new Map<number, number>()
+  private heldBytes = 0
+
+  constructor(options: DispatcherOptions) {
+    this.options = options
+  }
+
+  /** Where a request would go now; `nobody`: it would be held. */
+  brokerFor(partitionId: number, need: Need, tried?: readonly number[]): number {
+    if (need === 'leader' && this.lines.has(partitionId)) return nobody
+    const brokerId = this.options.routes.brokerFor(partitionId, need, tried)
+    return this.options.channelTo(brokerId)?.hasRoomFor(need) === false ? nobody : brokerId
+  }
+
+  get isHolding(): boolean {
+    return this.held.size > 0
+  }
+
+  get mayHold(): boolean {
+    return this.heldBytes < peerLimits.heldBytes
+  }
+
+  /** Returns how to cancel it. */
+  submit(errand: Errand): () => void {
+    const startedMs = this.options.nowMs()
+    const progress = { errand, startedMs, tried: undefined, heldSinceMs: undefined, attempt: undefined }
+    this.place(progress)
+    return () => {
+      this.release(progress)
+      this.giveUp(progress)
+    }
+  }
+
+  /** Call it when routes may have changed, and regularly. */
+  reviewHeld(): void {
+    if (this.held.size === 0) return
+    const { routes, holdMs, channelTo } = this.options
+    const nowMs = this.options.nowMs()
+    for (const progress of Array.from(this.held)) {
+      const { errand, heldSinceMs } = progress
+      const brokerId = routes.brokerFor(errand.partitionId, errand.need)
+      const isInVain = nowMs - heldSinceMs! >= holdMs || (brokerId === nobody && routes.isCutOff)
+      const isOverdue = errand.waitMs !== Number.POSITIVE_INFINITY && isInVain
+      const code = routes.finalCodeOf(errand.partitionId) || (isOverdue ? notLeader : 0)
+      const mustWait = code === 0 && (brokerId === nobody || channelTo(brokerId)?.hasRoomFor(errand.need) === false)
+      if (mustWait || !this.release(progress)) continue
+      progress.tried = undefined
+      if (code === 0) this.start(progress, brokerId)
+      else errand.finish(answerOf(code))
+    }
+  }
+
+  /** The same for requests under way. */
+  reviewRunning(): void {
+    const nowMs = this.options.nowMs()
+    for (const progress of Array.from(this.running)) {
+      const { errand, startedMs, attempt } = progress
+      const isOverdue = nowMs - startedMs > errand.waitMs + peerLimits.answerMs
+      if (attempt === undefined || !(isOverdue || this.isAstray(progress, attempt))) continue
+      this.giveUp(progress)
+      progress.heldSinceMs = undefined
+      if (isOverdue) errand.finish(answerOf(errorTable.REQUEST_TIMED_OUT.code))
+      else if (errand.isRead) this.place(progress)
+      else errand.finish(answerOf(notLeader))
+    }
+  }
+
+  /** While no other broker leads, the one that has the request may still answer, unless it has no majority. */
+  private isAstray({ errand, tried }: Progress, { brokerId, channel }: Attempt): boolean {
+    if (channel !== this.options.channelTo(brokerId)) return true
+    const { routes } = this.options
+    const wanted = routes.brokerFor(errand.partitionId, errand.need, tried)
+    return wanted !== brokerId && (wanted !== nobody || routes.isCutOff)
+  }
+
+  private place(progress: Progress): void {
+    const brokerId = this.brokerFor(progress.errand.partitionId, progress.errand.need, progress.tried)
+    if (brokerId !== nobody) return this.start(progress, brokerId)
+    progress.heldSinceMs ??= this.options.nowMs()
+    this.held.add(progress)
+    this.count(progress.errand, 1)
+    this.options.onHeld?.()
+  }
+
+  private start(progress: Progress, brokerId: number): void {
+    const attempt: Attempt = { brokerId, channel: this.options.channelTo(brokerId), giveUp: undefined }
+    let isStarting = true
+    const onAnswer = (answer: Message): void => {
+      if (isStarting) void Promise.resolve(answer).then(onAnswer)
+      else if (progress.attempt === attempt) this.answered(progress, brokerId, answer)
+    }
+    progress.attempt = attempt
+    this.running.add(progress)
+    attempt.giveUp = progress.errand.run(attempt.channel, onAnswer)
+    isStarting = false
+  }
+
+  private answered(progress: Progress, brokerId: number, answer: Message): void {
+    const { errand } = progress
+    const code = answer.subject
+    progress.attempt = undefined
+    this.running.delete(progress)
+    if (code === 0 || !errand.isRead) return errand.finish(answer)
+    progress.tried = [...(progress.tried ?? []), brokerId]
+    const mayPass = passingCodes.includes(code) || (code === throttled && errand.waitMs === Number.POSITIVE_INFINITY)
+    const hasOtherCopy = this.options.routes.brokerFor(errand.partitionId, errand.need, progress.tried) !== nobody
+    if (mayPass || (hasOtherCopy && codesOfOneCopy.includes(code))) this.place(progress)
+    else errand.finish(answer)
+  }
+
+  private giveUp(progress: Progress): void {
+    progress.attempt?.giveUp?.()
+    progress.attempt = undefined
+    this.running.delete(progress)
+  }
+
+  /** False: it was not held. */
+  private release(progress: Progress): boolean {
+    const wasHeld = this.held.delete(progress)
+    if (wasHeld) this.count(progress.errand, -1)
+    return wasHeld
+  }
+
+  /** Fetches are not counted: maxFetches and maxSubscriptions limit them. */
+  private count({ partitionId, need, sizeBytes }: Errand, sign: 1 | -1): void {
+    if (need !== 'nearest') this.heldBytes += sign * (sizeBytes + overheadBytes)
+    if (need !== 'leader') return
+    const length = (this.lines.get(partitionId) ?? 0) + sign
+    if (length === 0) this.lines.delete(partitionId)
+    else this.lines.set(partitionId, length)
+  }
+}

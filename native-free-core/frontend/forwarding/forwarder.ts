@@ -1,0 +1,40 @@
+/**
+ * How a front end in a cluster reaches partitions, wherever they are. See ../forwarding.
+ * Runs on: front-end threads. Touches: types only.
+ */
+import type { KeyTarget } from '../keys/key-index.js'
+import type { GroupAsker } from '../groups/group-proxy.js'
+import type { ProduceTarget } from '../shards/shard-proxy.js'
+
+export interface GroupRequest {
+  readonly caller: GroupAsker
+  /** The number that events for the caller come with. */
+  readonly connection: number
+  readonly partitionId: number
+  readonly api: number
+  readonly body: Uint8Array
+}
+
+export interface StreamErrand {
+  readonly partitionId: number
+  /** See streams/stream-messages.ts. */
+  readonly request: Uint8Array
+  /** It may be repeated at the next leader. */
+  readonly isRead: boolean
+}
+
+export interface QuestionAnswer {
+  readonly code: number
+  /** The shard's reply frame, if the code is 0. */
+  readonly reply: DataView
+}
+
+export interface Forwarder extends ProduceTarget, KeyTarget {
+  askStream(errand: StreamErrand): Promise<Uint8Array>
+  /** `frame`: a request of shard-frames.ts. */
+  ask(type: number, partitionId: number, frame: Uint8Array): Promise<QuestionAnswer>
+  coordinate(request: GroupRequest): Promise<Uint8Array>
+  /** Why no leader of the partition can be asked now. */
+  obstacleOf(partitionId: number): string | undefined
+  stop(): void
+}

@@ -1,0 +1,98 @@
+/**
+ * What the front ends of two brokers send each other. A packet holds all messages of one turn.
+ * Runs on: main. Touches: nothing. Little-endian.
+ *
+ *  0            4          8        12            16          24           32
+ *  +------------+----------+--------+-------------+-----------+------------+- - - - - - - - - - - - - - - - -+
+ *  | length u32 | type u32 | id u32 | subject u32 | first f64 | second f64 | bytes, padded to multiples of 8 |
+ *  +------------+----------+--------+-------------+-----------+------------+- - - - - - - - - - - - - - - - -+
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+
+export const MessageType = {
+  /** The sender serves requests. First: 1 if this answers the other's hello. */
+  hello: 1,
+  /** First: how many more bytes of packets the sender has taken. */
+  taken: 2,
+  answer: 3,
+  /** First: acks. Bytes: the batch. Answer: base offset and log start offset. */
+  produce: 4,
+  /** First: a RequestType. Bytes: the shard's request frame. Answer: its reply frame. */
+  question: 5,
+  /** See fetch-message.ts. Answer: high watermark, log start offset, and batches. */
+  fetch: 6,
+  /** Of the fetch with the same id. */
+  cancel: 7,
+  /** Bytes: a request of streams/stream-messages.ts. Answer: the reply, or the error's message. */
+  stream: 20,
+  /** See group-messages.ts. Answer: the response's body, or the error's message. */
+  coordinate: 8,
+  groupChanged: 9,
+  /** Bytes: a KeyQuery. Answer: a KeyAnswer, or the error's message. It can be cancelled like a fetch. */
+  keys: 16,
+} as const
+
+export interface Message {
+  readonly type: number
+  /** Of a request: the partition id. Of an answer: the error code. */
+  readonly subject: number
+  readonly first: number
+  readonly second: number
+  readonly bytes: Uint8Array
+}
+
+export type OnAnswer = (answer: Message) => void
+
+const headBytes = 32
+const noBytes: Uint8Array = new Uint8Array(0)
+
+export function messageOf(type: number, subject = 0, first = -1, second = -1, bytes = noBytes): Message {
+  return { type, subject, first, second, bytes }
+}
+
+export function answerOf(code: number, first = -1, second = -1, bytes = noBytes): Message {
+  return messageOf(MessageType.answer, code, first, second, bytes)
+}
+
+export function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+}
+
+export function sizeOf({ bytes }: Message): number {
+  return (headBytes + bytes.length + 7) & ~7
+}
+
+export function malformed(what: string): StreamBusError {
+  return new StreamBusError('MALFORMED_FRAME', what)
+}
+
+export function writeMessage(packet: Uint8Array, at: number, id: number, message: Message): void {
+  const view = viewOf(packet)
+  view.setUint32(at, message.bytes.length, true)
+  view.setUint32(at + 4, message.type, true)
+  view.setUint32(at + 8, id, true)
+  view.setUint32(at + 12, message.subject, true)
+  view.setFloat64(at + 16, message.first, true)
+  view.setFloat64(at + 24, message.second, true)
+  packet.set(message.bytes, at + headBytes)
+}
+
+/** Throws MALFORMED_FRAME. */
+export function readMessages(packet: Uint8Array, take: (id: number, message: Message) => void): void {
+  const view = viewOf(packet)
+  for (let at = 0; at < packet.length; ) {
+    const start = at + headBytes
+    const end = start > packet.length ? start : start + view.getUint32(at, true)
+    if (end > packet.length) throw malformed(`a message ends at byte ${end} of ${packet.length}`)
+    const type = view.getUint32(at + 4, true)
+    const message = {
+      type,
+      subject: type === MessageType.answer ? view.getInt32(at + 12, true) : view.getUint32(at + 12, true),
+      first: view.getFloat64(at + 16, true),
+      second: view.getFloat64(at + 24, true),
+      bytes: packet.subarray(start, end),
+    }
+    take(view.getUint32(at + 8, true), message)
+    at += sizeOf(message)
+  }
+}

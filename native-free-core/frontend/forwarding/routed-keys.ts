@@ -1,0 +1,38 @@
+/**
+ * A query of the key index in a cluster. Only the leader knows all that was acknowledged; a query that names the offset
+ * it needs can do with any copy while there is no leader.
+ * Runs on: main. Touches: channels, the keys worker.
+ */
+import { assert } from '#core/base/errors/assert.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import type { Guard } from '../requests/guard.js'
+import type { OnKeyAnswer } from '../keys/key-index.js'
+import { decodeQuery, noBytes } from '../keys/key-query.js'
+import type { Dispatcher } from './dispatcher.js'
+import { answerOf, type Message, type OnAnswer } from './message.js'
+import { nobody } from './routes.js'
+
+/** Returns how to cancel it. */
+export function routeKeyQuery(guard: Guard, dispatcher: Dispatcher, query: Message, finish: OnKeyAnswer): () => void {
+  const { subject: partitionId, bytes } = query
+  const { kind, coverOffset, waitMs } = decodeQuery(bytes)
+  const need = coverOffset < 0 ? 'leader' : 'newest'
+  if (!dispatcher.mayHold && dispatcher.brokerFor(partitionId, need) === nobody) {
+    void Promise.resolve().then(() => finish(errorTable.THROTTLING_QUOTA_EXCEEDED.code, noBytes))
+    return () => undefined
+  }
+  return dispatcher.submit({
+    partitionId,
+    need,
+    isRead: kind !== 'write',
+    sizeBytes: bytes.length,
+    waitMs,
+    run: (channel, onAnswer) => (channel ? channel.call(query, onAnswer) : askKeysHere(guard, query, onAnswer)),
+    finish: (answer) => finish(answer.subject, answer.bytes),
+  })
+}
+
+export function askKeysHere({ context }: Guard, { subject, bytes }: Message, onAnswer: OnAnswer): () => void {
+  assert(context.localKeys !== undefined, 'a front end without a key index serves other brokers')
+  return context.localKeys.askKeys(subject, bytes, (code, answer) => onAnswer(answerOf(code, -1, -1, answer)))
+}

@@ -1,0 +1,59 @@
+/**
+ * A produced batch that can't go straight to a shard of this broker.
+ * Runs on: main. Touches: channels, a shard's ring.
+ */
+import type { Router } from '../shards/router.js'
+import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/shard-proxy.js'
+import type { Channel } from './channel.js'
+import type { Errand } from './dispatcher.js'
+import { answerOf, type Message, messageOf, MessageType, type OnAnswer } from './message.js'
+
+const noBytes = new Uint8Array(0)
+
+export class RoutedProduce implements Errand {
+  readonly need = 'leader'
+  readonly isRead = false
+  readonly waitMs = 0
+  readonly partitionId: number
+  readonly sizeBytes: number
+  private readonly router: Router
+  private readonly owner: ProduceOwner
+  private readonly batch: ProducedBatch
+
+  /** `bytes`: exactly the batch. They must stay valid until it runs. */
+  constructor(router: Router, owner: ProduceOwner, batch: ProducedBatch, bytes: Uint8Array) {
+    this.router = router
+    this.owner = owner
+    this.batch = { ...batch, bytes, start: 0 }
+    this.partitionId = batch.partitionId
+    this.sizeBytes = batch.length
+  }
+
+  run(channel: Channel | undefined, onAnswer: OnAnswer): (() => void) | void {
+    const { batch } = this
+    if (channel === undefined) return this.runHere(onAnswer)
+    const request = messageOf(MessageType.produce, batch.partitionId, batch.acks, 0, batch.bytes)
+    batch.bytes = noBytes
+    if (batch.acks !== 0) return channel.call(request, onAnswer)
+    channel.send(0, request)
+    onAnswer(answerOf(0))
+  }
+
+  finish({ subject: code, first: baseOffset, second: logStartOffset }: Message): void {
+    const { token, partitionId, acks, length: batchBytes, startedMs } = this.batch
+    if (acks === 0) return
+    if (code === 0) this.router.fetches.knownEnds.saw(partitionId, baseOffset + 1)
+    this.owner.produced({ token, code, baseOffset, logStartOffset, partitionId, batchBytes, startedMs })
+  }
+
+  private runHere(onAnswer: OnAnswer): void {
+    const { router, batch } = this
+    const produced = ({ code, baseOffset, logStartOffset }: ProduceOutcome): void =>
+      onAnswer(answerOf(code, baseOffset, logStartOffset))
+    // It waits in its owner's line if the ring is full, so that the owner's next batch can't pass it.
+    const code = router.shardFor(batch.partitionId).proxy.produce({ produced }, batch, this.owner)
+    batch.bytes = noBytes
+    router.flushShards()
+    if (code !== 0 || batch.acks === 0) onAnswer(answerOf(code))
+  }
+}

@@ -1,0 +1,88 @@
+/**
+ * The list of all groups, of which each coordinator has a part.
+ * Runs on: front-end threads. Touches: the coordinators through the proxy.
+ */
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { firstPage } from '#core/coordinators/common/group-page.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import type { GroupAsker, GroupProxy } from './group-proxy.js'
+import { everyTopic } from '../auth/principal.js'
+
+export type GroupSource = Pick<GroupProxy, 'isEmpty' | 'askAll'>
+
+const mostListed = 1000
+
+/**
+ * A page of the groups that the asker has rights to, by name. No others are looked at: `next` is the name of a group as
+ * well, and a page that left some out would tell how many there are.
+ */
+export async function listPage(
+  proxy: GroupSource,
+  asker: GroupAsker,
+  { prefix: wanted, after, limit: asked }: codecs.ListGroupsRequest,
+): Promise<codecs.ListGroupsResponse> {
+  const groups: codecs.GroupInfo[] = []
+  if (proxy.isEmpty) return { groups, next: '' }
+  const limit = Math.min(asked || mostListed, mostListed)
+  for (const prefix of visiblePrefixes(wanted, asker.principal.groupPrefixes)) {
+    if (prefix < after && !after.startsWith(prefix)) continue
+    if (groups.length === limit) return { groups, next: groups.at(-1)!.group }
+    const page = await pageOf(proxy, asker, { prefix, after, limit: limit - groups.length })
+    groups.push(...page.groups)
+    if (page.next !== '') return { groups, next: page.next }
+  }
+  return { groups, next: '' }
+}
+
+/** The names of all groups that begin with the prefix, and that the asker has rights to. */
+export async function groupNames(proxy: GroupSource, asker: GroupAsker, prefix: string): Promise<string[]> {
+  const names: string[] = []
+  let after = ''
+  do {
+    const page = await listPage(proxy, asker, { prefix, after, limit: 0 })
+    names.push(...page.groups.map(({ group }) => group))
+    after = page.next
+  } while (after !== '' && !asker.isClosed)
+  return names
+}
+
+/** Where to look for names that begin with `wanted` and with one of `allowed`: in order, and nowhere twice. */
+export function visiblePrefixes(wanted: string, allowed: readonly string[]): string[] {
+  const found: string[] = []
+  for (const prefix of [...allowed].sort()) {
+    if (prefix === everyTopic || wanted.startsWith(prefix)) return [wanted]
+    const isCovered = found.length > 0 && prefix.startsWith(found.at(-1)!)
+    if (prefix.startsWith(wanted) && !isCovered) found.push(prefix)
+  }
+  return found
+}
+
+async function pageOf(
+  groups: GroupSource,
+  asker: GroupAsker,
+  request: codecs.ListGroupsRequest,
+): Promise<codecs.ListGroupsResponse> {
+  const writer = new ByteWriter()
+  codecs.writeListGroupsRequest(writer, request)
+  const answers = await groups.askAll(asker, codecs.Api.ListGroups, writer.copy())
+  const parts = answers.map((answer) => codecs.readListGroupsResponse(new ByteReader(answer)))
+  return mergedPage(parts, request.limit)
+}
+
+/** Each coordinator has listed its own groups, in order: together they are known up to where the first one stopped. */
+function mergedPage(parts: readonly codecs.ListGroupsResponse[], limit: number): codecs.ListGroupsResponse {
+  const ends = parts.flatMap(({ next }) => (next === '' ? [] : next)).sort(byUnits)
+  const end = ends[0]
+  const groups = parts
+    .flatMap((part) => part.groups)
+    .filter(({ group }) => end === undefined || byUnits(group, end) <= 0)
+    .sort((one, other) => byUnits(one.group, other.group))
+  const page = firstPage(groups, limit)
+  return { groups: page.groups, next: page.next || (end ?? '') }
+}
+
+/** As the coordinators sort: by UTF-16 units. */
+function byUnits(one: string, other: string): number {
+  return one === other ? 0 : one < other ? -1 : 1
+}

@@ -1,0 +1,19 @@
+/**
+ * Who an HTTP request is from: by its bearer token, or else its client certificate.
+ * Runs on: front-end threads. Touches: nothing.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Authenticator } from '../auth/authenticator.js'
+import { nobody, type Principal } from '../auth/principal.js'
+
+/** Returns `nobody` if the request names no one. Throws what the authenticator throws. */
+export function bearerOf(authenticator: Authenticator, header: string, certificateName: string | undefined): Principal {
+  const token = /^Bearer +(\S+)$/i.exec(header)?.[1]
+  return token === undefined ? authenticator.atOpening(certificateName) : authenticator.authenticate(token)
+}
+
+export function requireKnown(principal: Principal): void {
+  if (principal !== nobody) return
+  const remedy = 'Send the header Authorization: Bearer TOKEN.'
+  throw new StreamBusError('AUTHENTICATION_REQUIRED', 'the request came without a token', { remedy })
+}

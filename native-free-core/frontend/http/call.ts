@@ -1,0 +1,83 @@
+/**
+ * One HTTP request as the handler of a route sees it: authenticated, with checked fields.
+ * Runs on: front-end threads. Touches: types only.
+ */
+import type { Caller } from '../requests/caller.js'
+import type { Guard } from '../requests/guard.js'
+import type { Subscriber } from '../reads/subscriptions.js'
+import type { RecordFormats } from './record-formats.js'
+
+/** Names are in lower case. Values are printable ASCII: encode whatever came from a client. */
+export type Headers = Readonly<Record<string, string>>
+
+/** Bytes belong to the socket from then on: pass a copy of memory that is reused, such as a block's. */
+export type Content = string | Uint8Array
+
+/** What the router writes into a streamed answer by itself. */
+export interface Framing {
+  /** Sent when the answer has been quiet for a while, so that proxies keep it open. */
+  readonly keepAlive: string
+  /** The last piece of an answer that fails. `problem` is one line of JSON. */
+  failure(problem: string): string
+}
+
+/**
+ * The request stays open until it is answered, even after the handler has returned. Once `isClosed` is true, the
+ * methods that answer do nothing.
+ */
+export interface Call extends Caller {
+  readonly guard: Guard
+  readonly formats: RecordFormats
+  readonly method: string
+  /** As it was sent, without the query. */
+  readonly path: string
+  /** The parameters of the route's path, decoded. */
+  readonly params: Readonly<Record<string, string>>
+  /** The fields of the query that the route declares. Integers and booleans are converted. */
+  readonly query: Readonly<Record<string, string | number | boolean | undefined>>
+  /** What it waits for besides its subscriptions. The call fails if the broker is cut off from that partition. */
+  following?: { readonly partitionId: number } | undefined
+  /** `name` is in lower case. */
+  header(name: string): string | undefined
+
+  /** The whole body. Rejects with MESSAGE_TOO_LARGE above `maxBytes`, and when the call closes first. */
+  body(maxBytes: number): Promise<Uint8Array>
+  /**
+   * What has arrived of the body since the last call, at most `maxBytes`; undefined at its end. The client is slowed
+   * down while nobody asks. Rejects when the call closes first. You may answer before the body has ended.
+   * `keptBytes` is how much of the earlier chunks you still hold in memory.
+   */
+  nextChunk(maxBytes: number, keptBytes?: number): Promise<Uint8Array | undefined>
+
+  /** The whole answer. The router adds the length, CORS and security headers, and `no-store` by default. */
+  answer(status: number, headers?: Headers, body?: Content): void
+  json(status: number, value: unknown, headers?: Headers): void
+  /** Answers with problem details, as throwing does. The status defaults to the error's. */
+  fail(error: unknown, headers?: Headers, status?: number): void
+
+  /** Starts a streamed answer. Without `framing`, a failure cuts the connection, so that the client notices. */
+  begin(status: number, headers: Headers, framing?: Framing): void
+  /** Always takes the piece. Write no more while `hasRoom()` is false. */
+  write(piece: Content): void
+  /** Resolves when there is room again, or the call has closed. */
+  drained(): Promise<void>
+  end(): void
+
+  /** Called once, for any reason: answered, client gone, token ended, broker stopping. At once if that is past. */
+  onClose(listener: () => void): void
+  /** Runs the task after the delay, at most 250 ms late, unless the call has closed. Replaces an earlier one. */
+  setDeadline(delayMs: number, task: () => void): void
+
+  /** Stores a record batch with acks all. Resolves with its base offset. */
+  produce(partitionId: number, batch: Uint8Array): Promise<number>
+  /** Gets what the call's subscriptions deliver. They resume when the socket drains, and end with the call. */
+  receiver: Receiver | undefined
+  /** Call it when the receiver has room again. */
+  resumeSubscriptions(): void
+  closeSubscriptions(): void
+}
+
+export interface Receiver extends Pick<Subscriber, 'deliver' | 'endSubscription'> {
+  /** False pauses the subscriptions, as a full socket does. */
+  hasRoom?(): boolean
+}

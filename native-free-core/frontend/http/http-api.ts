@@ -1,0 +1,209 @@
+/**
+ * The way of a request under /v1: Host and Origin, route, token, limits, fields, right, and then the handler.
+ * Runs on: front-end threads. Touches: open requests, the audit log, counters.
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { AuthenticationFailures } from '../auth/authentication-failures.js'
+import type { Authenticator } from '../auth/authenticator.js'
+import { refusal, rowOf } from '../auth/authorize.js'
+import type { ListedConnection } from '../figures/connection-state.js'
+import type { Guard } from '../requests/guard.js'
+import { stopping } from '../requests/operation-texts.js'
+import { Backlog } from './backlog.js'
+import { bearerOf, requireKnown } from './bearer.js'
+import type { Call } from './call.js'
+import type { Exchange } from './exchange.js'
+import { readQuery } from './fields.js'
+import { HttpMetrics } from './http-metrics.js'
+import { type CallOwner, OpenCall } from './open-call.js'
+import { Cors, embeddingRefusal } from './page-rules.js'
+import { shown } from './problem.js'
+import type { RecordFormats } from './record-formats.js'
+import { RouteFinder } from './route-finder.js'
+import type { Route } from './route.js'
+import { type SeatCounter, Seats } from './seats.js'
+
+export interface HttpApiOptions {
+  readonly guard: Guard
+  readonly authenticator: Authenticator
+  readonly failures: AuthenticationFailures
+  readonly connections: SeatCounter
+  /** Why this Host or Origin may not come in; undefined: they may. */
+  doorRefusal(host: string, origin: string | undefined, remoteAddress: string): StreamBusError | undefined
+  warn(message: string): void
+}
+
+/** One timer serves all requests: a timer each would cost more than the rest of a waiting request. */
+const tickMs = 250
+
+export class HttpApi implements CallOwner {
+  readonly guard: Guard
+  readonly formats: RecordFormats
+  readonly metrics: HttpMetrics
+  readonly backlog = new Backlog()
+  readonly bodies = new Backlog()
+  readonly warn: (message: string) => void
+  private readonly options: HttpApiOptions
+  private readonly finder: RouteFinder
+  private readonly cors: Cors
+  private readonly seats: Seats
+  private readonly calls = new Set<OpenCall>()
+  /** Calls that no principal's limit counts, oldest first. Over HTTP/2 a client can leave many refusals unread. */
+  private readonly strangers = new Set<OpenCall>()
+  private delayedRefusals = 0
+  private lastNumber = 0
+  private stopTicking: (() => void) | undefined
+
+  constructor(options: HttpApiOptions, routes: readonly Route[], formats: RecordFormats) {
+    this.formats = formats
+    this.options = options
+    this.guard = options.guard
+    this.warn = options.warn
+    this.metrics = new HttpMetrics(options.guard.context.metrics.writer)
+    this.finder = new RouteFinder(routes)
+    this.cors = new Cors(routes)
+    this.seats = new Seats(options.connections)
+    this.guard.connections.httpCalls = () => this.listed()
+  }
+
+  private *listed(): Generator<ListedConnection> {
+    const nowMs = this.guard.context.loop.nowMs()
+    for (const call of this.calls) {
+      const listed = call.listed(nowMs)
+      if (listed !== undefined) yield listed
+    }
+  }
+
+  /** Never throws. */
+  serve(exchange: Exchange): void {
+    if (exchange.isOver) return
+    this.lastNumber = (this.lastNumber + 1) >>> 0
+    const call = new OpenCall(this, exchange, this.lastNumber)
+    this.calls.add(call)
+    this.metrics.setOpen(this.calls.size)
+    this.stopTicking ??= this.guard.context.loop.every(tickMs, () => this.tick())
+    call.attempt(() => this.dispatch(call))
+    if (exchange.isOver || call.isAdmitted) return
+    this.strangers.add(call)
+    if (this.strangers.size > fixedLimits.httpUnadmittedRequests) this.strangers.values().next().value?.cutOff()
+  }
+
+  release(call: OpenCall): void {
+    this.calls.delete(call)
+    this.strangers.delete(call)
+    this.metrics.setOpen(this.calls.size)
+    this.seats.release(call.exchange, this.guard.context.loop.nowMs())
+  }
+
+  /** The tokens have changed: requests end that have lost their token or their right. */
+  reauthorize(): void {
+    for (const call of this.calls) {
+      const { route } = call
+      if (route === undefined || call.isClosed) continue
+      call.attempt(() => {
+        const principal = this.options.authenticator.again(call.principal)
+        if (principal === undefined) throw this.options.authenticator.whyEnded(call.principal)
+        call.become(principal)
+        requireRight(call, route)
+      })
+    }
+  }
+
+  close(): void {
+    for (const call of this.calls) call.fail(stopping())
+    this.rest()
+  }
+
+  private dispatch(call: OpenCall): void | Promise<void> {
+    const refusal = this.pageRefusal(call)
+    if (call.method === 'OPTIONS') return call.answer(204, this.cors.preflightHeaders)
+    if (refusal !== undefined) throw refusal
+    this.guard.refuseWhenStopping()
+    const found = this.finder.find(call.path)
+    if (found === undefined) throw new StreamBusError('UNKNOWN_ROUTE', `there is nothing at ${shown(call.path)}`)
+    const route = found.byMethod.get(call.method)
+    if (route === undefined) return refuseMethod(call, [...found.byMethod.keys()].join(', '))
+    if (route.right !== 'public') {
+      if (!this.authenticate(call)) return
+      call.usage = this.seats.take(call.exchange, call.principal)
+    }
+    call.route = route
+    call.params = found.params
+    call.query = readQuery(call.exchange.query, route)
+    requireRight(call, route)
+    refuseEncodedBody(call)
+    return route.handle(call)
+  }
+
+  private pageRefusal(call: OpenCall): StreamBusError | undefined {
+    const origin = call.header('origin')
+    const refusal = this.options.doorRefusal(call.header('host') ?? '', origin, call.remoteAddress)
+    if (refusal === undefined && origin !== undefined) call.commonHeaders = this.cors.headersFor(origin)
+    return refusal ?? embeddingRefusal(call.exchange)
+  }
+
+  /** False: it failed, and gets its answer after a delay. */
+  private authenticate(call: OpenCall): boolean {
+    try {
+      call.become(
+        bearerOf(this.options.authenticator, call.header('authorization') ?? '', call.exchange.certificateName),
+      )
+      requireKnown(call.principal)
+      return true
+    } catch (error) {
+      this.refuseSlowly(call, StreamBusError.from(error))
+      return false
+    }
+  }
+
+  private refuseSlowly(call: OpenCall, error: StreamBusError): void {
+    const reason = error.name === 'AUTHENTICATION_REQUIRED' ? 'missing' : 'token'
+    const delayMs = this.options.failures.add(call.remoteAddress, reason, this.guard.context.loop.nowMs())
+    if (this.delayedRefusals >= fixedLimits.httpDelayedRefusals) return call.fail(error)
+    this.delayedRefusals++
+    call.exchange.body.discard()
+    call.onClose(() => this.delayedRefusals--)
+    call.setDeadline(delayMs, () => call.fail(error))
+  }
+
+  private tick(): void {
+    const nowMs = this.guard.context.loop.nowMs()
+    const { authenticator } = this.options
+    const isCutOff = this.guard.context.cluster.leaders?.minority !== undefined
+    for (const call of this.calls) {
+      if (isCutOff) call.failIfStranded()
+      if (!call.isClosed && authenticator.hasExpired(call.principal)) call.fail(authenticator.whyEnded(call.principal))
+      call.tick(nowMs)
+    }
+    this.seats.tick(nowMs, this.guard.context.config.idleTimeoutMs)
+    if (this.calls.size === 0 && !this.seats.hasIdle) this.rest()
+  }
+
+  private rest(): void {
+    this.stopTicking?.()
+    this.stopTicking = undefined
+  }
+}
+
+function requireRight(call: Call, { right }: Route): void {
+  if (right === 'public') return
+  if (typeof right !== 'string') return right.check(call)
+  const row = rowOf(right)
+  if (call.principal.ticket !== undefined && row.operation === 'none')
+    throw refusal(call.principal, rowOf('ClusterStatus'), '')
+  call.guard.requireRight(call, row, call.params[row.resource])
+}
+
+function refuseMethod(call: Call, allow: string): void {
+  const what = `the method is ${shown(call.method)}; this path takes ${allow}`
+  call.fail(new StreamBusError('INVALID_REQUEST', what, { remedy: 'Use one of these methods.' }), { allow }, 405)
+}
+
+/** Otherwise the compressed bytes would be stored as if they were the data. */
+function refuseEncodedBody(call: Call): void {
+  const encoding = call.header('content-encoding')
+  if (encoding === undefined || encoding === 'identity') return
+  const remedy = 'Send the body uncompressed.'
+  throw new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', `Content-Encoding is ${shown(encoding)}`, { remedy })
+}

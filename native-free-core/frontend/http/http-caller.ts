@@ -1,0 +1,131 @@
+/**
+ * An HTTP request in the role of a connection, so that it can use the same operations.
+ * Runs on: front-end threads. Touches: the shards' rings and subscriptions, through the router.
+ */
+import { errorNameOf } from '#core/base/errors/error-table.js'
+import type { Caller } from '../requests/caller.js'
+import { ConnectionTraffic } from '../connections/connection-traffic.js'
+import type { Guard } from '../requests/guard.js'
+import { produce } from '../operations/produce.js'
+import { everyCodec } from '../compression/plain-batches.js'
+import { nobody, type Principal } from '../auth/principal.js'
+import type { ProduceOutcome } from '../shards/shard-proxy.js'
+import type { Subscriber, Subscription } from '../reads/subscriptions.js'
+import { Usage } from '../connections/usage.js'
+import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
+import type { Call } from './call.js'
+import { requestEnded } from './request-body.js'
+
+const beforeAdmission = new Usage()
+
+export abstract class HttpCaller implements Caller {
+  readonly guard: Guard
+  /** The ids of WebSocket connections start at 1. */
+  readonly connectionId = 0
+  principal = nobody
+  usage = beforeAdmission
+  readableCodecs = everyCodec
+  clientName = 'HTTP'
+  inFlightBytes = 0
+  inFlightRequests = 0
+  isClosed = false
+  receiver: Call['receiver']
+  // Made on first use: most requests that wait need none of them.
+  private ownTraffic: ConnectionTraffic | undefined
+  private ownSubscriptions: Map<number, Subscription> | undefined
+  private produces: Map<number, (outcome: ProduceOutcome) => void> | undefined
+  private lastId = 0
+
+  constructor(guard: Guard) {
+    this.guard = guard
+  }
+
+  abstract readonly remoteAddress: string
+  abstract hasRoom(): boolean
+  /** Runs code of the route. What it throws ends this request only. */
+  protected abstract attempt(task: () => void): void
+
+  get isAdmitted(): boolean {
+    return this.usage !== beforeAdmission
+  }
+
+  get traffic(): ConnectionTraffic {
+    return (this.ownTraffic ??= new ConnectionTraffic(this.guard.context.loop.nowMs()))
+  }
+
+  get subscriptions(): Map<number, Subscription> {
+    return (this.ownSubscriptions ??= new Map())
+  }
+
+  get idleTimeoutMs(): number {
+    return this.guard.context.config.idleTimeoutMs
+  }
+
+  get maxFrameBytes(): number {
+    return this.guard.context.config.maxFrameBytes
+  }
+
+  become(principal: Principal): void {
+    this.principal = principal
+  }
+
+  newSubscriptionId(): number {
+    return ++this.lastId
+  }
+
+  produce(partitionId: number, bytes: Uint8Array): Promise<number> {
+    return new Promise((resolve, reject) => {
+      if (this.isClosed) throw requestEnded()
+      const { loop, router } = this.guard.context
+      const token = ++this.lastId
+      this.produces ??= new Map()
+      this.produces.set(token, ({ code, baseOffset }) =>
+        code === 0 ? resolve(baseOffset) : reject(this.guard.refusalOf(code, partitionId, baseOffset)),
+      )
+      const batch = { token, partitionId, acks: -1, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
+      const refusal = produce.append(this.guard, this, batch)
+      if (refusal === undefined) return router.flushShardsSoon()
+      this.produces.delete(token)
+      reject(refusal)
+    })
+  }
+
+  produced(outcome: ProduceOutcome): void {
+    this.inFlightBytes -= outcome.batchBytes
+    this.inFlightRequests--
+    if (outcome.code !== 0) this.guard.context.metrics.refusedWrite(errorNameOf(errorCodeIn(outcome.code)))
+    this.produces?.get(outcome.token)?.(outcome)
+    this.produces?.delete(outcome.token)
+  }
+
+  deliver(...delivery: Parameters<Subscriber['deliver']>): void {
+    this.attempt(() => this.receiver?.deliver(...delivery))
+  }
+
+  endSubscription(subscription: Subscription, code: number, logStartOffset: number): void {
+    if (this.subscriptions.delete(subscription.id)) this.usage.addSubscriptions(-1)
+    this.attempt(() => this.receiver?.endSubscription(subscription, code, logStartOffset))
+  }
+
+  resumeSubscriptions(): void {
+    if (this.ownSubscriptions === undefined) return
+    const { router } = this.guard.context
+    // A copy, because a delivery may reorder them.
+    for (const subscription of Array.from(this.ownSubscriptions.values())) router.subscriptions.resume(subscription)
+    router.flushShards()
+  }
+
+  closeSubscriptions(): void {
+    if (this.ownSubscriptions === undefined) return
+    for (const one of this.ownSubscriptions.values()) this.guard.context.router.subscriptions.remove(one)
+    this.usage.addSubscriptions(-this.ownSubscriptions.size)
+    this.ownSubscriptions.clear()
+  }
+
+  // A request joins no group and watches no connection.
+  groupChanged(): void {}
+  sendFrames(): void {}
+  mayWatch(): boolean {
+    return false
+  }
+}

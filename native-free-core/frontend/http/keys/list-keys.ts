@@ -1,0 +1,147 @@
+/**
+ * Answers a GET of a topic's keys: with a page, or with a snapshot that continues as a tail.
+ * Runs on: main. Touches: the call's answer and subscriptions.
+ */
+import { encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
+import { type Offsets, offsetsOfToken, resumeTokenOf } from '#core/client/resume-token.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { ReadEncoding } from '../../requests/json-rules.js'
+import { withKeys } from '../../operations/keys.js'
+import { offsetOf } from '../../streams/stream-offset.js'
+import type { KeyPage, ListOptions } from '../../keys/key-index.js'
+import { noBytes } from '../../keys/key-query.js'
+import { liveStreamOf } from '../../keys/listed-stream.js'
+import { type ListedKey, type ListPartition, type ListPlace, listTopicKeys } from '../../keys/topic-keys.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Call } from '../call.js'
+import { invalid, shown } from '../problem.js'
+import { offsetsOf, partitionsOf, type Place, placesOf } from '../records/places.js'
+import { readDefaults } from '../records/read-records.js'
+import { TopicTail } from '../records/topic-tail.js'
+import { requestEnded } from '../request-body.js'
+import { bytesOfHex, hexOf, LiveAnswer, sendItems, textsOf } from './key-texts.js'
+
+export interface ListFields {
+  readonly prefix?: string
+  readonly after?: string
+  readonly limit?: number
+  readonly partition?: string
+  readonly live?: 'sse' | 'body'
+  readonly encoding?: ReadEncoding
+}
+
+const start: ListPlace = { name: noBytes, partition: 0 }
+/** Only numbers come before the key of a record. */
+const withoutKey = /^\{(?:"\w+":-?\d+,)+"key":null/
+
+export class KeyListing {
+  private readonly call: Call
+  private readonly fields: ListFields
+  private readonly topic: TopicImage
+  private readonly partitions: readonly number[]
+  private readonly hasStreams: boolean
+  /** By partition: how far its last page was valid. */
+  private readonly endOffsets = new Map<number, number>()
+
+  constructor(call: Call, fields: ListFields) {
+    this.call = call
+    this.fields = fields
+    this.topic = call.guard.topicNamed(call, call.params['topic']!)
+    this.partitions = partitionsOf(call, this.topic, fields.partition)
+    this.hasStreams = this.topic.configs['kind'] === 'streams'
+  }
+
+  async send(): Promise<void> {
+    const { after, live, limit = readDefaults.limit, encoding } = this.fields
+    if (live !== undefined) return this.sendLive(live)
+    const list: ListPartition = (partition, page) => this.list(partition, page)
+    const { items, next } = await listTopicKeys(this.partitions, list, after ? placeOf(after) : start, limit)
+    const texts = this.hasStreams ? this.streamTextsOf(items) : await textsOf(this.call, items, encoding)
+    sendItems(this.call, texts, next === undefined ? null : `k${next.partition}.${hexOf(next.name)}`)
+  }
+
+  private async sendLive(form: 'sse' | 'body'): Promise<void> {
+    const { call, topic } = this
+    const { prefix, encoding = readDefaults.encoding } = this.fields
+    if (this.hasStreams) throw invalid(`a list of streams can't be live; follow /v1/topics/${topic.name}/records`)
+    const ends = await placesOf(call, topic, this.partitions, 'latest')
+    const resumed = this.resumedOffsets(ends)
+    for (const { partition, endOffset } of ends) this.endOffsets.set(partition, endOffset)
+    const answer = resumed === undefined ? await this.sendSnapshot(form, offsetsOf(ends)) : new LiveAnswer(call, form)
+    const filter = prefix ? `key.startsWith(${JSON.stringify(prefix)})` : undefined
+    const tail = new TopicTail(call, topic, { filter, encoding })
+    try {
+      await this.sendChanges(answer, await tail.open(resumed ?? offsetsOf(ends)))
+    } finally {
+      tail.close()
+    }
+  }
+
+  /** Undefined: the reader needs a snapshot, because it is new or the log no longer has its place. */
+  private resumedOffsets(ends: readonly Place[]): Offsets | undefined {
+    const token = this.call.header('last-event-id') || this.fields.after
+    if (!token) return undefined
+    const offsets = offsetsOfToken(token, this.topic.topicId)
+    const places = ends.map((place) => ({ ...place, offset: offsets[place.partition] ?? -1 }))
+    const isInLog = places.every(({ offset, startOffset, endOffset }) => offset >= startOffset && offset <= endOffset)
+    return isInLog ? offsetsOf(places) : undefined
+  }
+
+  /** Leaves out the keys that have changed since `ends`: the tail brings them. */
+  private async sendSnapshot(form: 'sse' | 'body', ends: Offsets): Promise<LiveAnswer> {
+    const list: ListPartition = (partition, page) => this.list(partition, { ...page, belowOffset: ends[partition]! })
+    const pageFrom = (place: ListPlace) => listTopicKeys(this.partitions, list, place, fixedLimits.keyPageRecords)
+    let page = await pageFrom(start)
+    const answer = new LiveAnswer(this.call, form)
+    // The empty id makes a reader that loses its connection during the snapshot start over.
+    await answer.signal('snapshot', '')
+    for (; ; page = await pageFrom(page.next)) {
+      if (page.items.length > 0) await answer.many(await textsOf(this.call, page.items, this.fields.encoding))
+      if (page.next === undefined) return answer
+    }
+  }
+
+  private async sendChanges(answer: LiveAnswer, tail: TopicTail): Promise<void> {
+    const token = (): string => resumeTokenOf(this.topic.topicId, tail.offsets)
+    const sendNext = async (): Promise<void> => {
+      const records = await tail.next(fixedLimits.keyPageRecords)
+      await answer.many(
+        records.flatMap(({ text }) => (withoutKey.test(text) ? [] : text)),
+        token(),
+      )
+    }
+    for (const [partition, endOffset] of this.endOffsets) while (tail.offsets[partition]! < endOffset) await sendNext()
+    await answer.signal('ready', token())
+    while (!this.call.isClosed) await sendNext()
+  }
+
+  private async list(partition: number, page: ListOptions): Promise<KeyPage> {
+    const { call } = this
+    const { partitionId } = this.topic.partitions[partition]!
+    const prefix = encodeUtf8(this.fields.prefix ?? '')
+    const options = { ...page, coverOffset: this.endOffsets.get(partition) ?? -1, omitsValues: this.hasStreams }
+    if (call.isClosed) throw requestEnded()
+    const list = () => call.guard.keys.list(partitionId, prefix, options)
+    const found = await withKeys(call.guard, call, 'ListKeys', partitionId, list)
+    this.endOffsets.set(partition, found.endOffset)
+    return found
+  }
+
+  private streamTextsOf(items: readonly ListedKey[]): string[] {
+    const nowMs = this.call.guard.context.loop.timeMs()
+    return items.flatMap(({ record }) => {
+      const state = liveStreamOf(record, nowMs)
+      if (state === undefined) return []
+      const { contentType, position: length, isClosed: closed, writtenMs: timestamp } = state
+      const key = textOfUtf8(record.key, 0, record.key.length)
+      return JSON.stringify({ key, contentType, length, closed, nextOffset: offsetOf(state), timestamp })
+    })
+  }
+}
+
+function placeOf(token: string): ListPlace {
+  const [, partition, hex] = /^k(\d{1,5})\.(.{0,2200})$/.exec(token) ?? []
+  const name = hex === undefined ? undefined : bytesOfHex(hex)
+  if (name === undefined) throw invalid(`after is ${shown(token)}; expected the "next" of an earlier page`)
+  return { name, partition: Number(partition) }
+}

@@ -1,0 +1,51 @@
+/**
+ * Records as JSON, in both directions. The front end provides this, because it needs the runtime's codecs.
+ * Runs on: front-end threads. Touches: types only.
+ */
+import type { Caller } from '../requests/caller.js'
+import type { Call } from './call.js'
+import type { ReadEncoding } from '../requests/json-rules.js'
+import type { HeaderBytes } from '#core/storage/log/record-batch-builder.js'
+
+export interface NewRecord {
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+  readonly timestampMs: number
+  readonly headers: readonly HeaderBytes[]
+}
+
+export interface RecordText {
+  readonly partition: number
+  readonly offset: number
+  readonly nextOffset: number
+  readonly timestampMs: number
+  /** A JSON object on one line. For records that can't be read, it holds the error. */
+  readonly text: string
+}
+
+export interface RecordTexts {
+  /** The offset after everything that was returned or skipped. */
+  readonly nextOffset: number
+  /** At most so many, and about 256 KiB. Empty: there are no more. */
+  next(limit: number): Promise<RecordText[]>
+  /** Call it before waiting for the client. */
+  rest(): void
+  /** Call it at the end. */
+  release(): void
+}
+
+export interface TextOptions {
+  readonly partition: number
+  /** Records before it are left out. */
+  readonly offset: number
+  readonly encoding: ReadEncoding
+}
+
+export interface RecordFormats {
+  /** Copies the batches. */
+  read(call: Call, batches: Uint8Array, options: TextOptions): RecordTexts
+  /** One record, or an array of them. They may be views on `json`. Throws INVALID_REQUEST. */
+  parse(json: Uint8Array, nowMs: number): NewRecord[]
+  /** Await it before long work: it lets others go first if this turn's time is used up. */
+  turn(caller: Caller): Promise<void> | undefined
+}

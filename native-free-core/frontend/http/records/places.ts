@@ -1,0 +1,106 @@
+/**
+ * Which partitions a request means, where they start and end, and the offsets of a start such as `-15m` or a token.
+ * Runs on: front-end threads. Touches: the shards through the guard.
+ */
+import { lastOffsets, specialTimestamps } from '#core/client/last-offsets.js'
+import { isResumeToken, offsetsOfToken } from '#core/client/resume-token.js'
+import { startOfText, startsInWords, type WrittenStart } from '#core/client/start-text.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { offsetForTime } from '../../reads/offset-for-time.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Call } from '../call.js'
+import { invalid, shown } from '../problem.js'
+import { requestEnded } from '../request-body.js'
+
+export interface Bounds {
+  readonly partition: number
+  readonly startOffset: number
+  readonly endOffset: number
+}
+
+export interface Place extends Bounds {
+  readonly offset: number
+}
+
+const questionsAtOnce = 256
+
+/** `text` is a list such as `0,4-7`; undefined means all. */
+export function partitionsOf(call: Call, topic: TopicImage, text: string | undefined): number[] {
+  const all = topic.partitions.map(({ partition }) => partition)
+  if (text === undefined) return all
+  const isChosen = new Uint8Array(all.length)
+  for (const range of text.split(',')) {
+    const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? []
+    if (!(Number(first) <= Number(last))) throw invalid(`partition is ${shown(text)}; expected a list such as 0,4-7`)
+    call.guard.partitionNamed(call, topic.name, Number(last))
+    isChosen.fill(1, Number(first), Number(last) + 1)
+  }
+  return all.filter((partition) => isChosen[partition] === 1)
+}
+
+/** `name` is the field that the text came in. A time without a zone is in UTC. */
+export function readStart(call: Call, topic: TopicImage, name: string, text: string): WrittenStart {
+  if (isResumeToken(text)) return { offsets: offsetsOfToken(text, topic.topicId) }
+  const zoned = text.replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00').replace(/^\d{4}-\d\d-\d\d[T ][\d:.]+$/, '$&Z')
+  const start = startOfText(zoned, call.guard.context.loop.timeMs())
+  if (start !== undefined) return start
+  throw invalid(`${name} is ${shown(text)}; expected a resume token, ${startsInWords}`)
+}
+
+/** Throws OFFSET_OUT_OF_RANGE beyond the end. An offset that was given may lie before the start. */
+export async function placesOf(
+  call: Call,
+  topic: TopicImage,
+  partitions: readonly number[],
+  start: WrittenStart,
+): Promise<Place[]> {
+  const lookUp = async (partition: number, timestampMs: number) => {
+    if (call.isClosed) throw requestEnded()
+    const { questions } = call.guard
+    const { partitionId } = topic.partitions[partition]!
+    if (timestampMs !== specialTimestamps.latest) return offsetForTime(call.guard, call, partitionId, timestampMs)
+    return { offset: await questions.stableEnd(partitionId), timestampMs: -1 }
+  }
+  const last =
+    typeof start === 'object' && 'last' in start ? await lastOffsets(start.last, partitions, lookUp) : undefined
+  const offsetOf = async ({ partition, startOffset, endOffset }: Bounds): Promise<number> => {
+    if (typeof start === 'number') return start
+    if (typeof start === 'string') return start === 'latest' ? endOffset : startOffset
+    if ('offsets' in start) return start.offsets[partition] ?? startOffset
+    if ('last' in start) return Math.max(startOffset, last!.get(partition)!)
+    const { offset } = await lookUp(partition, start.timestampMs)
+    return offset < 0 ? endOffset : Math.min(offset, endOffset)
+  }
+  return eachOf(partitions, async (partition) => {
+    // The leader answers for the end, so you read your own writes through any broker.
+    const [earliest, latest] = await Promise.all([
+      lookUp(partition, specialTimestamps.earliest),
+      lookUp(partition, specialTimestamps.latest),
+    ])
+    const bounds = { partition, startOffset: earliest.offset, endOffset: latest.offset }
+    const offset = await offsetOf(bounds)
+    if (offset > bounds.endOffset) throw outOfRange(topic, { ...bounds, offset })
+    return { ...bounds, offset }
+  })
+}
+
+export function outOfRange({ name }: TopicImage, { partition, offset, startOffset, endOffset }: Place): StreamBusError {
+  const what = `the offset is ${offset} for partition ${partition} of ${name}; expected ${startOffset} to ${endOffset}`
+  return new StreamBusError('OFFSET_OUT_OF_RANGE', what)
+}
+
+export function offsetsOf(places: readonly Place[]): Record<number, number> {
+  return Object.fromEntries(places.map(({ partition, offset }) => [partition, offset]))
+}
+
+/** Asks about some at a time, so that a topic with thousands of partitions leaves room in the rings. */
+export async function eachOf<Item, Result>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  for (let at = 0; at < items.length; at += questionsAtOnce) {
+    results.push(...(await Promise.all(items.slice(at, at + questionsAtOnce).map(ask))))
+  }
+  return results
+}

@@ -1,0 +1,53 @@
+/**
+ * Producer-Id and Producer-Seq, which make it safe to repeat a POST.
+ * Runs on: front-end threads. Touches: nothing.
+ *
+ * A partition counts a producer's records, but an HTTP client doesn't know which partitions its keys go to. So the
+ * number of the request becomes the producer's epoch, and each batch starts at sequence 0. A partition then stores a
+ * higher number, recognises the same one, and refuses a lower one, also after a restart or a failover.
+ */
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { crc32cOf } from '#core/storage/log/crc32c.js'
+import type { Call } from '../call.js'
+import { invalid, shown } from '../problem.js'
+
+export interface Producer {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly baseSequence: 0
+}
+
+export const lastProducerSeq = 32_767
+
+/** With a checksum: an invented id, or one from another cluster, would be some other program's. */
+export function producerName(call: Call, producerId: number): string {
+  const { clusterId } = call.guard.context.cluster.image()
+  return `${producerId}-${crc32cOf(encodeUtf8(`${clusterId} ${producerId}`), 0).toString(36)}`
+}
+
+export function producerOf(call: Call): Producer | undefined {
+  const [name, seq] = [call.header('producer-id'), call.header('producer-seq')]
+  if (name === undefined && seq === undefined) return undefined
+  const producerId = Number(/^\d{1,15}/.exec(name ?? '')?.[0] ?? 0)
+  if (name !== producerName(call, producerId)) {
+    const remedy = 'Get an id with POST /v1/producers.'
+    throw new StreamBusError('UNKNOWN_PRODUCER_ID', `Producer-Id is ${shown(name)}`, { remedy })
+  }
+  if (!/^\d+$/.test(seq ?? '') || Number(seq) > lastProducerSeq) {
+    throw invalid(`Producer-Seq is ${shown(seq)}; expected 0 to ${lastProducerSeq}, and then a new Producer-Id`)
+  }
+  if ((call.header('producer-epoch') ?? '0') !== '0')
+    throw invalid('Producer-Epoch is only for streams; get a new Producer-Id')
+  return { producerId, producerEpoch: Number(seq), baseSequence: 0 }
+}
+
+/** A partition's refusal in the words of the headers. */
+export function explained(error: StreamBusError, producer: Producer | undefined): StreamBusError {
+  const isOld = error.name === 'INVALID_PRODUCER_EPOCH'
+  if (producer === undefined || !(isOld || error.name === 'OUT_OF_ORDER_SEQUENCE_NUMBER')) return error
+  const why = isOld ? 'came after a higher one' : 'was used for other records'
+  const what = `Producer-Seq ${producer.producerEpoch} ${why}`
+  const remedy = 'Send one request at a time with each Producer-Id, and raise Producer-Seq for each new request.'
+  return new StreamBusError('OUT_OF_ORDER_SEQUENCE_NUMBER', what, { remedy })
+}

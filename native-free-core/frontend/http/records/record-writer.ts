@@ -1,0 +1,103 @@
+/**
+ * Stores the records of one request: finds the partition of each, and sends one batch to each partition.
+ * Runs on: front-end threads. Touches: the shards through the call.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { jsonBytesOf, maxMessageBytesOf } from '../../requests/batch-size.js'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Call } from '../call.js'
+import { invalid } from '../problem.js'
+import type { NewRecord } from '../record-formats.js'
+import { eachOf } from './places.js'
+import { explained, type Producer } from './producer-headers.js'
+
+export interface Stored {
+  readonly partition: number
+  /** Of the first record. */
+  readonly offset: number
+  count: number
+}
+
+let keylessTurn = 0
+
+export class RecordWriter {
+  readonly maxBatchBytes: number
+  /** Of a JSON body, or of a line. */
+  readonly maxJsonBytes: number
+  readonly stored = new Map<number, Stored>()
+  private readonly call: Call
+  private readonly topic: TopicImage
+  private readonly producer: Producer | undefined
+  private readonly namedPartition: number | undefined
+  /** One for the whole request, so that its records keep their order. A repeat finds the same one. */
+  private readonly keylessPartition: number
+  private readonly builders = new Map<number, RecordBatchBuilder>()
+
+  constructor(call: Call, topic: TopicImage, partition: number | undefined, producer: Producer | undefined) {
+    this.call = call
+    this.topic = topic
+    this.producer = producer
+    this.namedPartition =
+      partition === undefined ? undefined : call.guard.partitionNamed(call, topic.name, partition).partition
+    const turn = producer === undefined ? keylessTurn++ : producer.producerId + producer.producerEpoch
+    this.keylessPartition = turn % topic.partitions.length
+    this.maxBatchBytes = maxMessageBytesOf(topic)
+    this.maxJsonBytes = jsonBytesOf(topic)
+  }
+
+  /** Whether the record surely fits beside those that wait for `flush`. */
+  hasRoomFor({ key, value, headers }: NewRecord): boolean {
+    const builder = this.builders.get(this.partitionOf(key)) ?? new RecordBatchBuilder(0)
+    return builder.sizeWith(key, value, headers) <= this.maxBatchBytes
+  }
+
+  /** Throws MESSAGE_TOO_LARGE, and drops what waited for the same partition. */
+  add({ key, value, timestampMs, headers }: NewRecord): void {
+    if (timestampMs < 0) throw invalid(`timestamp is ${timestampMs}; expected milliseconds since 1970`)
+    const partition = this.partitionOf(key)
+    const builder = this.builders.get(partition) ?? new RecordBatchBuilder(0)
+    this.builders.set(partition, builder)
+    if (builder.append(key, value, timestampMs, headers) <= this.maxBatchBytes) return
+    this.builders.delete(partition)
+    const what = `the records for partition ${partition} take more than ${this.maxBatchBytes} bytes`
+    throw new StreamBusError('MESSAGE_TOO_LARGE', what)
+  }
+
+  /** Waits for every partition, so that an error can say which of them have stored their records. */
+  async flush(): Promise<void> {
+    const builders = [...this.builders]
+    this.builders.clear()
+    const errors = await eachOf(builders, ([partition, builder]) => this.store(partition, builder))
+    const error = errors.find((one) => one !== undefined)
+    if (error === undefined) return
+    const done = builders.filter((_, index) => errors[index] === undefined).map(([partition]) => partition)
+    throw done.length === 0 ? error : withNote(error, `These partitions stored their records: ${done.join(', ')}`)
+  }
+
+  private async store(partition: number, builder: RecordBatchBuilder): Promise<StreamBusError | undefined> {
+    try {
+      const offset = await this.call.produce(
+        this.topic.partitions[partition]!.partitionId,
+        builder.finish(this.producer),
+      )
+      const stored = this.stored.get(partition) ?? { partition, offset, count: 0 }
+      stored.count += builder.recordCount
+      this.stored.set(partition, stored)
+      return undefined
+    } catch (error) {
+      return explained(StreamBusError.from(error), this.producer)
+    }
+  }
+
+  private partitionOf(key: Uint8Array | null): number {
+    return (
+      this.namedPartition ?? (key === null ? this.keylessPartition : partitionForKey(key, this.topic.partitions.length))
+    )
+  }
+}
+
+export function withNote({ name, message, remedy }: StreamBusError, note: string): StreamBusError {
+  return new StreamBusError(name, `${message.replace(/\.$/, '')}. ${note}`, { remedy })
+}

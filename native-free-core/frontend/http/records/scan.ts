@@ -1,0 +1,94 @@
+/**
+ * Reads a range of one partition, a step at a time: by fetches, or by a filtered subscription.
+ * Runs on: front-end threads. Touches: the shards through the guard.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { fetch } from '../../operations/fetch.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Call } from '../call.js'
+import type { RecordText, RecordTexts } from '../record-formats.js'
+import { requestEnded } from '../request-body.js'
+import { type ReadOptions, TopicTail } from './topic-tail.js'
+
+export interface Range extends ReadOptions {
+  readonly topic: TopicImage
+  readonly partition: number
+  readonly fromOffset: number
+  /** At most the partition's end. */
+  readonly belowOffset: number
+  /** Records in one step. */
+  readonly limit: number
+}
+
+export interface Step {
+  readonly records: readonly RecordText[]
+  /** Everything below it has been looked at. */
+  readonly nextOffset: number
+}
+
+const fetchBytes = 128 * 1024
+/** For this broker's copy to reach what the leader has. */
+const catchUpMs = 5000
+
+export async function* scan(call: Call, range: Range): AsyncGenerator<Step> {
+  const { belowOffset } = range
+  for await (const { records, nextOffset } of range.filter === undefined
+    ? fetched(call, range)
+    : filtered(call, range)) {
+    yield {
+      records: records.filter(({ offset }) => offset < belowOffset),
+      nextOffset: Math.min(nextOffset, belowOffset),
+    }
+    if (nextOffset >= belowOffset) return
+  }
+}
+
+async function* filtered(call: Call, range: Range): AsyncGenerator<Step> {
+  const tail = new TopicTail(call, range.topic, range)
+  try {
+    await tail.open({ [range.partition]: range.fromOffset })
+    for (;;) yield { records: await tail.next(range.limit), nextOffset: tail.offsets[range.partition]! }
+  } finally {
+    tail.close()
+  }
+}
+
+async function* fetched(call: Call, range: Range): AsyncGenerator<Step> {
+  for (let offset = range.fromOffset; ; ) {
+    const texts = await fetchTexts(call, range, offset)
+    try {
+      for (let isOver = false; !isOver; ) {
+        const records = await texts.next(Math.min(range.limit, range.belowOffset - offset))
+        offset = texts.nextOffset
+        isOver = records.length === 0
+        yield { records, nextOffset: offset }
+      }
+    } finally {
+      texts.release()
+    }
+  }
+}
+
+function fetchTexts(call: Call, { topic, partition, encoding }: Range, offset: number): Promise<RecordTexts> {
+  if (call.isClosed) throw requestEnded()
+  const { guard } = call
+  const { router } = guard.context
+  const { partitionId } = topic.partitions[partition]!
+  const request = { partitionId, offset, maxBytes: fetchBytes, minBytes: 1, maxWaitMs: catchUpMs }
+  return new Promise((resolve, reject) => {
+    fetch.start(guard, call, request, {
+      canTake: () => true,
+      keepBack: () => undefined,
+      onBatches(block) {
+        if (block === undefined) {
+          return reject(new StreamBusError('REQUEST_TIMED_OUT', `this broker's copy of ${topic.name} is behind`))
+        }
+        resolve(call.formats.read(call, block.bytes.subarray(block.start, block.end), { partition, offset, encoding }))
+        router.blocks.release(block)
+      },
+      onFetchError: (code, endOffset, startOffset) =>
+        reject(fetch.errorOf(guard, request, code, endOffset, startOffset)),
+    })
+    router.flushShards()
+  })
+}

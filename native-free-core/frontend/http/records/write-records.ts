@@ -1,0 +1,148 @@
+/**
+ * Turns the body of a POST into records: JSON, lines of JSON as they arrive, or one raw value.
+ * Runs on: front-end threads. Touches: the call's body and answer.
+ */
+import { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { trueTimeOr } from '#core/base/chaos/true-time.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { noHeaders } from '#core/storage/log/record-batch-builder.js'
+import { TextReader, utf8Of } from '#core/base/text/text-reader.js'
+import { bodyKindOf, charsetOf } from '../body-type.js'
+import type { Call } from '../call.js'
+import { invalid } from '../problem.js'
+import type { NewRecord } from '../record-formats.js'
+import { bodyTooLarge, requestEnded } from '../request-body.js'
+import { producerOf } from './producer-headers.js'
+import { RecordWriter, withNote } from './record-writer.js'
+
+export interface WriteFields {
+  readonly key?: string
+  readonly raw?: boolean
+  readonly partition?: number
+}
+
+const lineFeed = 10
+const chunkBytes = 128 * 1024
+
+export async function writeRecords(call: Call, { key, raw, partition }: WriteFields): Promise<void> {
+  const producer = producerOf(call)
+  const writer = new RecordWriter(call, call.guard.topicNamed(call, call.params['topic']!), partition, producer)
+  const kind = raw === true || key !== undefined ? 'other' : bodyKindOf(call)
+  if (kind === 'json') await addJson(call, writer)
+  else if (kind === 'lines') await (producer === undefined ? storeLines : addLines)(call, writer)
+  else {
+    const value = await call.body(writer.maxBatchBytes)
+    writer.add({
+      key: key === undefined ? null : encodeUtf8(key),
+      value,
+      timestampMs: timeMs(call),
+      headers: noHeaders,
+    })
+  }
+  await writer.flush()
+  const items = [...writer.stored.values()].sort((one, other) => one.partition - other.partition)
+  call.json(200, { count: items.reduce((sum, { count }) => sum + count, 0), items })
+}
+
+async function addJson(call: Call, writer: RecordWriter): Promise<void> {
+  const body = await call.body(writer.maxJsonBytes)
+  await call.formats.turn(call)
+  if (call.isClosed) throw requestEnded()
+  const json = utf8Of(body, 'the body', charsetOf(call))
+  for (const record of call.formats.parse(json, timeMs(call))) writer.add(record)
+}
+
+/** A repeat is recognised only if it makes the same batches, so nothing is stored before the end. */
+async function addLines(call: Call, writer: RecordWriter): Promise<void> {
+  const charset = charsetOf(call)
+  let sizeBytes = 0
+  for await (const lines of linesOf(call, writer.maxJsonBytes, () => sizeBytes)) {
+    for (const line of lines) {
+      sizeBytes += line.length + 1
+      if (sizeBytes > writer.maxJsonBytes) throw bodyTooLarge(writer.maxJsonBytes)
+      const record = recordOf(call, line, charset)
+      if (record !== undefined) writer.add(record)
+    }
+  }
+}
+
+async function storeLines(call: Call, writer: RecordWriter): Promise<void> {
+  const charset = charsetOf(call)
+  let addedCount = 0
+  let storedCount = 0
+  const flush = async (): Promise<void> => {
+    const count = addedCount
+    // If this fails, the lines are in doubt, and a later flush must not count them.
+    addedCount = storedCount
+    await writer.flush()
+    addedCount = storedCount = count
+  }
+  try {
+    for await (const lines of linesOf(call, writer.maxJsonBytes)) {
+      for (const line of lines) {
+        const record = recordOf(call, line, charset)
+        if (record !== undefined && !writer.hasRoomFor(record)) await flush()
+        if (record !== undefined) writer.add(record)
+        addedCount++
+      }
+      await flush()
+    }
+  } catch (thrown) {
+    const error = await flush().then(
+      () => thrown,
+      (earlier: unknown) => earlier,
+    )
+    throw withNote(StreamBusError.from(error), `Everything before line ${storedCount + 1} is stored`)
+  }
+}
+
+/** Undefined: the line is blank. */
+function recordOf(call: Call, line: Uint8Array, charset: string | undefined): NewRecord | undefined {
+  if (line.every((byte) => byte === 32 || byte === 13 || byte === 9)) return undefined
+  const records = parseLine(call, utf8Of(line, 'a line', charset))
+  if (records.length > 1) throw invalid(`a line has ${records.length} records; expected one`)
+  return records[0]
+}
+
+function parseLine(call: Call, line: Uint8Array): NewRecord[] {
+  try {
+    return call.formats.parse(line, timeMs(call))
+  } catch (error) {
+    if (!line.subarray(0, -1).includes(13)) throw error
+    throw withNote(StreamBusError.from(error), 'Lines must end with LF or CRLF, not with CR alone')
+  }
+}
+
+/** The lines that each chunk completes. `keptBytes` returns how much of them is still in memory. */
+async function* linesOf(call: Call, maxBytes: number, keptBytes = () => 0): AsyncGenerator<Uint8Array[]> {
+  let begun = new ByteWriter(256)
+  const text = new TextReader({ what: 'the body' })
+  for (let isLast = false; !isLast; ) {
+    const sent = await call.nextChunk(chunkBytes, text.heldBytes + begun.position + keptBytes())
+    isLast = sent === undefined
+    const chunk = sent === undefined ? text.finish() : text.push(sent)
+    await call.formats.turn(call)
+    const lines: Uint8Array[] = []
+    let start = 0
+    for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed, start)) {
+      if (start === 0) begun.raw(chunk.subarray(0, end))
+      lines.push(start === 0 ? begun.copy() : chunk.subarray(start, end))
+      // A reset would keep the memory of the longest line.
+      if (start === 0) begun = new ByteWriter(256)
+      start = end + 1
+    }
+    begun.raw(chunk.subarray(start))
+    yield lines
+    // The suspended loops still refer to the array while the client is quiet.
+    lines.length = 0
+    if (begun.position > maxBytes) {
+      throw new StreamBusError('MESSAGE_TOO_LARGE', `a line has more than ${maxBytes} bytes`)
+    }
+  }
+  yield [begun.copy()]
+}
+
+function timeMs(call: Call): number {
+  return trueTimeOr(call.guard.context.loop.timeMs())
+}

@@ -1,0 +1,74 @@
+/**
+ * Answers that go on until their stream is closed: server-sent events, or the plain bytes.
+ * Runs on: main. Touches: the call's answer.
+ */
+import { encodeBase64 } from '#core/base/bytes/base64.js'
+import { textOfUtf8 } from '#core/base/bytes/utf8.js'
+import { bodyOf, isEnd, isUpToDate, joined, linesOf } from '../../streams/stream-body.js'
+import { offsetOf } from '../../streams/stream-offset.js'
+import type { StreamChunk } from '../../streams/stream-types.js'
+import { essenceOf, isJsonType } from '#core/coordinators/streams/stream-state.js'
+import type { Call } from '../call.js'
+import { beginSse, sseEvent } from '../sse.js'
+import { cursorOf } from './stream-headers.js'
+
+type ChunkWriter = (chunk: StreamChunk) => void
+
+const carriageReturn = 13
+
+/** JSON messages become lines, because an array that is still open can't be parsed. */
+export function bodyWriter(call: Call): ChunkWriter {
+  let hasBegun = false
+  return (chunk) => {
+    const { state, parts } = chunk
+    const isJson = isJsonType(state.contentType)
+    if (!hasBegun) call.begin(200, { 'content-type': isJson ? 'application/x-ndjson' : state.contentType })
+    hasBegun = true
+    if (parts.length > 0) call.write(isJson ? linesOf(parts) : joined(parts))
+    if (isEnd(chunk)) call.end()
+  }
+}
+
+export function eventWriter(call: Call): ChunkWriter {
+  let isText: boolean | undefined
+  /** The first bytes of a character or line end whose rest may still come. Offsets point before them. */
+  let held: Uint8Array | undefined
+  return (chunk) => {
+    // EventSource reconnects after every end, until it gets a 204.
+    const hasAll = isText === undefined && isEnd(chunk) && chunk.from === chunk.to
+    if (hasAll && call.header('last-event-id')) return call.answer(204)
+    isText ??= beginEvents(call, chunk.state.contentType)
+    const bytes = held === undefined ? bodyOf(chunk) : joined([held, ...chunk.parts])
+    const end = isText && !isEnd(chunk) ? endOfWholeCharacters(bytes) : bytes.length
+    const hasData = end > 0 && (held !== undefined || chunk.to > chunk.from)
+    held = end < bytes.length ? bytes.slice(end) : undefined
+    const offset = offsetOf(chunk.state, chunk.to - (held?.length ?? 0))
+    const data = hasData ? sseEvent('data', isText ? textOfUtf8(bytes, 0, end) : encodeBase64(bytes), offset) : ''
+    call.write(data + sseEvent('control', controlOf(call, chunk, offset), hasData ? undefined : offset))
+    if (isEnd(chunk)) call.end()
+  }
+}
+
+/** Returns whether the data is sent as text. */
+function beginEvents(call: Call, contentType: string): boolean {
+  const isTextType = isJsonType(contentType) || essenceOf(contentType).startsWith('text/')
+  const isText = isTextType && call.query['encoding'] !== 'base64'
+  beginSse(call, { 'stream-content-type': contentType, ...(!isText && { 'stream-sse-data-encoding': 'base64' }) })
+  return isText
+}
+
+function controlOf(call: Call, chunk: StreamChunk, offset: string): string {
+  const future = isEnd(chunk) ? '"streamClosed":true' : `"streamCursor":"${cursorOf(call)}"`
+  return `{"streamNextOffset":"${offset}",${future}${isUpToDate(chunk) ? ',"upToDate":true' : ''}}`
+}
+
+function endOfWholeCharacters(bytes: Uint8Array): number {
+  if (bytes.at(-1) === carriageReturn) return bytes.length - 1
+  for (let have = 1; have <= 3 && have <= bytes.length; have++) {
+    const byte = bytes[bytes.length - have]!
+    if ((byte & 0xc0) === 0x80) continue
+    const needs = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1
+    return have < needs ? bytes.length - have : bytes.length
+  }
+  return bytes.length
+}

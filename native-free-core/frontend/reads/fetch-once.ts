@@ -1,0 +1,31 @@
+/**
+ * One fetch for the broker's own use, as a promise.
+ * Runs on: front-end threads. Touches: the router.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FetchOptions } from './fetch.js'
+import type { Router } from '../shards/router.js'
+
+/** A copy of whole batches from the one that holds `offset` on. It doesn't wait, so it is empty at the end. */
+export function fetchOnce(
+  router: Router,
+  partitionId: number,
+  offset: number,
+  maxBytes: number,
+  isolation: Pick<FetchOptions, 'readsUncommitted'> = {},
+): Promise<Uint8Array> {
+  const options = { partitionId, offset, maxBytes, minBytes: 0, maxWaitMs: 0, client: undefined, ...isolation }
+  return new Promise((resolve, reject) => {
+    router.fetches.start(options, {
+      canTake: () => true,
+      keepBack: () => undefined,
+      onBatches: (block) => {
+        if (block === undefined) return resolve(new Uint8Array(0))
+        resolve(new Uint8Array(block.bytes.subarray(block.start, block.end)))
+        router.blocks.release(block)
+      },
+      onFetchError: (code) => reject(StreamBusError.fromCode(code, '')),
+    })
+    router.flushShards()
+  })
+}

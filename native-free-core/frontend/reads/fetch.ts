@@ -1,0 +1,429 @@
+/**
+ * Fetches record batches of a partition for whoever asks: from the journal's memory, or by the read thread from a
+ * segment file; at once, or when there is something (long poll, parked in the shard).
+ * Runs on: front-end threads. Touches: journals' memory (reads), rings through the proxies.
+ *
+ * A parked fetch holds reserved room of the reply ring for as long as it waits. A quarter of the ring is for fetches
+ * with room for a full answer; after that a fetch waits with maxBytes 1, whose answer is small, and asks again when
+ * there is something; beyond half of the ring they wait here and take turns. Clients' own fetches get half as much as
+ * that, so that they never keep the feeds of subscriptions waiting.
+ */
+import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import type { JournalReader } from '#core/storage/journal/journal-reader.js'
+import {
+  abortedBytes,
+  errorCodeAt,
+  FetchColdReply,
+  FetchReply,
+  fetchReplyReserveBytes,
+  FetchRequest,
+  ReplyType,
+  RequestType,
+  segmentGone,
+  segmentRewritten,
+} from '#core/threads/mailbox/shard-frames.js'
+import { FetchFlag } from '#core/storage/transactions/committed-reads.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { ringFrameBytes } from '#core/threads/ring/ring-layout.js'
+import type { RingConsumer } from '#core/threads/ring/ring.js'
+import { type AbortedRange, emptyAborted } from '#core/storage/transactions/aborted.js'
+import type { Block, BlockPool } from '../shards/block-pool.js'
+import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
+import { KnownEnds } from '../groups/known-ends.js'
+import { LongPolls } from '../shards/long-polls.js'
+import { type ColdRead, coldReadBytes, type ReadProxy } from './read-proxy.js'
+import type { ReplyHandler, ShardProxy } from '../shards/shard-proxy.js'
+
+export interface FetchSink {
+  /** Whether so many bytes can be taken now. If not, `keepBack` follows, and `FetchService.again` later. */
+  canTake(lengthBytes: number): boolean
+  keepBack(fetch: Fetch): void
+  /**
+   * The block is the sink's: release it to the pool. Undefined: the wait ended without data. With `keepsAborted`,
+   * `aborted` has at least the transactions that have records in the block.
+   */
+  onBatches(
+    block: Block | undefined,
+    highWatermark: number,
+    logStartOffset: number,
+    aborted?: readonly AbortedRange[],
+  ): void
+  onFetchError(code: number, highWatermark: number, logStartOffset: number): void
+}
+
+export interface FetchShard {
+  readonly proxy: ShardProxy
+  /** By the ring that a range names: the journal, and the ring of memory alone (FetchRing). */
+  readonly rings: readonly JournalReader[]
+}
+
+export interface FetchOptions {
+  readonly partitionId: number
+  readonly offset: number
+  readonly maxBytes: number
+  readonly minBytes: number
+  readonly maxWaitMs: number
+  /** Whose fetch it is; undefined: a feed of subscriptions, which is never refused. */
+  readonly client: object | undefined
+  /**
+   * Also records of open and aborted transactions. Without it, aborted batches come empty, and the sink gets the last
+   * stable offset in place of the high watermark.
+   */
+  readonly readsUncommitted?: boolean
+  /** Aborted batches come whole, for a reader that drops them itself. Only on this broker's own copy. */
+  readonly keepsAborted?: boolean
+}
+
+/** Serves a fetch in place of this thread's shards. */
+export interface Detour {
+  /** Called again after the sink has kept the fetch back. */
+  start(): void
+  cancel(): void
+}
+
+/** What another thread or broker has fetched. */
+export interface FetchResult {
+  readonly code: number
+  readonly highWatermark: number
+  readonly logStartOffset: number
+  readonly bytes: Uint8Array
+}
+
+/** The long polls of one shard. */
+interface ShardPolls {
+  readonly feeds: LongPolls<Fetch>
+  readonly clients: LongPolls<Fetch>
+}
+
+/** While feeds wait here for their turn, none is parked for longer. */
+const feedTurnMs = 250
+/** The same for fetches of clients, as soon as half of their room is taken, so that the next client waits no longer. */
+const clientTurnMs = 1000
+const unknownTopicId = errorTable.UNKNOWN_TOPIC_ID.code
+const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
+const fullReserve = ringFrameBytes(fetchReplyReserveBytes)
+
+const noneAborted: readonly AbortedRange[] = []
+
+type Mode = 'full' | 'probe' | 'now'
+
+export class Fetch implements ReplyHandler, ColdRead {
+  readonly partitionId: number
+  readonly offset: number
+  readonly maxBytes: number
+  readonly options: FetchOptions
+  readonly sink: FetchSink
+  readonly service: FetchService
+  readonly shard: FetchShard
+  readonly deadlineMs: number
+  detour: Detour | undefined
+  mode: Mode = 'now'
+  requestId = -1
+  isCancelled = false
+  highWatermark = -1
+  logStartOffset = -1
+  path = ''
+  isRepeated = false
+  /** A segment that was deleted before it could be read. */
+  gonePath = ''
+  limit = 0
+  endOffset = 0
+  aborted = noneAborted
+  rewrites = 0
+
+  constructor(service: FetchService, shard: FetchShard, options: FetchOptions, sink: FetchSink, nowMs: number) {
+    this.service = service
+    this.shard = shard
+    this.options = options
+    this.partitionId = options.partitionId
+    this.offset = options.offset
+    this.maxBytes = options.maxBytes
+    this.sink = sink
+    this.deadlineMs = nowMs + options.maxWaitMs
+  }
+
+  onReply(replies: RingConsumer): void {
+    this.service.onReply(this, replies)
+  }
+
+  onRead(code: number, bytes: Uint8Array, start: number, end: number): void {
+    this.service.onRead(this, code, bytes, start, end)
+  }
+}
+
+export class FetchService {
+  readonly knownEnds = new KnownEnds()
+  /** Set in a cluster, where a partition may be elsewhere. */
+  detourOf: ((fetch: Fetch) => Detour) | undefined
+  private readonly shardFor: (partitionId: number) => FetchShard
+  private readonly reads: ReadProxy
+  private readonly blocks: BlockPool
+  private readonly metrics: FrontEndMetrics
+  private readonly isKnown: (partitionId: number) => boolean
+  private readonly nowMs: () => number
+  private readonly probeReplyBytes: number
+  private readonly polls = new Map<ShardProxy, ShardPolls>()
+
+  constructor(options: {
+    shardFor: (partitionId: number) => FetchShard
+    reads: ReadProxy
+    blocks: BlockPool
+    /** The longest path of a segment, in bytes. */
+    maxPathBytes: number
+    metrics: FrontEndMetrics
+    /** Whether the metadata still has the partition. */
+    isKnown: (partitionId: number) => boolean
+    nowMs: () => number
+  }) {
+    this.shardFor = options.shardFor
+    this.reads = options.reads
+    this.blocks = options.blocks
+    this.metrics = options.metrics
+    this.isKnown = options.isKnown
+    this.nowMs = options.nowMs
+    this.probeReplyBytes = Math.min(
+      fetchReplyReserveBytes,
+      Math.max(FetchColdReply.pathAt + options.maxPathBytes, FetchReply.rangesAt + FetchReply.rangeBytes),
+    )
+  }
+
+  /** The sink hears exactly once, unless the fetch is cancelled. */
+  start(options: FetchOptions, sink: FetchSink): Fetch {
+    if (this.detourOf === undefined) return this.startHere(options, sink)
+    const fetch = new Fetch(this, this.shardFor(options.partitionId), options, sink, this.nowMs())
+    fetch.detour = this.detourOf(fetch)
+    fetch.detour.start()
+    return fetch
+  }
+
+  /** Ends a fetch that took a detour. */
+  finish(fetch: Fetch, { code, highWatermark, logStartOffset, bytes }: FetchResult): void {
+    const { sink } = fetch
+    if (code !== 0) return sink.onFetchError(code, highWatermark, logStartOffset)
+    this.knownEnds.saw(fetch.partitionId, highWatermark)
+    if (bytes.length === 0) return sink.onBatches(undefined, highWatermark, logStartOffset)
+    if (!sink.canTake(bytes.length)) return sink.keepBack(fetch)
+    const block = this.blocks.take(bytes.length)
+    block.bytes.set(bytes, block.start)
+    sink.onBatches(block, highWatermark, logStartOffset)
+  }
+
+  /** `start` on this broker's own copy. */
+  startHere(options: FetchOptions, sink: FetchSink): Fetch {
+    const fetch = new Fetch(this, this.shardFor(options.partitionId), options, sink, this.nowMs())
+    if (options.minBytes > 0 && options.maxWaitMs > 0) this.park(fetch)
+    else this.send(fetch, 'now')
+    return fetch
+  }
+
+  /** The sink hears nothing more of it. */
+  cancel(fetch: Fetch): void {
+    if (fetch.isCancelled) return
+    fetch.isCancelled = true
+    if (fetch.detour !== undefined) return fetch.detour.cancel()
+    if (this.pollsOf(fetch).delete(fetch.options.client, fetch)) return
+    if (fetch.mode !== 'now' && fetch.requestId >= 0) {
+      fetch.shard.proxy.tell(RequestType.cancelFetch, fetch.requestId, fetch.partitionId, 8, () => undefined)
+      fetch.shard.proxy.flush()
+    }
+  }
+
+  /** For a fetch that was kept back: there is room now. */
+  again(fetch: Fetch): void {
+    if (fetch.isCancelled) return
+    if (fetch.detour === undefined) this.send(fetch, 'now')
+    else fetch.detour.start()
+  }
+
+  private park(fetch: Fetch): void {
+    const polls = this.pollsOf(fetch)
+    const mode = polls.hasWaiting ? undefined : this.modeFor(fetch.shard, polls)
+    if (mode === undefined) polls.add(fetch.options.client, fetch)
+    else this.send(fetch, mode)
+  }
+
+  private pollsOf({ shard, options }: Fetch): LongPolls<Fetch> {
+    const { feeds, clients } = this.shardPolls(shard)
+    return options.client === undefined ? feeds : clients
+  }
+
+  private shardPolls({ proxy }: FetchShard): ShardPolls {
+    let polls = this.polls.get(proxy)
+    if (polls === undefined) this.polls.set(proxy, (polls = { feeds: new LongPolls(), clients: new LongPolls() }))
+    return polls
+  }
+
+  /** How the next of these fetches may wait in the shard; undefined: it has to wait here. */
+  private modeFor(shard: FetchShard, polls: LongPolls<Fetch>): Mode | undefined {
+    const { feeds, clients } = this.shardPolls(shard)
+    const limitBytes = shard.proxy.longPollLimitBytes
+    const allBytes = feeds.parkedBytes + clients.parkedBytes
+    const parkedBytes = polls === feeds ? allBytes : Math.max(allBytes, 2 * clients.parkedBytes)
+    if (parkedBytes + fullReserve <= limitBytes / 2) return 'full'
+    return parkedBytes + 2 * ringFrameBytes(this.probeReplyBytes) <= limitBytes ? 'probe' : undefined
+  }
+
+  private send(fetch: Fetch, mode: Mode): void {
+    const { offset, minBytes } = fetch.options
+    const { proxy } = fetch.shard
+    const maxBytes = mode === 'probe' ? 1 : fetch.maxBytes
+    const waitMs = mode === 'now' ? 0 : this.waitMsOf(fetch)
+    const replyBytes = mode === 'probe' ? this.probeReplyBytes : fetchReplyReserveBytes
+    const flags = (fetch.options.readsUncommitted ? 0 : FetchFlag.committed) | (mode === 'probe' ? FetchFlag.probe : 0)
+    fetch.mode = mode
+    const id = proxy.request(
+      RequestType.fetch,
+      fetch.partitionId,
+      FetchRequest.sizeBytes,
+      replyBytes,
+      fetch,
+      fetch.options.client === undefined,
+      (view, at) => {
+        view.setUint32(at + FetchRequest.maxBytesAt, maxBytes, true)
+        view.setUint32(at + FetchRequest.minBytesAt, mode === 'now' ? 0 : minBytes, true)
+        view.setFloat64(at + FetchRequest.offsetAt, offset, true)
+        view.setUint32(at + FetchRequest.maxWaitMsAt, waitMs, true)
+        view.setUint32(at + FetchRequest.flagsAt, flags, true)
+      },
+    )
+    fetch.requestId = id
+    if (id < 0) return fetch.sink.onFetchError(throttled, -1, -1)
+    if (mode !== 'now') this.countParked(fetch, 1)
+    proxy.flush()
+  }
+
+  private waitMsOf(fetch: Fetch): number {
+    const left = Math.max(1, Math.round(fetch.deadlineMs - this.nowMs()))
+    const polls = this.pollsOf(fetch)
+    if (fetch.options.client === undefined) return polls.hasWaiting ? Math.min(feedTurnMs, left) : left
+    const isCrowded = polls.hasWaiting || 4 * polls.parkedBytes > fetch.shard.proxy.longPollLimitBytes
+    return isCrowded ? Math.min(clientTurnMs, left) : left
+  }
+
+  private countParked(fetch: Fetch, sign: 1 | -1): void {
+    const bytes = fetch.mode === 'probe' ? ringFrameBytes(this.probeReplyBytes) : fullReserve
+    this.pollsOf(fetch).parkedBytes += sign * bytes
+  }
+
+  onReply(fetch: Fetch, replies: RingConsumer): void {
+    const { mode } = fetch
+    if (mode !== 'now') this.countParked(fetch, -1)
+    fetch.requestId = -1
+    const at = replies.bodyPosition
+    const { view } = replies
+    fetch.highWatermark = view.getFloat64(at + FetchReply.highWatermarkAt, true)
+    fetch.logStartOffset = view.getFloat64(at + FetchReply.logStartOffsetAt, true)
+    this.knownEnds.saw(fetch.partitionId, fetch.highWatermark)
+    const code = view.getInt32(at + errorCodeAt, true)
+    if (replies.type === ReplyType.fetchCold) this.readCold(fetch, replies, at)
+    else if (fetch.isCancelled) fetch.requestId = -1
+    else if (code !== 0) fetch.sink.onFetchError(code, fetch.highWatermark, fetch.logStartOffset)
+    else if (view.getUint32(at + FetchReply.rangeCountAt, true) > 0) this.onRanges(fetch, mode, replies, at)
+    else this.onNothing(fetch, mode)
+    const { feeds, clients } = this.shardPolls(fetch.shard)
+    if (feeds.hasWaiting) this.parkNext(fetch.shard, feeds)
+    if (clients.hasWaiting) this.parkNext(fetch.shard, clients)
+  }
+
+  private parkNext(shard: FetchShard, polls: LongPolls<Fetch>): void {
+    for (let mode = this.modeFor(shard, polls); mode !== undefined; mode = this.modeFor(shard, polls)) {
+      const next = polls.shift()
+      if (next === undefined) return
+      this.send(next, mode)
+    }
+  }
+
+  private onNothing(fetch: Fetch, mode: Mode): void {
+    // Cut short because others wait for their turn too.
+    if (mode !== 'now' && this.nowMs() < fetch.deadlineMs - 1) {
+      this.pollsOf(fetch).add(fetch.options.client, fetch)
+      return
+    }
+    fetch.sink.onBatches(undefined, fetch.highWatermark, fetch.logStartOffset)
+  }
+
+  private onRanges(fetch: Fetch, mode: Mode, replies: RingConsumer, at: number): void {
+    if (mode === 'probe') return this.send(fetch, 'now')
+    const total = replies.view.getUint32(at + FetchReply.totalBytesAt, true)
+    if (!fetch.sink.canTake(total)) return fetch.sink.keepBack(fetch)
+    const block = this.blocks.take(total)
+    const rangeCount = replies.view.getUint32(at + FetchReply.rangeCountAt, true)
+    fetch.aborted = abortedIn(replies.view, at, FetchReply.rangesAt + rangeCount * FetchReply.rangeBytes)
+    if (copyRanges(fetch.shard.rings, replies, at, block)) return deliver(fetch, block)
+    this.blocks.release(block)
+    this.metrics.overwritten()
+    this.send(fetch, 'now')
+  }
+
+  private readCold(fetch: Fetch, replies: RingConsumer, at: number): void {
+    const { view, bytes } = replies
+    const pathAt = at + FetchColdReply.pathAt
+    fetch.limit = view.getFloat64(at + FetchColdReply.limitAt, true)
+    fetch.rewrites = view.getUint32(at + FetchColdReply.rewritesAt, true)
+    fetch.path = decodeUtf8(bytes, pathAt, pathAt + view.getUint32(at + FetchColdReply.pathLengthAt, true))
+    fetch.isRepeated = fetch.path === fetch.gonePath
+    if (fetch.isCancelled) return
+    const hasAborted = view.getUint32(at + FetchColdReply.abortedCountAt, true) > 0
+    if (hasAborted && fetch.mode === 'probe') return this.send(fetch, 'now')
+    fetch.endOffset = view.getFloat64(at + FetchColdReply.endOffsetAt, true)
+    fetch.aborted = abortedIn(view, at, FetchColdReply.pathAt + view.getUint32(at + FetchColdReply.pathLengthAt, true))
+    if (!fetch.sink.canTake(Math.min(fetch.maxBytes, coldReadBytes))) return fetch.sink.keepBack(fetch)
+    this.reads.read(fetch)
+  }
+
+  onRead(fetch: Fetch, code: number, bytes: Uint8Array, start: number, end: number): void {
+    this.metrics.readCold(end - start)
+    if (fetch.isCancelled) return
+    // This thread knew of the deletion before any shard moved the folder: the file was missing, or that of another
+    // topic with the same name.
+    if (!this.isKnown(fetch.partitionId)) {
+      return fetch.sink.onFetchError(unknownTopicId, fetch.highWatermark, fetch.logStartOffset)
+    }
+    if (code === segmentRewritten) return this.send(fetch, 'now')
+    if (code === segmentGone) {
+      fetch.gonePath = fetch.path
+      return this.send(fetch, 'now')
+    }
+    if (code !== 0) return fetch.sink.onFetchError(code, fetch.highWatermark, fetch.logStartOffset)
+    // Others may have filled the socket while the file was read.
+    if (!fetch.sink.canTake(end - start)) return fetch.sink.keepBack(fetch)
+    const block = this.blocks.take(end - start)
+    block.bytes.set(bytes.subarray(start, end), block.start)
+    deliver(fetch, block)
+  }
+}
+
+function deliver({ sink, options, aborted, highWatermark, logStartOffset }: Fetch, block: Block): void {
+  if (options.keepsAborted === true) return sink.onBatches(block, highWatermark, logStartOffset, aborted)
+  if (aborted.length > 0) block.end = emptyAborted(block.bytes, block.start, block.end, aborted)
+  sink.onBatches(block, highWatermark, logStartOffset)
+}
+
+/** Of the reply at `replyAt`, in which they begin at `listAt`. */
+function abortedIn(view: DataView, replyAt: number, listAt: number): readonly AbortedRange[] {
+  const length = view.getUint32(replyAt + FetchReply.abortedCountAt, true)
+  if (length === 0) return noneAborted
+  return Array.from({ length }, (_, index) => {
+    const at = replyAt + listAt + index * abortedBytes
+    return {
+      producerId: view.getFloat64(at, true),
+      firstOffset: view.getFloat64(at + 8, true),
+      markerOffset: view.getFloat64(at + 16, true),
+    }
+  })
+}
+
+/** False when the shard has overwritten some of it meanwhile. */
+function copyRanges(rings: readonly JournalReader[], replies: RingConsumer, at: number, block: Block): boolean {
+  const { view } = replies
+  const count = view.getUint32(at + FetchReply.rangeCountAt, true)
+  let into = block.start
+  for (let index = 0; index < count; index++) {
+    const range = at + FetchReply.rangesAt + index * FetchReply.rangeBytes
+    const length = view.getUint32(range + FetchReply.rangeLengthAt, true)
+    const journal = rings[view.getUint32(range + FetchReply.rangeRingAt, true)]!
+    if (!journal.copy(view.getFloat64(range, true), length, block.bytes, into)) return false
+    into += length
+  }
+  return true
+}

@@ -1,0 +1,246 @@
+/**
+ * Filtered subscriptions, as their front end has them: another thread looks at the records and sends what it found. One
+ * answer at a time is under way for each; with the next request waits whoever has no credit, or a full socket.
+ * Runs on: front-end threads. Touches: nothing; the filters' thread through its port.
+ *
+ * The thread starts with the first filter and ends when there was none for a while. One that hangs on a record or runs
+ * out of memory is ended, and the filters go on in a new one. If that happens twice with the same filter, it ends with
+ * an error.
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { FilterProgress, type FromFilter, type ToFilter } from '../workers/filter-messages.js'
+import { headroomBytes } from '../shards/block-pool.js'
+import type { EventLoop } from '../event-loop.js'
+import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
+import type { Subscription, Subscriptions, SubscriptionSource } from './subscriptions.js'
+
+/** The filters' thread. */
+export interface FilterPort {
+  /** See FilterProgress. */
+  readonly progress: SharedArrayBuffer
+  post(message: ToFilter): void
+  /** Ends the thread, whatever it does. */
+  close(): void
+}
+
+export interface FilterListener {
+  received(message: FromFilter): void
+  /** The thread ended by itself. */
+  ended(): void
+}
+
+export interface FiltersOptions {
+  readonly start: (listener: FilterListener) => FilterPort
+  readonly subscriptions: Subscriptions
+  readonly metrics: FrontEndMetrics
+  readonly loop: EventLoop
+  /** Whether the metadata still has the partition. */
+  readonly isKnown: (partitionId: number) => boolean
+}
+
+type Found = Extract<FromFilter, { kind: 'found' }>
+type OpenMessage = Omit<Extract<ToFilter, { kind: 'open' }>, 'kind' | 'id'>
+export type FilterRequest = Omit<OpenMessage, 'sender'>
+
+const mostFilters = fixedLimits.filteredSubscriptions
+const idleMs = 30_000
+const mostFailureMs = 60_000
+const lookIntervalMs = 1000
+/** One record takes a fraction of a second at most: see Candidate. The rest is for a machine that has no time. */
+const mostLooksWithoutProgress = 15
+const invalidFilter = errorTable.INVALID_FILTER.code
+const unknownTopicId = errorTable.UNKNOWN_TOPIC_ID.code
+
+export class Filters {
+  readonly options: FiltersOptions
+  private readonly sources = new Map<number, FilteredSource>()
+  private port: FilterPort | undefined
+  private stopLooking: (() => void) | undefined
+  private nextId = 1
+  private lastCount = 0
+  private looksWithoutProgress = 0
+  private idleSinceMs = 0
+  private lastFailureMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: FiltersOptions) {
+    this.options = options
+  }
+
+  get count(): number {
+    return this.sources.size
+  }
+
+  /**
+   * Resolves when the filter was understood. Rejects with INVALID_FILTER, or with THROTTLING_QUOTA_EXCEEDED when there
+   * are too many. `sender` is as `senderOf` returns it.
+   */
+  open(request: FilterRequest, sender: unknown): Promise<FilteredSource> {
+    const id = this.nextId++
+    return new Promise((resolve, reject) => {
+      const message = { ...request, sender: this.refuseTooMany(sender) ?? id }
+      const source = new FilteredSource(this, id, message, sender, { resolve: () => resolve(source), reject })
+      this.sources.set(id, source)
+      this.options.metrics.setFilters(this.sources.size)
+      this.post({ kind: 'open', id, ...message })
+    })
+  }
+
+  /** Returns the number of the sender; undefined: it has no other filter. */
+  private refuseTooMany(sender: unknown): number | undefined {
+    const own = Array.from(this.sources.values()).filter((source) => source.sender === sender)
+    const count = own.length
+    if (this.sources.size < mostFilters && count < mostFilters / 2) return own[0]?.request.sender
+    const what = `there are ${this.sources.size} filtered subscriptions, ${count} of them yours`
+    throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `${what}; at most ${mostFilters} and half of that may be`)
+  }
+
+  post(message: ToFilter): void {
+    this.port ??= this.start()
+    this.port.post(message)
+  }
+
+  private start(): FilterPort {
+    const port = this.options.start({
+      received: (message) => {
+        // One that was ended may still have something to say, which a new one finds again.
+        if (this.port === port) this.sources.get(message.id)?.received(message)
+      },
+      ended: () => {
+        if (this.port === port) this.startAgain()
+      },
+    })
+    this.stopLooking = this.options.loop.every(lookIntervalMs, () => this.look())
+    return port
+  }
+
+  /** The subscription has ended. */
+  delete(id: number): void {
+    if (!this.sources.delete(id)) return
+    this.options.metrics.setFilters(this.sources.size)
+    this.port?.post({ kind: 'close', id })
+    this.idleSinceMs = this.options.loop.nowMs()
+  }
+
+  private look(): void {
+    if (this.port === undefined) return
+    if (this.sources.size === 0 && this.options.loop.nowMs() - this.idleSinceMs >= idleMs) return this.close()
+    const progress = new Int32Array(this.port.progress)
+    const count = Atomics.load(progress, FilterProgress.countIndex)
+    const isStuck = Atomics.load(progress, FilterProgress.idIndex) !== 0 && count === this.lastCount
+    this.lastCount = count
+    this.looksWithoutProgress = isStuck ? this.looksWithoutProgress + 1 : 0
+    if (this.looksWithoutProgress >= mostLooksWithoutProgress) this.startAgain()
+  }
+
+  private startAgain(): void {
+    if (this.port === undefined) return
+    const culprit = Atomics.load(new Int32Array(this.port.progress), FilterProgress.idIndex)
+    this.close()
+    const suspect = this.sources.get(culprit)
+    // Once may be chance.
+    if (suspect?.isSuspect === true) suspect.end(invalidFilter)
+    else if (suspect !== undefined) suspect.isSuspect = true
+    // A thread that ends again and again though no record is to blame would end for ever.
+    const nowMs = this.options.loop.nowMs()
+    const isHopeless = culprit === 0 && nowMs - this.lastFailureMs < mostFailureMs
+    if (culprit === 0) this.lastFailureMs = nowMs
+    for (const source of this.sources.values()) {
+      if (isHopeless) source.end(errorTable.UNKNOWN_SERVER_ERROR.code)
+      else source.openAgain()
+    }
+  }
+
+  /** Ends the thread. */
+  close(): void {
+    this.stopLooking?.()
+    this.stopLooking = undefined
+    this.looksWithoutProgress = 0
+    const { port } = this
+    this.port = undefined
+    port?.close()
+  }
+}
+
+/** Where the records of a filtered subscription come from. */
+export class FilteredSource implements SubscriptionSource {
+  readonly sender: unknown
+  /** The thread ended while it worked for this filter. */
+  isSuspect = false
+  private readonly filters: Filters
+  private readonly id: number
+  readonly request: OpenMessage
+  private readonly opened: { resolve(): void; reject(error: StreamBusError): void }
+  private subscription: Subscription | undefined
+  /** The thread was told that there is room, and has not answered. */
+  private hasRequested = false
+  /** Came when there was no room any more. */
+  private found: Found | undefined
+
+  constructor(filters: Filters, id: number, request: OpenMessage, sender: unknown, opened: FilteredSource['opened']) {
+    this.sender = sender
+    this.filters = filters
+    this.id = id
+    this.request = request
+    this.opened = opened
+  }
+
+  received(message: FromFilter): void {
+    if (message.kind === 'opened') return this.opened.resolve()
+    if (message.kind === 'refused') {
+      this.filters.delete(this.id)
+      return this.opened.reject(new StreamBusError('INVALID_FILTER', `the filter is wrong ${message.message}`))
+    }
+    if (message.kind === 'ended') return this.end(message.code, message.logStartOffset)
+    this.hasRequested = false
+    this.found = message
+    if (this.subscription !== undefined) this.advance(this.subscription)
+  }
+
+  advance(subscription: Subscription): void {
+    this.subscription = subscription
+    if (this.found !== undefined && subscription.mayReceive) this.deliver(subscription, this.found)
+    if (subscription.state === 'ended') return
+    if (!subscription.mayReceive) return this.filters.options.subscriptions.block(subscription)
+    subscription.state = 'searching'
+    if (this.hasRequested) return
+    this.hasRequested = true
+    this.filters.post({ kind: 'more', id: this.id })
+  }
+
+  private deliver(subscription: Subscription, found: Found): void {
+    const { isKnown, loop, metrics } = this.filters.options
+    const { memory, end, highWatermark, nextOffset, recordCount } = found
+    this.found = undefined
+    // A topic that was deleted and recreated has its files in the same place: these may be another topic's records.
+    if (!isKnown(subscription.partitionId)) return this.end(unknownTopicId)
+    const block = { bytes: new Uint8Array(memory), view: new DataView(memory), start: headroomBytes, end }
+    subscription.subscriber.deliver(subscription, block, headroomBytes, end, highWatermark, true)
+    metrics.filtered(nextOffset - subscription.nextOffset)
+    subscription.nextOffset = nextOffset
+    if (!subscription.isAutomatic) subscription.creditBytes -= end - headroomBytes
+    subscription.subscriber.traffic.sentRecords += recordCount
+    if (nextOffset >= highWatermark) subscription.lateMs = -1
+    else if (subscription.lateMs < 0) subscription.lateMs = loop.nowMs()
+    metrics.delivered(subscription.partitionId, recordCount, end - headroomBytes)
+  }
+
+  /** In a new thread, from where the subscriber is. */
+  openAgain(): void {
+    const offset = this.found?.nextOffset ?? this.subscription?.nextOffset ?? this.request.offset
+    this.filters.post({ kind: 'open', id: this.id, ...this.request, offset })
+    if (this.hasRequested) this.filters.post({ kind: 'more', id: this.id })
+  }
+
+  end(code: number, logStartOffset = -1): void {
+    const { subscription } = this
+    if (subscription !== undefined) return this.filters.options.subscriptions.end(subscription, code, logStartOffset)
+    this.remove()
+    this.opened.reject(StreamBusError.fromCode(code, 'the filter could not be started'))
+  }
+
+  remove(): void {
+    this.filters.delete(this.id)
+  }
+}

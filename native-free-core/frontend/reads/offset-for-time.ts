@@ -1,0 +1,103 @@
+/**
+ * The first record at or after a time, for every protocol. A shard can't unpack batches and only names the start of a
+ * compressed one, so the front end looks inside.
+ * Runs on: front-end threads. Touches: the shards' rings, the codecs.
+ */
+import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { batchHeaderBytes, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
+import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { hasLevel4 } from '#core/cluster/metadata/feature-level.js'
+import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
+import { fetchOnce } from './fetch-once.js'
+import type { BaseGuard } from '../requests/guard.js'
+import { type Principal, senderOf } from '../auth/principal.js'
+import { UnpackingRoom } from '../compression/unpacking-room.js'
+
+interface Asker {
+  readonly principal: Principal
+  readonly isClosed: boolean
+}
+
+interface Searched {
+  readonly found: TimestampOffset | undefined
+  readonly endOffset: number
+}
+
+/** Each search holds one batch, and a thread runs four at a time. */
+const searchBytes = defaultMaxDecompressedBytes / 4
+const searches = new WeakMap<BaseGuard, UnpackingRoom>()
+
+/** See ListOffsets for negative times. */
+export async function offsetForTime(
+  guard: BaseGuard,
+  asker: Asker,
+  partitionId: number,
+  timestampMs: number,
+): Promise<ListOffsetsResponse> {
+  const { questions, context } = guard
+  if (timestampMs < 0 && timestampMs !== largestTime) return questions.offsetAt(partitionId, timestampMs)
+  let best: TimestampOffset = { offset: -1, timestamp: -1 }
+  for (let fromOffset = 0; ; ) {
+    const first = await questions.searchTime(partitionId, timestampMs, fromOffset)
+    const searched = first.isRough ? await searchBatch(guard, asker, partitionId, timestampMs, first.offset) : undefined
+    const found = searched === undefined ? first : searched.found
+    if (found !== undefined && found.timestamp > best.timestamp) best = found
+    // Otherwise the record that gave the batch its time lies below the log start.
+    if (searched === undefined || best.timestamp >= (timestampMs === largestTime ? first.timestamp : timestampMs)) break
+    if (!hasLevel4(context.cluster.image())) return { offset: first.offset, timestampMs: first.timestamp }
+    fromOffset = Math.max(searched.endOffset, first.offset + 1)
+  }
+  return { offset: best.offset, timestampMs: best.timestamp }
+}
+
+/** Undefined: the batch can't be read here. */
+async function searchBatch(
+  guard: BaseGuard,
+  asker: Asker,
+  partitionId: number,
+  timestampMs: number,
+  offset: number,
+): Promise<Searched | undefined> {
+  const room = searches.get(guard) ?? new UnpackingRoom()
+  searches.set(guard, room)
+  await room.enter(senderOf(asker), searchBytes)
+  try {
+    if (asker.isClosed) return undefined
+    const bytes = await fetchOnce(guard.context.router, partitionId, offset, 1, { readsUncommitted: true })
+    if (bytes.length === 0) return undefined
+    const batch = new RecordBatchView(bytes)
+    const find = (records: Uint8Array): Searched => ({
+      found: findInBatch(batch, timestampMs, offset, () => records),
+      endOffset: batch.lastOffset + 1,
+    })
+    // If the batch can't be unpacked, the answer is its start: a reader then gets older records, but misses none.
+    return batch.codec === 0 ? find(bytes) : await withUnpacked(guard, asker, batch, find).catch(() => undefined)
+  } catch (error) {
+    const { code, name } = StreamBusError.from(error)
+    // The record was deleted meanwhile.
+    if (name === 'OFFSET_OUT_OF_RANGE') return { found: undefined, endOffset: offset + 1 }
+    throw guard.errorOf(code, partitionId)
+  } finally {
+    room.leave(searchBytes)
+  }
+}
+
+async function withUnpacked(
+  { context, packed }: BaseGuard,
+  asker: Asker,
+  batch: RecordBatchView,
+  find: (records: Uint8Array) => Searched,
+): Promise<Searched | undefined> {
+  const unpack = context.codecs.unpackerOf(batch.codec)
+  const bytes = batch.bytes.subarray(batchHeaderBytes, batch.sizeBytes)
+  const sizeBytes = mostUnpackedBytes(batch.codec, bytes, defaultMaxDecompressedBytes)
+  if (unpack === undefined || sizeBytes > defaultMaxDecompressedBytes) return undefined
+  await packed.room.enter(senderOf(asker), sizeBytes)
+  try {
+    return find(await unpack(bytes, sizeBytes))
+  } finally {
+    packed.room.leave(sizeBytes)
+  }
+}

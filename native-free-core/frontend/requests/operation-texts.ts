@@ -1,0 +1,53 @@
+/**
+ * Errors that operations have in common, and texts for them and for the audit.
+ * Runs on: front-end threads. Touches: nothing.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
+
+export function unknownMechanism(mechanism: string): StreamBusError {
+  return new StreamBusError(
+    'UNSUPPORTED_SASL_MECHANISM',
+    `the mechanism is "${mechanism.slice(0, 40)}"; this broker knows TOKEN`,
+  )
+}
+
+export function stopping(): StreamBusError {
+  return new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped')
+}
+
+export function writeToInternalTopic({ topic }: PartitionPlace): StreamBusError {
+  return new StreamBusError('TOPIC_AUTHORIZATION_FAILED', `only the broker writes to its topic ${topic.name}`, {
+    remedy: 'Produce to a topic of your own.',
+  })
+}
+
+export function writeToStreamsTopic({ topic }: PartitionPlace): StreamBusError {
+  const how = `create, append to and delete them at /v1/topics/${topic.name}/stream/PATH`
+  return new StreamBusError('INVALID_REQUEST', `topic ${topic.name} holds streams: ${how}`)
+}
+
+export function writeToMigratingTopic({ topic }: PartitionPlace): StreamBusError {
+  return new StreamBusError(
+    'TOPIC_MIGRATING',
+    `topic ${topic.name} is being migrated, and is not open to producers yet`,
+  )
+}
+
+export function unknownPartition(partitionId: number): StreamBusError {
+  return new StreamBusError('UNKNOWN_TOPIC_ID', `there is no partition with the id ${partitionId}`)
+}
+
+export function nameOf({ topic, partition }: PartitionPlace): string {
+  return `${topic.name} partition ${partition.partition}`
+}
+
+/** Of a request that may hold megabytes of them. */
+export function shownConfigs(configs: readonly ConfigEntry[]): Record<string, string> {
+  return Object.fromEntries(configs.slice(0, 20).map(({ name, value }) => [name.slice(0, 100), value.slice(0, 100)]))
+}
+
+export function recordOf(configs: readonly ConfigEntry[]): Record<string, string> {
+  return Object.fromEntries(configs.map(({ name, value }) => [name, value]))
+}

@@ -1,0 +1,21 @@
+/**
+ * What a broker without a majority says to readers that would wait in vain.
+ * Runs on: main. Touches: nothing.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Guard } from './guard.js'
+
+/** For a broker that is cut off. Undefined: it still reaches the leaders of all those partitions. */
+export function strandedError(
+  { context }: Guard,
+  reads: Iterable<{ readonly partitionId: number }>,
+): StreamBusError | undefined {
+  for (const { partitionId } of reads) {
+    if (context.router.forwarder?.obstacleOf(partitionId) === undefined) continue
+    // Clients before 0.11 don't know NO_MAJORITY, and so wouldn't know that they may retry.
+    return new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'this broker has no majority, so it gets no new records', {
+      remedy: 'Connect to another broker. If all say this, run `streambus cluster status`.',
+    })
+  }
+  return undefined
+}

@@ -1,0 +1,46 @@
+/**
+ * A front end's time for work that may be long: a few milliseconds in each turn of the event loop, for everything
+ * that asks here together. What needs more goes on in a later turn: one sender after the other, each in order.
+ * Runs on: front-end threads. Touches: nothing.
+ */
+import type { EventLoop } from '../event-loop.js'
+import { WaitingLines } from '#core/base/queues/waiting-lines.js'
+
+const turnMs = 4
+
+export class Turns {
+  private readonly loop: EventLoop
+  private endsMs = 0
+  private isUnderWay = false
+  private readonly waiting = new WaitingLines<() => void>(() => 0)
+  private readonly onTurn = (): void => {
+    this.isUnderWay = false
+    const next = this.waiting.peek()
+    if (next === undefined) return
+    this.waiting.shift()
+    this.begin()
+    next()
+  }
+
+  constructor(loop: EventLoop) {
+    this.loop = loop
+  }
+
+  /** Whether this turn's time is used up. */
+  isOver(): boolean {
+    if (!this.isUnderWay) this.begin()
+    return this.loop.nowMs() >= this.endsMs
+  }
+
+  /** Resolves in a later turn. `sender` is as `senderOf` returns it. */
+  next(sender: unknown): Promise<void> {
+    if (!this.isUnderWay) this.begin()
+    return new Promise((resolve) => this.waiting.push(sender, resolve))
+  }
+
+  private begin(): void {
+    this.isUnderWay = true
+    this.endsMs = this.loop.nowMs() + turnMs
+    this.loop.nextTurn(this.onTurn)
+  }
+}

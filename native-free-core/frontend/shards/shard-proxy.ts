@@ -1,0 +1,412 @@
+/**
+ * The sending end of one shard's request ring, and the drain of its replies.
+ * Runs on: front-end threads. Touches: the shard's two rings and its doorbell. Never blocks, never spins.
+ *
+ * Invariant: room for the answer is reserved in the reply ring before a request enters the request ring; else two
+ * threads could wait for each other's full ring. What does not fit waits here, each sender's in order, bounded by
+ * maxInFlightBytes.
+ * Produce requests live in slots of plain arrays: no object and no promise for each.
+ */
+import { assert } from '#core/base/errors/assert.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import {
+  errorCodeAt,
+  fetchReplyReserveBytes,
+  partitionIdAt,
+  ProduceReply,
+  ProduceRequest,
+  requestIdAt,
+  RequestType,
+} from '#core/threads/mailbox/shard-frames.js'
+import { Doorbell } from '#core/threads/ring/doorbell.js'
+import { ringFrameBytes } from '#core/threads/ring/ring-layout.js'
+import { largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
+import type { ProduceStages } from './produce-stages.js'
+import { WaitingLines } from '#core/base/queues/waiting-lines.js'
+
+/** A record batch on its way to a shard: bytes[start, start + length). */
+export interface ProducedBatch {
+  /** What the owner knows the request by. */
+  token: number
+  partitionId: number
+  acks: number
+  bytes: Uint8Array
+  start: number
+  length: number
+  /** When the request came. */
+  startedMs: number
+}
+
+/** What became of a produced batch. One object for all of a shard's answers: it is valid during the call. */
+export interface ProduceOutcome {
+  token: number
+  /** 0: it was appended. */
+  code: number
+  /** With an error: the number that belongs to it, or -1. */
+  baseOffset: number
+  logStartOffset: number
+  /** The time that the broker gave the records; -1: they have their producer's. Only a local shard reports it. */
+  appendMs?: number
+  partitionId: number
+  batchBytes: number
+  startedMs: number
+}
+
+/** Gets the answers of its produce requests. */
+export interface ProduceOwner {
+  produced(outcome: ProduceOutcome): void
+}
+
+/** A shard, or the way to a partition's leader. */
+export interface ProduceTarget {
+  readonly largestBatchBytes: number
+  /** Copies the batch. Returns 0, or the error's code. With acks 0 the owner gets no answer. */
+  produce(owner: ProduceOwner, batch: ProducedBatch): number
+}
+
+/** Gets one answer; reads it off the ring during the call. */
+export interface ReplyHandler {
+  onReply(replies: RingConsumer): void
+}
+
+/** What waits outside the rings, of all shards together. */
+export interface WaitingBudget {
+  usedBytes: number
+  maxBytes: number
+}
+
+export interface ShardProxyOptions {
+  readonly requests: SharedArrayBuffer
+  readonly replies: SharedArrayBuffer
+  readonly doorbell: SharedArrayBuffer
+  readonly budget: WaitingBudget
+  readonly nowMs: () => number
+  /** Absent: no request is timed. */
+  readonly stages?: ProduceStages
+}
+
+interface WaitingRequest {
+  readonly type: number
+  readonly slot: number
+  readonly body: Uint8Array
+  readonly reserveBytes: number
+}
+
+const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
+const tooLarge = errorTable.MESSAGE_TOO_LARGE.code
+const produceReserve = ringFrameBytes(ProduceReply.sizeBytes)
+/** Requests without an answer carry this id. */
+const noSlot = 0xffff_ffff
+/** What a waiting request takes beyond its body. */
+export const waitingOverheadBytes = 128
+/** One sender's waiting requests may take so many times what is left: alone, eight ninths of all. */
+const mostOfLeft = 8
+/** Sender of all but produce requests: a cancel must not overtake its fetch. */
+const everybody = 'everybody'
+/** Time is looked at after so many small replies. */
+const repliesPerLook = 32
+
+export class ShardProxy {
+  private readonly requests: RingProducer
+  private readonly replies: RingConsumer
+  private readonly doorbell: Doorbell
+  private readonly budget: WaitingBudget
+  /** Reserved bytes may grow to this: the rest of the ring is for the padding at the end of a lap. */
+  private readonly reserveLimit: number
+  private reservedBytes = 0
+  private readonly largestBody: number
+  private needsRing = false
+  private readonly waiting = new WaitingLines<WaitingRequest>(({ body }) => body.length + waitingOverheadBytes)
+  // Slots: the request id is the index.
+  private readonly freeSlots: number[] = []
+  private readonly owners: (ProduceOwner | undefined)[] = []
+  private readonly handlers: (ReplyHandler | undefined)[] = []
+  private readonly tokens: number[] = []
+  private readonly partitionIds: number[] = []
+  private readonly sizes: number[] = []
+  private readonly startTimes: number[] = []
+  private readonly reserves: number[] = []
+  /** The slot's request is timed, stage by stage. */
+  private readonly isTimed: boolean[] = []
+  /** Reused. */
+  private readonly outcome: ProduceOutcome = {
+    token: 0,
+    code: 0,
+    baseOffset: 0,
+    logStartOffset: 0,
+    appendMs: -1,
+    partitionId: 0,
+    batchBytes: 0,
+    startedMs: 0,
+  }
+  private readonly stages: ProduceStages | undefined
+  private readonly nowMs: () => number
+
+  constructor(options: ShardProxyOptions) {
+    this.requests = new RingProducer(options.requests)
+    this.replies = new RingConsumer(options.replies)
+    this.doorbell = new Doorbell(options.doorbell)
+    this.budget = options.budget
+    this.stages = options.stages
+    this.nowMs = options.nowMs
+    this.largestBody = largestBodyBytes(this.requests.bytes.length)
+    const replyCapacity = this.replies.bytes.length
+    this.reserveLimit = replyCapacity - ringFrameBytes(fetchReplyReserveBytes)
+  }
+
+  /** The largest record batch that fits into the ring. */
+  get largestBatchBytes(): number {
+    return this.largestBody - ProduceRequest.batchAt
+  }
+
+  get usedBytes(): number {
+    return this.requests.usedBytes()
+  }
+
+  get capacityBytes(): number {
+    return this.requests.capacityBytes
+  }
+
+  /** Half of the reply ring may be reserved by what waits for data, which can be long. */
+  get longPollLimitBytes(): number {
+    return this.reserveLimit / 2
+  }
+
+  get hasWaiting(): boolean {
+    return !this.waiting.isEmpty
+  }
+
+  /** See ProduceTarget. The batches of one `sender` stay in order. */
+  produce(owner: ProduceOwner, batch: ProducedBatch, sender: object = owner): number {
+    const { acks, length, startedMs } = batch
+    const bodyBytes = ProduceRequest.batchAt + length
+    if (bodyBytes > this.largestBody) return tooLarge
+    const reserve = acks === 0 ? 0 : produceReserve
+    const mayEnter = !this.hasWaiting && this.reservedBytes + reserve <= this.reserveLimit
+    const at = mayEnter ? this.requests.claim(RequestType.produce, bodyBytes) : -1
+    if (at < 0 && !this.takeBudget(sender, bodyBytes)) return throttled
+    const slot =
+      acks === 0 ? noSlot : this.takeSlot(owner, undefined, batch.token, batch.partitionId, length, startedMs)
+    const enteredMs = acks === 0 || this.stages === undefined ? 0 : this.stages.enter(startedMs)
+    if (acks !== 0) this.isTimed[slot] = enteredMs > 0
+    if (at < 0) {
+      const body = new Uint8Array(bodyBytes)
+      writeProduce(body, new DataView(body.buffer), 0, slot, enteredMs, batch)
+      this.waiting.push(sender, { type: RequestType.produce, slot, body, reserveBytes: reserve })
+      return 0
+    }
+    const { requests } = this
+    writeProduce(requests.bytes, requests.view, at, slot, enteredMs, batch)
+    this.enter(slot, reserve)
+    return 0
+  }
+
+  /**
+   * Any other request. `fill` writes what follows request and partition id; `handler` gets the one answer, for which
+   * `replyBytes` are reserved. Returns the request's id; -1 when throttled.
+   */
+  request(
+    type: number,
+    partitionId: number,
+    bodyBytes: number,
+    replyBytes: number,
+    handler: ReplyHandler,
+    isNeverThrottled: boolean,
+    fill: (view: DataView, at: number) => void,
+  ): number {
+    const reserve = ringFrameBytes(replyBytes)
+    const mayEnter = !this.hasWaiting && this.reservedBytes + reserve <= this.reserveLimit
+    const at = mayEnter ? this.requests.claim(type, bodyBytes) : -1
+    if (at < 0 && !this.takeBudget(everybody, bodyBytes, isNeverThrottled)) return -1
+    const slot = this.takeSlot(undefined, handler, 0, partitionId, 0, 0)
+    if (at < 0) this.wait(type, slot, partitionId, bodyBytes, reserve, fill)
+    else {
+      writeHead(this.requests.view, at, slot, partitionId)
+      fill(this.requests.view, at)
+      this.enter(slot, reserve)
+    }
+    return slot
+  }
+
+  /** A request without an answer, such as cancelFetch with the fetch's id. Always accepted. */
+  tell(
+    type: number,
+    requestId: number,
+    partitionId: number,
+    bodyBytes: number,
+    fill: (view: DataView, at: number) => void,
+  ): void {
+    const at = this.hasWaiting ? -1 : this.requests.claim(type, bodyBytes)
+    if (at < 0) {
+      this.takeBudget(everybody, bodyBytes, true)
+      const body = new Uint8Array(bodyBytes)
+      const view = new DataView(body.buffer)
+      writeHead(view, 0, requestId, partitionId)
+      fill(view, 0)
+      this.waiting.push(everybody, { type, slot: noSlot, body, reserveBytes: 0 })
+      return
+    }
+    writeHead(this.requests.view, at, requestId, partitionId)
+    fill(this.requests.view, at)
+    this.requests.publish()
+    this.needsRing = true
+  }
+
+  /** Wakes the shard if anything was put into its ring since the last call: once for each frame of a socket. */
+  flush(): void {
+    if (!this.needsRing) return
+    this.needsRing = false
+    this.doorbell.ring()
+  }
+
+  hasReplies(): boolean {
+    return !this.replies.isEmpty()
+  }
+
+  /** Takes replies until there are none (false) or `deadlineMs` has passed (true). */
+  drain(deadlineMs: number): boolean {
+    const { replies } = this
+    let untilLook = repliesPerLook
+    while (replies.next()) {
+      if (this.takeReply()) untilLook--
+      else untilLook = 0
+      if (untilLook > 0) continue
+      if (this.nowMs() >= deadlineMs) return true
+      untilLook = repliesPerLook
+    }
+    return false
+  }
+
+  /** Moves what waits into the ring, as far as there is room. */
+  pumpWaiting(): void {
+    for (let request = this.waiting.peek(); request !== undefined; request = this.waiting.peek()) {
+      if (this.reservedBytes + request.reserveBytes > this.reserveLimit) break
+      const at = this.requests.claim(request.type, request.body.length)
+      if (at < 0) break
+      this.requests.bytes.set(request.body, at)
+      this.enter(request.slot, request.reserveBytes)
+      this.budget.usedBytes -= request.body.length + waitingOverheadBytes
+      this.waiting.shift()
+    }
+  }
+
+  private enter(slot: number, reserve: number): void {
+    this.requests.publish()
+    this.needsRing = true
+    if (slot === noSlot) return
+    this.reserves[slot] = reserve
+    this.reservedBytes += reserve
+  }
+
+  private wait(
+    type: number,
+    slot: number,
+    partitionId: number,
+    bodyBytes: number,
+    reserveBytes: number,
+    fill: (view: DataView, at: number) => void,
+  ): void {
+    const body = new Uint8Array(bodyBytes)
+    const view = new DataView(body.buffer)
+    writeHead(view, 0, slot, partitionId)
+    fill(view, 0)
+    this.waiting.push(everybody, { type, slot, body, reserveBytes })
+  }
+
+  private takeBudget(sender: unknown, bodyBytes: number, isNeverThrottled = false): boolean {
+    const cost = bodyBytes + waitingOverheadBytes
+    if (!isNeverThrottled && !mayWait(this.budget, this.waiting.sizeBytesOf(sender), cost)) return false
+    this.budget.usedBytes += cost
+    return true
+  }
+
+  private takeSlot(
+    owner: ProduceOwner | undefined,
+    handler: ReplyHandler | undefined,
+    token: number,
+    partitionId: number,
+    sizeBytes: number,
+    startedMs: number,
+  ): number {
+    const slot = this.freeSlots.pop() ?? this.owners.length
+    this.owners[slot] = owner
+    this.handlers[slot] = handler
+    this.tokens[slot] = token
+    this.partitionIds[slot] = partitionId
+    this.sizes[slot] = sizeBytes
+    this.startTimes[slot] = startedMs
+    this.reserves[slot] = 0
+    return slot
+  }
+
+  private freeSlot(slot: number): void {
+    this.owners[slot] = undefined
+    this.handlers[slot] = undefined
+    this.reservedBytes -= this.reserves[slot]!
+    this.freeSlots.push(slot)
+  }
+
+  /** True for the small kind. */
+  private takeReply(): boolean {
+    const { replies } = this
+    const at = replies.bodyPosition
+    const slot = replies.view.getUint32(at + requestIdAt, true)
+    const owner = this.owners[slot]
+    const handler = this.handlers[slot]
+    assert(owner !== undefined || handler !== undefined, 'an answer to a request that nobody sent')
+    if (owner !== undefined) this.takeProduceReply(owner, slot, at)
+    else handler!.onReply(replies)
+    this.freeSlot(slot)
+    replies.release()
+    return owner !== undefined
+  }
+
+  private takeProduceReply(owner: ProduceOwner, slot: number, at: number): void {
+    const { view } = this.replies
+    const startedMs = this.startTimes[slot]!
+    if (this.isTimed[slot] === true) {
+      const committedMs = view.getFloat64(at + ProduceReply.committedMsAt, true)
+      // 0: it was refused, or was a duplicate.
+      if (committedMs > 0) this.stages?.taken(startedMs, committedMs)
+    }
+    const { outcome } = this
+    outcome.token = this.tokens[slot]!
+    outcome.code = view.getInt32(at + errorCodeAt, true)
+    outcome.baseOffset = view.getFloat64(at + ProduceReply.baseOffsetAt, true)
+    outcome.logStartOffset = view.getFloat64(at + ProduceReply.logStartOffsetAt, true)
+    outcome.appendMs = view.getFloat64(at + ProduceReply.appendMsAt, true)
+    outcome.partitionId = this.partitionIds[slot]!
+    outcome.batchBytes = this.sizes[slot]!
+    outcome.startedMs = startedMs
+    owner.produced(outcome)
+  }
+}
+
+/**
+ * Whether a sender that has `waitingBytes` outside the rings may add `costBytes`. However many flood it, some room is
+ * left for one that has nothing here.
+ */
+export function mayWait(budget: WaitingBudget, waitingBytes: number, costBytes: number): boolean {
+  const leftBytes = budget.maxBytes - budget.usedBytes
+  return costBytes <= leftBytes && waitingBytes + costBytes <= mostOfLeft * leftBytes
+}
+
+function writeHead(view: DataView, at: number, requestId: number, partitionId: number): void {
+  view.setUint32(at + requestIdAt, requestId, true)
+  view.setUint32(at + partitionIdAt, partitionId, true)
+}
+
+function writeProduce(
+  into: Uint8Array,
+  view: DataView,
+  at: number,
+  slot: number,
+  enteredMs: number,
+  { partitionId, acks, bytes, start, length }: ProducedBatch,
+): void {
+  writeHead(view, at, slot, partitionId)
+  view.setInt32(at + ProduceRequest.acksAt, acks, true)
+  view.setUint32(at + ProduceRequest.lengthAt, length, true)
+  view.setFloat64(at + ProduceRequest.enteredMsAt, enteredMs, true)
+  into.set(bytes.subarray(start, start + length), at + ProduceRequest.batchAt)
+}

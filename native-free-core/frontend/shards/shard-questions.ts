@@ -1,0 +1,150 @@
+/**
+ * Questions that a shard answers with a few numbers: where a partition stands, and offsets.
+ * Runs on: front-end threads. Touches: the rings through proxies.
+ */
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TimestampOffset } from '#core/storage/log/time-in-batch.js'
+import {
+  DescribeReply,
+  errorCodeAt,
+  ListOffsetsRequest,
+  OffsetsReply,
+  RequestType,
+} from '#core/threads/mailbox/shard-frames.js'
+import { latestStable } from '#core/storage/transactions/committed-reads.js'
+import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
+import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
+import type { RingConsumer } from '#core/threads/ring/ring.js'
+import type { TopicAccess } from '../cluster-access.js'
+import type { Router } from './router.js'
+
+export interface PartitionState {
+  readonly logStartOffset: number
+  readonly highWatermark: number
+  /** Where the oldest open transaction begins, or the high watermark. */
+  readonly lastStableOffset: number
+  readonly sizeBytes: number
+  readonly segmentCount: number
+}
+
+interface QuestionContext {
+  readonly router: Router
+  readonly cluster?: Pick<TopicAccess, 'image'>
+  readonly config: { readonly maxInFlightBytes: number }
+}
+
+/** What refusals are called. */
+interface QuestionErrors {
+  errorOf(code: number, partitionId: number): StreamBusError
+  throttled(key: string, limit: number): StreamBusError
+}
+
+/** A broker of 0.8 answers without it, and has no transactions. */
+function stableOffsetIn(view: DataView, at: number): number {
+  const { lastStableOffsetAt, highWatermarkAt, sizeBytes } = DescribeReply
+  return view.getFloat64(at + (view.byteLength < sizeBytes ? highWatermarkAt : lastStableOffsetAt), true)
+}
+
+/** A broker of 0.9 doesn't say whether its answer is rough. */
+function foundIn(view: DataView, at: number): TimestampOffset {
+  const { offsetAt, timestampAt, isRoughAt, sizeBytes } = OffsetsReply
+  const found = { offset: view.getFloat64(at + offsetAt, true), timestamp: view.getFloat64(at + timestampAt, true) }
+  const isRough = view.byteLength < sizeBytes ? found.offset >= 0 : view.getUint32(at + isRoughAt, true) === 1
+  return isRough ? { ...found, isRough } : found
+}
+
+/** All reject with what the shard refused, or when there is no room for another question. */
+export class ShardQuestions {
+  private readonly context: QuestionContext
+  private readonly errors: QuestionErrors
+
+  constructor(context: QuestionContext, errors: QuestionErrors) {
+    this.context = context
+    this.errors = errors
+  }
+
+  describe(partitionId: number): Promise<PartitionState> {
+    return this.ask(
+      RequestType.describe,
+      partitionId,
+      8,
+      DescribeReply.sizeBytes,
+      () => undefined,
+      (view, at) => ({
+        logStartOffset: view.getFloat64(at + DescribeReply.logStartOffsetAt, true),
+        highWatermark: view.getFloat64(at + DescribeReply.highWatermarkAt, true),
+        lastStableOffset: stableOffsetIn(view, at),
+        sizeBytes: view.getFloat64(at + DescribeReply.sizeBytesAt, true),
+        segmentCount: view.getUint32(at + DescribeReply.segmentCountAt, true),
+      }),
+    )
+  }
+
+  /** For offset-for-time.ts. A `fromOffset` above 0 needs feature level 4. */
+  searchTime(partitionId: number, timestampMs: number, fromOffset: number): Promise<TimestampOffset> {
+    const { timestampAt, sizeBytes, fromOffsetAt, longBytes } = ListOffsetsRequest
+    const fill = (view: DataView, at: number): void => {
+      view.setFloat64(at + timestampAt, timestampMs, true)
+      if (fromOffset > 0) view.setFloat64(at + fromOffsetAt, fromOffset, true)
+    }
+    const bodyBytes = fromOffset > 0 ? longBytes : sizeBytes
+    return this.ask(RequestType.listOffsets, partitionId, bodyBytes, OffsetsReply.sizeBytes, fill, foundIn)
+  }
+
+  /** The first record at or after a time, or the start of its compressed batch; see ListOffsets for negative times. */
+  offsetAt(partitionId: number, timestampMs: number): Promise<ListOffsetsResponse> {
+    const { timestampAt, sizeBytes } = ListOffsetsRequest
+    const fill = (view: DataView, at: number): void => view.setFloat64(at + timestampAt, timestampMs, true)
+    return this.offsets(RequestType.listOffsets, partitionId, sizeBytes, fill)
+  }
+
+  /** Where readers of committed records have to stop. Only the leader answers. */
+  async stableEnd(partitionId: number): Promise<number> {
+    // Brokers of 0.8 don't know the question, and until all are upgraded there are no transactions.
+    const { cluster } = this.context
+    const isKnown = cluster === undefined || hasTransactions(cluster.image())
+    return (await this.offsetAt(partitionId, isKnown ? latestStable : -1)).offset
+  }
+
+  offsets(
+    type: number,
+    partitionId: number,
+    bodyBytes: number,
+    fill: (view: DataView, at: number) => void,
+  ): Promise<ListOffsetsResponse> {
+    return this.ask(type, partitionId, bodyBytes, OffsetsReply.sizeBytes, fill, (view, at) => ({
+      offset: view.getFloat64(at + OffsetsReply.offsetAt, true),
+      timestampMs: view.getFloat64(at + OffsetsReply.timestampAt, true),
+    }))
+  }
+
+  ask<T>(
+    type: number,
+    partitionId: number,
+    bodyBytes: number,
+    replyBytes: number,
+    fill: (view: DataView, at: number) => void,
+    read: (view: DataView, at: number) => T,
+  ): Promise<T> {
+    const { forwarder } = this.context.router
+    if (forwarder !== undefined) {
+      const frame = new Uint8Array(bodyBytes)
+      fill(new DataView(frame.buffer), 0)
+      return forwarder.ask(type, partitionId, frame).then(({ code, reply }) => {
+        if (code !== 0) throw this.errors.errorOf(code, partitionId)
+        return read(reply, 0)
+      })
+    }
+    const { proxy } = this.context.router.shardFor(partitionId)
+    return new Promise((resolve, reject) => {
+      const onReply = ({ view, bodyPosition }: RingConsumer): void => {
+        const code = view.getInt32(bodyPosition + errorCodeAt, true)
+        if (code === 0) resolve(read(view, bodyPosition))
+        else reject(this.errors.errorOf(code, partitionId))
+      }
+      const id = proxy.request(type, partitionId, bodyBytes, replyBytes, { onReply }, false, fill)
+      if (id < 0) reject(this.errors.throttled('maxInFlightBytes', this.context.config.maxInFlightBytes))
+      else proxy.flush()
+    })
+  }
+}

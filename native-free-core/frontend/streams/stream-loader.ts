@@ -1,0 +1,138 @@
+/**
+ * The only way to the machines on this broker. When a machine doesn't have a stream in memory, the loader looks it up
+ * in the key index and sends the stream's requests again, in their order.
+ * Runs on: main. Touches: this broker's shards, the key index.
+ *
+ * Requests wait here and not on the shard: there they could take all the room of the reply ring, and keep out the
+ * `load` that they wait for.
+ */
+import { streamLimits } from '#core/base/config/stream-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { mayWait } from '../shards/shard-proxy.js'
+import { pack, unpack } from '#core/coordinators/streams/packing.js'
+import type { LoadStream, StreamReply } from '#core/coordinators/streams/stream-commands.js'
+import { replyLayout, requestLayout } from '#core/coordinators/streams/stream-messages.js'
+
+export interface LoaderContext {
+  /** Copies the request. Requests reach the shard in the order of the calls. */
+  send(partitionId: number, request: Uint8Array): Promise<Uint8Array>
+  lookUp(partitionId: number, key: string, endOffset: number): Promise<LoadStream>
+}
+
+interface Pending {
+  readonly request: Uint8Array
+  resolve(reply: StreamReply): void
+  reject(error: unknown): void
+}
+
+/** The unanswered requests for one stream. */
+interface Line {
+  readonly name: string
+  readonly partitionId: number
+  readonly key: string
+  sentCount: number
+  heldBytes: number
+  /** Came back because the stream isn't in memory. While there are any, new requests wait in `later`. */
+  readonly returned: Pending[]
+  readonly later: Pending[]
+  endOffset: number
+  /** Since a request was last served. */
+  loadCount: number
+  failure: StreamBusError | undefined
+}
+
+const overheadBytes = 512
+const mostLoads = 8
+
+export class StreamLoader {
+  private readonly context: LoaderContext
+  private readonly lines = new Map<string, Line>()
+  private readonly budget = { usedBytes: 0, maxBytes: streamLimits.heldBytes }
+
+  constructor(context: LoaderContext) {
+    this.context = context
+  }
+
+  /** `request` must stay unchanged until the reply. */
+  ask(partitionId: number, key: string, request: Uint8Array): Promise<StreamReply> {
+    const name = `${partitionId} ${key}`
+    const line = this.lines.get(name) ?? newLine(name, partitionId, key)
+    if (!mayWait(this.budget, line.heldBytes, request.length + overheadBytes)) {
+      return Promise.reject(throttled(`${this.budget.usedBytes} bytes of requests are waiting for their streams`))
+    }
+    this.lines.set(name, line)
+    this.account(line, request, 1)
+    return new Promise((resolve, reject) => {
+      if (line.returned.length > 0) line.later.push({ request, resolve, reject })
+      else void this.send(line, { request, resolve, reject })
+    })
+  }
+
+  private async send(line: Line, pending: Pending): Promise<void> {
+    line.sentCount++
+    try {
+      const reply = unpack(replyLayout, await this.context.send(line.partitionId, pending.request))
+      if (reply.outcome.kind === 'cold') {
+        line.returned.push(pending)
+        line.endOffset = reply.outcome.endOffset
+      } else {
+        line.loadCount = 0
+        this.account(line, pending.request, -1)
+        pending.resolve(reply)
+      }
+    } catch (error) {
+      this.fail(line, pending, error)
+    }
+    if (--line.sentCount === 0 && line.returned.length > 0) await this.load(line)
+  }
+
+  private async load(line: Line): Promise<void> {
+    const { partitionId, key } = line
+    try {
+      if (line.failure !== undefined) throw line.failure
+      if (++line.loadCount > mostLoads) throw throttled('more streams are in use than fit into shardHeapBytes')
+      const command = await this.context.lookUp(partitionId, key, line.endOffset)
+      this.context.send(partitionId, pack(requestLayout, { key, command })).catch((error: unknown) => {
+        line.failure = StreamBusError.from(error)
+      })
+      for (const pending of takeWaiting(line)) void this.send(line, pending)
+    } catch (error) {
+      for (const pending of takeWaiting(line)) this.fail(line, pending, error)
+    }
+  }
+
+  private fail(line: Line, pending: Pending, error: unknown): void {
+    this.account(line, pending.request, -1)
+    pending.reject(error)
+  }
+
+  private account(line: Line, request: Uint8Array, sign: 1 | -1): void {
+    const sizeBytes = sign * (request.length + overheadBytes)
+    this.budget.usedBytes += sizeBytes
+    line.heldBytes += sizeBytes
+    if (line.heldBytes === 0) this.lines.delete(line.name)
+  }
+}
+
+function newLine(name: string, partitionId: number, key: string): Line {
+  return {
+    name,
+    partitionId,
+    key,
+    sentCount: 0,
+    heldBytes: 0,
+    returned: [],
+    later: [],
+    endOffset: 0,
+    loadCount: 0,
+    failure: undefined,
+  }
+}
+
+function takeWaiting({ returned, later }: Line): Pending[] {
+  return returned.splice(0).concat(later.splice(0))
+}
+
+function throttled(message: string): StreamBusError {
+  return new StreamBusError('THROTTLING_QUOTA_EXCEEDED', message)
+}

@@ -1,0 +1,109 @@
+/**
+ * The way to a stream, through any broker. It checks no rights.
+ * Runs on: main. Touches: the shards' rings, the key index, the forwarder.
+ */
+import { encodeUtf8 } from '#core/base/bytes/utf8.js'
+import { holdsStreams } from '#core/base/config/topic-kind.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Guard } from '../requests/guard.js'
+import { answerHandler, firstPartBytes } from '../shards/long-answer.js'
+import { murmur2, partitionForKey } from '#core/storage/log/murmur2.js'
+import { RequestType, StreamFrame } from '#core/threads/mailbox/shard-frames.js'
+import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { ForkSteps } from './fork-steps.js'
+import { lookUpStream } from './look-up-stream.js'
+import { pack, unpack } from '#core/coordinators/streams/packing.js'
+import type {
+  KeyCommand,
+  StreamCommand,
+  StreamOutcome,
+  StreamReply,
+} from '#core/coordinators/streams/stream-commands.js'
+import { StreamLoader } from './stream-loader.js'
+import { replyLayout, requestLayout } from '#core/coordinators/streams/stream-messages.js'
+
+export interface StreamAsker {
+  readonly principal: { readonly name: string }
+}
+
+const proxies = new WeakMap<Guard, StreamProxy>()
+
+export function streamProxyOf(guard: Guard): StreamProxy {
+  if (!proxies.has(guard)) proxies.set(guard, new StreamProxy(guard))
+  return proxies.get(guard)!
+}
+
+export function streamPartitionOf({ partitions }: TopicImage, key: string): PartitionImage {
+  return partitions[partitionForKey(encodeUtf8(key), partitions.length)]!
+}
+
+export class StreamProxy {
+  readonly loader: StreamLoader
+  private readonly guard: Guard
+
+  constructor(guard: Guard) {
+    this.guard = guard
+    this.loader = new StreamLoader({
+      send: (partitionId, request) => this.send(partitionId, request),
+      lookUp: (partitionId, key, endOffset) => lookUpStream(guard.keys, partitionId, key, endOffset),
+    })
+  }
+
+  /**
+   * Commands for one stream take effect in the order of the calls, but a command that fails doesn't stop the next one.
+   * After a retriable error, it may or may not have taken effect. Creating a fork takes several steps: wait for its
+   * outcome before you send more, or reuse its messages' memory.
+   */
+  ask({ principal }: StreamAsker, topic: TopicImage, key: string, command: StreamCommand): Promise<StreamOutcome> {
+    const owner = command.kind === 'create' ? murmur2(encodeUtf8(principal.name)) >>> 0 : 0
+    return this.stepsIn(topic).run(key, command, owner)
+  }
+
+  stepsIn(topic: TopicImage): ForkSteps {
+    return new ForkSteps((key, command) => this.route(topic, key, command))
+  }
+
+  /** Serves what the forwarder has routed to this broker. */
+  async askHere(partitionId: number, request: Uint8Array): Promise<Uint8Array> {
+    const { key } = unpack(requestLayout, request)
+    return pack(replyLayout, await this.loader.ask(partitionId, key, request)).slice()
+  }
+
+  private route(topic: TopicImage, key: string, command: KeyCommand): Promise<StreamReply> {
+    if (!holdsStreams(topic.configs)) {
+      const remedy = 'Use a topic that was created with the setting kind=streams.'
+      throw new StreamBusError('INVALID_REQUEST', `topic ${topic.name} doesn't hold streams`, { remedy })
+    }
+    const { partitionId } = streamPartitionOf(topic, key)
+    const { forwarder } = this.guard.context.router
+    const request = pack(requestLayout, { key, command }).slice()
+    this.checkSize(request)
+    if (forwarder === undefined) return this.loader.ask(partitionId, key, request)
+    const isRead = command.kind === 'head'
+    return forwarder.askStream({ partitionId, request, isRead }).then((reply) => unpack(replyLayout, reply))
+  }
+
+  private checkSize({ length }: Uint8Array): void {
+    const { largestBatchBytes } = this.guard.context.router.proxies[0]!
+    if (length <= largestBatchBytes) return
+    const what = `the append has ${length} bytes; the broker takes ${largestBatchBytes}`
+    throw new StreamBusError('MESSAGE_TOO_LARGE', what)
+  }
+
+  private send(partitionId: number, request: Uint8Array): Promise<Uint8Array> {
+    const { router, config } = this.guard.context
+    const { proxy } = router.shardFor(partitionId)
+    const fill = (view: DataView, at: number): void => {
+      view.setUint32(at + StreamFrame.lengthAt, request.length, true)
+      new Uint8Array(view.buffer, view.byteOffset + at + StreamFrame.requestAt, request.length).set(request)
+    }
+    return new Promise((resolve, reject) => {
+      this.checkSize(request)
+      const handler = answerHandler({ proxy, partitionId, resolve, reject })
+      const sizeBytes = StreamFrame.requestAt + request.length
+      const id = proxy.request(RequestType.stream, partitionId, sizeBytes, firstPartBytes, handler, false, fill)
+      if (id < 0) reject(this.guard.throttled('maxInFlightBytes', config.maxInFlightBytes))
+      router.flushShards()
+    })
+  }
+}

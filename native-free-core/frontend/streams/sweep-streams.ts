@@ -1,0 +1,49 @@
+/**
+ * Sweeps the partitions of streams that this broker leads, one after the other.
+ * Runs on: main. Touches: the stream proxy, the key index, timers.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { fetchOnce } from '../reads/fetch-once.js'
+import type { Guard } from '../requests/guard.js'
+import { nameOf } from '../requests/operation-texts.js'
+import { partitionInfoOf } from '../requests/partition-leaders.js'
+import type { PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { PartitionSweep } from './partition-sweep.js'
+import { streamProxyOf } from './stream-proxy.js'
+
+const fetchBytes = 64 * 1024
+/** A sweep rests twice as long as it has worked, up to this. */
+const longestRestMs = 50
+
+export async function sweepStreams(guard: Guard, topic: TopicImage, warn: (message: string) => void): Promise<void> {
+  const { cluster, isStopping } = guard.context
+  for (const partition of topic.partitions) {
+    if (isStopping() || partitionInfoOf(cluster, topic, partition).leader !== cluster.brokerId) continue
+    try {
+      await sweepOf(guard, { topic, partition }).run()
+    } catch (thrown) {
+      const { retriable, message } = StreamBusError.from(thrown)
+      if (retriable || cluster.image().topicById(topic.topicId) === undefined) continue
+      warn(`expired streams of ${nameOf({ topic, partition })} can't be removed: ${message}`)
+    }
+  }
+}
+
+function sweepOf(guard: Guard, { topic, partition: { partitionId } }: PartitionPlace): PartitionSweep {
+  const { loop, router } = guard.context
+  const proxy = streamProxyOf(guard)
+  let restedMs = loop.nowMs()
+  return new PartitionSweep({
+    partitionId,
+    loader: proxy.loader,
+    steps: proxy.stepsIn(topic),
+    index: guard.keys,
+    fetch: (offset) => fetchOnce(router, partitionId, offset, fetchBytes),
+    timeMs: () => loop.timeMs(),
+    async rest() {
+      await new Promise<void>((resolve) => loop.after(Math.min(longestRestMs, 2 * (loop.nowMs() - restedMs)), resolve))
+      restedMs = loop.nowMs()
+      guard.refuseWhenStopping()
+    },
+  })
+}

@@ -1,0 +1,145 @@
+/**
+ * The way to the coordinators of transactions. The caller has checked the client's rights.
+ * Runs on: front-end threads. Touches: the rings through the group proxy, metadata when it creates their topic.
+ *
+ * A transactional id belongs to a partition by its hash, as in Kafka. Its producer ids leave the number of
+ * that partition as their remainder, so a batch alone says who has to confirm it.
+ */
+import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
+import { decode, encode } from '#core/coordinators/common/shapes.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { GroupAsker } from '../groups/group-proxy.js'
+import type { GuardContext } from '../requests/guard.js'
+import { InternalTopics } from '../requests/internal-topics.js'
+import { requireLevel } from '#core/cluster/metadata/feature-level.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import {
+  type Answered,
+  type Asked,
+  type MessageName,
+  transactionMessages,
+} from '#core/coordinators/transaction/messages.js'
+import { checkTransactionalId, refusals } from '#core/coordinators/transaction/refusals.js'
+import type { ProducerEpoch } from '#core/coordinators/transaction/transaction.js'
+
+export const transactionTopic = '__transaction_state'
+
+/** Sends an encoded message to the coordinator of a partition. */
+export type SendToCoordinator = (
+  caller: GroupAsker,
+  partitionId: number,
+  api: number,
+  body: Uint8Array,
+) => Promise<Uint8Array>
+
+interface Groups {
+  send: SendToCoordinator
+  stateTopic(): Promise<TopicImage>
+}
+
+export class TransactionProxy {
+  /** For the one message that may concern another broker, on a front end that doesn't forward. */
+  relay: SendToCoordinator | undefined
+  private readonly context: GuardContext
+  private readonly groups: Groups
+  private readonly topics: InternalTopics
+  private lastAllocation: Promise<unknown> = Promise.resolve()
+
+  constructor(context: GuardContext, groups: Groups) {
+    this.context = context
+    this.groups = groups
+    this.topics = new InternalTopics(context.cluster)
+  }
+
+  /** Undefined: no transactional id was ever used. */
+  get topic(): TopicImage | undefined {
+    return this.topics.find(transactionTopic)
+  }
+
+  /** Creates it on first need. Rejects with COORDINATOR_NOT_AVAILABLE, or if the cluster has older brokers. */
+  async stateTopic(): Promise<TopicImage> {
+    requireLevel(this.context.cluster.image(), 3, 'a transaction')
+    return this.topics.ensure(transactionTopic).catch((error: unknown) => {
+      const { message } = StreamBusError.from(error)
+      throw new StreamBusError('COORDINATOR_NOT_AVAILABLE', `transactions have no place for their state: ${message}`)
+    })
+  }
+
+  init(caller: GroupAsker, asked: Omit<Asked<'init'>, 'spareProducerId'>): Promise<ProducerEpoch> {
+    return this.withSpareId(asked.id, (partitionId, spareProducerId) =>
+      this.ask(caller, partitionId, 'init', { ...asked, spareProducerId }),
+    )
+  }
+
+  end(caller: GroupAsker, asked: Omit<Asked<'end'>, 'spareProducerId'>): Promise<ProducerEpoch> {
+    return this.withSpareId(asked.id, (partitionId, spareProducerId) =>
+      this.ask(caller, partitionId, 'end', { ...asked, spareProducerId }),
+    )
+  }
+
+  /** Resolves with the transaction's serial. */
+  async join(caller: GroupAsker, asked: Asked<'join'>): Promise<number> {
+    const partitionId = this.partitionOfProducer(asked.producerId)
+    return (await this.ask(caller, partitionId, 'join', asked, this.relay)).serial
+  }
+
+  /** Adds the group's partition of __consumer_offsets to the transaction, or confirms that it was added. */
+  async joinGroup(caller: GroupAsker, producer: ProducerEpoch, group: string, mayAdd: boolean) {
+    const { partitions } = await this.groups.stateTopic()
+    const { partitionId } = partitions[groupPartitionOf(group, partitions.length)]!
+    const { producerId, epoch } = producer
+    return { partitionId, serial: await this.join(caller, { producerId, epoch, partitionIds: [partitionId], mayAdd }) }
+  }
+
+  partitionOfId({ partitions }: TopicImage, id: string): number {
+    return partitions[groupPartitionOf(id, partitions.length)]!.partitionId
+  }
+
+  /** Throws if it can't be a transactional producer's id. */
+  partitionOfProducer(producerId: number): number {
+    const partitions = this.topic?.partitions
+    const isId = Number.isSafeInteger(producerId) && producerId >= 0
+    if (isId && partitions !== undefined) return partitions[producerId % partitions.length]!.partitionId
+    if (!isId || this.context.cluster.leaders === undefined) throw refusals.unknownProducer(producerId)
+    throw new StreamBusError('COORDINATOR_NOT_AVAILABLE', 'this broker knows of no transactions yet')
+  }
+
+  async ask<Name extends MessageName>(
+    caller: GroupAsker,
+    partitionId: number,
+    name: Name,
+    asked: Asked<Name>,
+    send: SendToCoordinator = (...args) => this.groups.send(...args),
+  ): Promise<Answered<Name>> {
+    const { api, request, response } = transactionMessages[name]
+    const answer = send(caller, partitionId, api, encode(request, asked))
+    this.context.router.flushShards()
+    return decode(response, await answer)
+  }
+
+  private async withSpareId(
+    id: string,
+    ask: (partitionId: number, spareProducerId: number) => Promise<ProducerEpoch | null>,
+  ): Promise<ProducerEpoch> {
+    checkTransactionalId(id)
+    const topic = await this.stateTopic()
+    const partitionId = this.partitionOfId(topic, id)
+    const { length } = topic.partitions
+    return (
+      (await ask(partitionId, -1)) ??
+      (await ask(partitionId, await this.allocate(groupPartitionOf(id, length), length)))!
+    )
+  }
+
+  /** One at a time: callers that took turns could each get the wrong remainder for ever. */
+  private allocate(remainder: number, divisor: number): Promise<number> {
+    const allocation = this.lastAllocation.then(async () => {
+      for (;;) {
+        const producerId = await this.context.cluster.nextProducerId()
+        if (producerId % divisor === remainder) return producerId
+      }
+    })
+    this.lastAllocation = allocation.catch(() => undefined)
+    return allocation
+  }
+}

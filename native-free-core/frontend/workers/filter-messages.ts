@@ -1,0 +1,70 @@
+/**
+ * Messages between a front end and the thread that runs its filters. They are few: a filter speaks some ten times a
+ * second, or when it has found enough for a frame.
+ * Runs on: front-end threads, filter workers. Touches: types only.
+ *
+ *   open -> opened | refused      more -> found (one answer each) -> more ...      close, ended: nothing follows
+ */
+import type { FetchOptions, FetchResult } from '../reads/fetch.js'
+import type { RingPair, ShardChannel } from '#core/threads/mailbox/control.js'
+
+export interface FilterSettings {
+  readonly doorbell: SharedArrayBuffer
+  readonly shards: readonly ShardChannel[]
+  readonly reader: Omit<RingPair, 'doorbell'> & { readonly doorbell: SharedArrayBuffer }
+  /** The thread's counters. */
+  readonly metrics: SharedArrayBuffer
+  /** Of the data folder's absolute path. */
+  readonly dataFolderBytes: number
+  readonly maxInFlightBytes: number
+  readonly isInCluster?: boolean
+  /** See FilterProgress. */
+  readonly progress: SharedArrayBuffer
+}
+
+/** Two words: how far the thread has come, ever growing, and the id of the filter that it works for; 0: none. */
+export const FilterProgress = { countIndex: 0, idIndex: 1, sizeBytes: 8 } as const
+
+/** In a cluster, main fetches what this broker's own copy doesn't have. */
+export type FetchForFilter =
+  | { readonly kind: 'fetch'; readonly id: number; readonly options: FetchOptions }
+  | { readonly kind: 'cancelFetch'; readonly id: number }
+
+export interface FetchedForFilter {
+  readonly kind: 'fetched'
+  readonly id: number
+  readonly result: FetchResult
+}
+
+export type ToFilter =
+  | {
+      readonly kind: 'open'
+      readonly id: number
+      readonly filter: string
+      /** Filters with the same number take turns. */
+      readonly sender: number
+      readonly partitionId: number
+      /** The partition's number in its topic. */
+      readonly partition: number
+      readonly offset: number
+      /** Where the partition ends now: reaching it is worth a message. */
+      readonly endOffset: number
+    }
+  /** There is room for what is found next. */
+  | { readonly kind: 'more'; readonly id: number }
+  | { readonly kind: 'close'; readonly id: number }
+
+export type FromFilter =
+  | { readonly kind: 'opened'; readonly id: number }
+  | { readonly kind: 'refused'; readonly id: number; readonly message: string }
+  | {
+      readonly kind: 'found'
+      readonly id: number
+      /** Batches from `headroomBytes` to `end`. The last one covers the offsets below `nextOffset`. */
+      readonly memory: ArrayBuffer
+      readonly end: number
+      readonly recordCount: number
+      readonly nextOffset: number
+      readonly highWatermark: number
+    }
+  | { readonly kind: 'ended'; readonly id: number; readonly code: number; readonly logStartOffset: number }

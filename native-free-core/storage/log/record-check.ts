@@ -1,0 +1,208 @@
+/**
+ * Checks the records of a batch as it arrives: every reader can read what passes.
+ * Runs on: shards, and main for compressed batches; once per record. Touches: the bytes it is given (reads).
+ *
+ * It costs 10 to 17 ns a record, a quarter of a walk with RecordReader, because it reads varints of one and two bytes
+ * in place: a function that returns value and position took 6 ns more. Nothing is allocated or thrown.
+ */
+import { isUtf8 } from '#core/base/bytes/utf8.js'
+import { type BatchProblem, maxRecordHeaders, minRecordBytes } from './record-batch.js'
+import { maxVarint32Bytes, maxVarint64Bytes } from './varint.js'
+
+/** The largest value of two varint bytes. */
+const twoBytes = 0x3fff
+
+export class RecordCheck {
+  /** The least and the largest timestamp delta of the records checked so far. */
+  leastDelta = Number.POSITIVE_INFINITY
+  largestDelta = Number.NEGATIVE_INFINITY
+  /** Where the records checked so far end. */
+  position = 0
+  /** The record with the problem, or the last one checked, counted from 0. */
+  index = 0
+  /** A walk ends with the record that uses them up, so that its caller can let others go first. */
+  headersLeft = Number.POSITIVE_INFINITY
+  /** The topic is compacted. */
+  needsKeys = false
+  /** The offsets of the batch that have no record. Only a copied batch has any. */
+  mostMissing = 0
+  /** Those of them before the last record checked. */
+  private missingCount = 0
+  /** Where the long varint or the headers end that were read last; -1: they are wrong. */
+  private after = 0
+  private headerProblem: BatchProblem = 'headers'
+
+  /** For a batch whose `count` records are bytes[start, end). */
+  check(bytes: Uint8Array, start: number, end: number, count: number): BatchProblem | 'ok' {
+    this.leastDelta = Number.POSITIVE_INFINITY
+    this.largestDelta = Number.NEGATIVE_INFINITY
+    this.missingCount = 0
+    const problem = this.walk(bytes, start, end, 0, count)
+    return problem === 'ok' && this.position !== end ? 'records' : problem
+  }
+
+  /** For the records [first, last) of a batch, which begin at `start`. May end earlier: see `headersLeft`. */
+  walk(bytes: Uint8Array, start: number, end: number, first: number, last: number): BatchProblem | 'ok' {
+    let least = this.leastDelta
+    let largest = this.largestDelta
+    let at = start
+    let until = last
+    for (let index = first; index < until; index++) {
+      this.index = index
+      if (end - at < minRecordBytes) return 'records'
+      // Each of these blocks reads a varint into `zigzag`; an even one is twice its value, 1 is -1.
+      let zigzag = bytes[at++]!
+      if (zigzag > 127) {
+        zigzag = (zigzag & 127) | (bytes[at++]! << 7)
+        if (zigzag > twoBytes) {
+          zigzag = this.longVarint32(bytes, at - 2, end)
+          at = this.after
+          if (at < 0) return 'varint'
+        }
+      }
+      const length = zigzag >>> 1
+      if ((zigzag & 1) === 1 || length > end - at || length < minRecordBytes - 1) return 'recordLength'
+      const stop = at + length
+      if (bytes[at++] !== 0) return 'recordAttributes'
+
+      zigzag = bytes[at++]!
+      if (zigzag > 127) zigzag = (zigzag & 127) | (bytes[at++]! << 7)
+      let delta = (zigzag >>> 1) ^ -(zigzag & 1)
+      if (zigzag > twoBytes) {
+        delta = this.varint64(bytes, at - 2, end)
+        at = this.after
+        if (at < 0) return 'varint'
+      }
+      if (delta < least) least = delta
+      if (delta > largest) largest = delta
+      if (at >= stop) return 'recordLength'
+
+      zigzag = bytes[at++]!
+      if (zigzag > 127) {
+        if (at === end) return 'recordLength'
+        zigzag = (zigzag & 127) | (bytes[at++]! << 7)
+        if (zigzag > twoBytes) {
+          zigzag = this.longVarint32(bytes, at - 2, end)
+          at = this.after
+          if (at < 0) return 'varint'
+        }
+      }
+      if (zigzag !== (index + this.missingCount) << 1 && !this.passGap(zigzag, index)) return 'offsetDelta'
+      if (at >= stop) return 'recordLength'
+
+      // The key, then the value. A length of -1 is null, which takes no bytes.
+      zigzag = bytes[at++]!
+      if (zigzag > 127) {
+        if (at === end) return 'recordLength'
+        zigzag = (zigzag & 127) | (bytes[at++]! << 7)
+        if (zigzag > twoBytes) {
+          zigzag = this.longVarint32(bytes, at - 2, end)
+          at = this.after
+          if (at < 0) return 'varint'
+        }
+      }
+      if (zigzag === 1) {
+        if (this.needsKeys) return 'keyless'
+        zigzag = 0
+      }
+      if ((zigzag & 1) === 1 || zigzag >>> 1 >= stop - at) return 'recordLength'
+      at += zigzag >>> 1
+
+      zigzag = bytes[at++]!
+      if (zigzag > 127) {
+        if (at === end) return 'recordLength'
+        zigzag = (zigzag & 127) | (bytes[at++]! << 7)
+        if (zigzag > twoBytes) {
+          zigzag = this.longVarint32(bytes, at - 2, end)
+          at = this.after
+          if (at < 0) return 'varint'
+        }
+      }
+      if (zigzag === 1) zigzag = 0
+      if ((zigzag & 1) === 1 || zigzag >>> 1 >= stop - at) return 'recordLength'
+      at += zigzag >>> 1
+
+      if (bytes[at] === 0) at++
+      else {
+        at = this.headersEnd(bytes, at, stop)
+        if (at < 0) return this.headerProblem
+        if (this.headersLeft <= 0) until = index + 1
+      }
+      if (at !== stop) return 'recordLength'
+    }
+    this.leastDelta = least
+    this.largestDelta = largest
+    this.position = at
+    return 'ok'
+  }
+
+  /** Offsets ascend, and leave room for the records that follow. */
+  private passGap(zigzag: number, index: number): boolean {
+    const missingCount = (zigzag >>> 1) - index
+    if ((zigzag & 1) === 1 || missingCount < this.missingCount || missingCount > this.mostMissing) return false
+    this.missingCount = missingCount
+    return true
+  }
+
+  /** Where the headers from `at` on end; negative: they are wrong, for the reason in `headerProblem`. */
+  private headersEnd(bytes: Uint8Array, start: number, stop: number): number {
+    const count = this.int32(bytes, start, stop)
+    let at = this.after
+    // A header takes two bytes at least.
+    if (at < 0 || count < 0 || count > (stop - at) / 2) return this.refuseHeader('headers')
+    if (count > maxRecordHeaders) return this.refuseHeader('headerCount')
+    this.headersLeft -= count
+    for (let index = 0; index < count; index++) {
+      const nameBytes = this.int32(bytes, at, stop)
+      at = this.after
+      if (at < 0 || nameBytes > stop - at) return this.refuseHeader('headers')
+      if (nameBytes < 0 || !isUtf8(bytes, at, at + nameBytes)) return this.refuseHeader('headerName')
+      const valueBytes = this.int32(bytes, at + nameBytes, stop)
+      at = this.after
+      if (at < 0 || valueBytes < -1 || valueBytes > stop - at) return this.refuseHeader('headers')
+      if (valueBytes > 0) at += valueBytes
+    }
+    return at
+  }
+
+  private refuseHeader(problem: BatchProblem): -1 {
+    this.headerProblem = problem
+    return -1
+  }
+
+  private int32(bytes: Uint8Array, at: number, end: number): number {
+    const zigzag = this.longVarint32(bytes, at, end)
+    return (zigzag >>> 1) ^ -(zigzag & 1)
+  }
+
+  /** As it is written: its lowest bit is the sign. */
+  private longVarint32(bytes: Uint8Array, start: number, end: number): number {
+    const last = Math.min(end, start + maxVarint32Bytes)
+    let zigzag = 0
+    for (let at = start, shift = 0; at < last; at++, shift += 7) {
+      const byte = bytes[at]!
+      zigzag |= (byte & 127) << shift
+      if (byte > 127) continue
+      this.after = shift === 28 && byte > 15 ? -1 : at + 1
+      return zigzag
+    }
+    this.after = -1
+    return 0
+  }
+
+  /** Beyond 2^53 - 1 it counts as too long. */
+  private varint64(bytes: Uint8Array, start: number, end: number): number {
+    const last = Math.min(end, start + maxVarint64Bytes)
+    const isNegative = (bytes[start]! & 1) === 1
+    let magnitude = (bytes[start]! & 127) >> 1
+    for (let at = start + 1, scale = 64; at < last; at++, scale *= 128) {
+      const byte = bytes[at]!
+      magnitude += (byte & 127) * scale
+      if (byte > 127) continue
+      this.after = magnitude > Number.MAX_SAFE_INTEGER ? -1 : at + 1
+      return isNegative ? -magnitude - 1 : magnitude
+    }
+    this.after = -1
+    return 0
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * What a shard and its compaction job say to each other, through main. A shard has one job at a time.
+ * Runs on: shards, main, job workers. Touches: types only.
+ *
+ *   shard: compact -> (job: staged -> shard: swapped)* -> job: compacted or compactionFailed
+ */
+import type { TopicConfig } from '#core/base/config/topic-config.js'
+
+export interface SealedSegment {
+  readonly baseOffset: number
+  readonly endOffset: number
+  readonly sizeBytes: number
+  readonly maxTimestamp: number
+}
+
+export interface SourceSegment extends SealedSegment {
+  /** When its file was last written; -1: its age is that of its timestamps. */
+  readonly untimedWriteMs: number
+}
+
+export interface CompactionPlan {
+  readonly partitionId: number
+  readonly folder: string
+  readonly config: TopicConfig
+  /** From the log's first on. They are agreed, synced and in no journal, and none is deleted while the job runs. */
+  readonly segments: readonly SourceSegment[]
+  /** Tombstones below it may go. */
+  readonly tombstoneLimit: number
+  /** The base offset of each known producer's last batch, and of its last marker. */
+  readonly producerOffsets: readonly number[]
+  /** Entries of the log's index of aborted transactions. Every transaction in the segments has ended. */
+  readonly abortedCount: number
+  /** What must stay free on the disk. */
+  readonly reserveBytes: number
+}
+
+/** Synced files that can replace the segments of their range. */
+export interface StagedSegment extends SealedSegment {
+  /** Part of their names, and never used again. */
+  readonly id: string
+}
+
+export interface CompactionResult {
+  /** No record below it is replaced or deleted by another record below it. */
+  readonly uniqueOffset: number
+  /** Of the first tombstone or marker that has yet to expire; -1: none. */
+  readonly tombstoneOffset: number
+  readonly removedRecords: number
+}
+
+export type ToCompaction =
+  | { readonly kind: 'compact'; readonly plan: CompactionPlan }
+  /** `isDone` false: the shard refused, and the job is to end. */
+  | { readonly kind: 'swapped'; readonly isDone: boolean }
+
+export type FromCompaction =
+  | { readonly kind: 'staged'; readonly segment: StagedSegment }
+  | { readonly kind: 'compacted'; readonly result: CompactionResult }
+  | { readonly kind: 'compactionFailed'; readonly message: string }

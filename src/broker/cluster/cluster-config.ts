@@ -1,0 +1,64 @@
+/**
+ * What a cluster demands of a broker's configuration, and what follows from it.
+ * Runs on: main, at the start. Touches: nothing.
+ */
+import { type BrokerConfig, journalBytesOf } from '#core/base/config/broker-config.js'
+import { isWildcard } from '../config/advertised-names.js'
+import { ConfigError } from '../config/config-problems.js'
+
+const MiB = 1 << 20
+const smallestJournalMiB = 16
+const shortestSecret = 16
+
+/** Throws ConfigError with every problem. */
+export function checkClusterConfig({ clusterPeers, clusterSecret, host, advertisedHost }: BrokerConfig): void {
+  const found: (readonly [message: string, remedy: string])[] = []
+  for (const wrong of clusterPeers.filter((address) => !isPeerAddress(address))) {
+    found.push([`clusterPeers has "${wrong}"`, 'Write each broker as HOST:PORT, such as broker-1:9402 or [::1]:9402.'])
+  }
+  if (clusterPeers.length < 2 || new Set(clusterPeers).size < clusterPeers.length) {
+    found.push([`clusterPeers is ${clusterPeers.join(', ')}`, 'List two brokers or more, each once. Three is usual.'])
+  }
+  if (clusterSecret.length < shortestSecret) {
+    found.push([
+      `clusterSecret has ${clusterSecret.length} characters; a cluster needs at least ${shortestSecret}`,
+      'Give all brokers the same secret, such as the output of `openssl rand -hex 32`.',
+    ])
+  }
+  if (isWildcard(advertisedHost || host)) {
+    found.push([
+      `the cluster would send clients to ${advertisedHost || host}`,
+      'Set advertisedHost to the name or address at which clients reach this broker.',
+    ])
+  }
+  if (found.length === 0) return
+  const problems = found.map(([message]) => ({ place: '', message }))
+  throw new ConfigError(problems, [...new Set(found.map(([, remedy]) => remedy))].join(' '))
+}
+
+/** The smallest divisor of `slotCount` that gives the wanted shards. Throws ConfigError for small journals. */
+export function shardCountFor(slotCount: number, wanted: number, journalMemoryBytes: number): number {
+  let count = Math.min(wanted, slotCount)
+  while (slotCount % count !== 0) count++
+  const journalMiB = journalBytesOf(journalMemoryBytes, count) / MiB
+  if (journalMiB >= smallestJournalMiB) return count
+  throw refusal(
+    `journalMemoryBytes gives each shard ${journalMiB} MiB; in a cluster it needs ${smallestJournalMiB} MiB`,
+    `Set journalMemoryBytes to ${count * smallestJournalMiB}MiB or more.`,
+  )
+}
+
+/** Where other brokers reach this one, until it finds itself at an address of clusterPeers. */
+export function presumedPeerAddress({ host, advertisedHost, peerPort }: BrokerConfig): string {
+  const name = isWildcard(host) ? advertisedHost : host
+  return name.includes(':') ? `[${name}]:${peerPort}` : `${name}:${peerPort}`
+}
+
+function isPeerAddress(address: string): boolean {
+  const [, host = '', port] = /^([\w.-]+|\[[\da-f:.]+\]):(\d{1,5})$/i.exec(address) ?? []
+  return Number(port) >= 1 && Number(port) <= 65_535 && !isWildcard(host)
+}
+
+function refusal(message: string, remedy: string): ConfigError {
+  return new ConfigError([{ place: '', message }], remedy)
+}

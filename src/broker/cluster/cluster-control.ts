@@ -1,0 +1,161 @@
+/**
+ * What a broker knows about its cluster beyond the metadata: who is up, who leads, and who is in sync. The planner
+ * and the commands of operators work from that.
+ * Runs on: main. Touches: the peers, a timer.
+ */
+import type { BrokerReport, KafkaAddresses } from '#core/cluster/reports/broker-report.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { ClusterState } from '#core/cluster/placement/cluster-state.js'
+import { LeaderTable } from '#core/cluster/reports/leader-table.js'
+import type { ShardReport } from '#core/cluster/reports/shard-report.js'
+import { ClusterEvents } from '#core/cluster/status/cluster-events.js'
+import { describeCluster } from '#core/cluster/status/describe-cluster.js'
+import { eventLoop } from '../gateway/event-loop.js'
+import { ClusterAdmin } from './cluster-admin.js'
+import type { ControlOptions } from './control-options.js'
+import { PlannerLoop } from './planner-loop.js'
+import { ReportExchange } from './report-exchange.js'
+
+const tickMs = 250
+const unfitAfterMs = 1000
+const storySubject = 'events'
+/** By then the other broker has noted that this one is back. */
+const storyAfterTicks = 3
+
+export class ClusterControl {
+  readonly leaders = new LeaderTable()
+  readonly admin: ClusterAdmin
+  /** Adds what the broker knows about clocks. */
+  describeClocks = (document: ClusterDocument): ClusterDocument => document
+  private readonly planner: PlannerLoop
+  readonly events: ClusterEvents
+  private isStopped = false
+  private reviewedVersion = -1
+  /** Since this broker first reached another. */
+  private ticksInCompany = 0
+  private readonly options: ControlOptions
+  private readonly exchange: ReportExchange
+  private readonly listeners: (() => void)[] = []
+  private readonly timer = setInterval(() => this.tick(), tickMs).unref()
+
+  constructor(options: ControlOptions) {
+    const { config, storageId, shardCount, peers } = options
+    this.options = options
+    this.admin = new ClusterAdmin(options, () => this.state())
+    this.planner = new PlannerLoop(options)
+    this.events = new ClusterEvents((line) => options.log.info(`cluster: ${line}`))
+    peers.handle(storySubject, () => this.events.list())
+    this.exchange = new ReportExchange({
+      brokerId: config.brokerId,
+      storageId,
+      shardCount,
+      peers,
+      nowMs: () => performance.now(),
+      onNews: (isUrgent) => {
+        if (isUrgent) this.review()
+      },
+    })
+  }
+
+  get peers(): ControlOptions['peers'] {
+    return this.options.peers
+  }
+
+  takeReport(report: ShardReport): void {
+    this.exchange.takeReport(report)
+  }
+
+  /** Called at once when a leader changes, within 250 ms of other news, and otherwise once a second. */
+  onReport(listener: () => void): void {
+    this.listeners.push(listener)
+  }
+
+  ownShards(): readonly ShardReport[] {
+    return this.exchange.ownShards()
+  }
+
+  announceKafka(addresses: KafkaAddresses): void {
+    this.exchange.announceKafka(addresses)
+  }
+
+  kafkaAddressesOf(brokerId: number): KafkaAddresses | undefined {
+    return this.exchange.reports.get(brokerId)?.report?.kafka
+  }
+
+  /** Undefined: the broker is down. */
+  reportOf(brokerId: number): BrokerReport | undefined {
+    return this.exchange.reports.get(brokerId)?.report
+  }
+
+  isUp(brokerId: number): boolean {
+    return this.exchange.reports.get(brokerId)?.report !== undefined
+  }
+
+  /** Whether all copies of this broker have caught up. It is false during an election, too. */
+  isInSync(): boolean {
+    return this.state().isInSync(this.options.config.brokerId)
+  }
+
+  /** Whether this broker has handed over every set that another broker could lead. */
+  leadsNothing(): boolean {
+    const copies = this.ownShards().flatMap((shard) => shard.copies)
+    return copies.every(({ raftId, leader, lead }) => {
+      if (leader !== this.options.config.brokerId) return true
+      return lead?.members.every((other) => other.raftId === raftId || !other.isVoter || !other.isInSync) ?? false
+    })
+  }
+
+  /** The brokers that should get no new partitions now. A broker that has just started can't know yet. */
+  unfitBrokers(): number[] {
+    const state = this.state()
+    return state.unfitBrokers().filter((id) => state.troubleOf(id) !== undefined || state.downForMs(id) > unfitAfterMs)
+  }
+
+  document(): ClusterDocument {
+    const document = describeCluster(this.state(), {
+      metadataLeader: this.options.metadataLeader(),
+      events: this.events.list(),
+      links: this.options.peers.links(),
+      minority: this.leaders.minority,
+      replaceAfterMs: this.options.config.replaceAfterMs,
+    })
+    return this.describeClocks({ ...document, isCutOff: this.leaders.minority !== undefined })
+  }
+
+  stop(): void {
+    this.isStopped = true
+    clearInterval(this.timer)
+  }
+
+  state(): ClusterState {
+    return new ClusterState(this.options.image(), this.exchange.reports, performance.now())
+  }
+
+  private tick(): void {
+    const { brokers, version } = this.options.image()
+    if (this.exchange.tick(brokers.map(({ brokerId }) => brokerId)) || version !== this.reviewedVersion) this.review()
+    if (this.ticksInCompany < storyAfterTicks) this.askWhatHappened()
+  }
+
+  private askWhatHappened(): void {
+    const { peers } = this.options
+    const others = peers.links().filter(({ brokerId }) => this.isUp(brokerId))
+    if (others.length === 0 || this.ownShards().length === 0 || ++this.ticksInCompany < storyAfterTicks) return
+    for (const { brokerId } of others) {
+      peers.ask(brokerId, storySubject, {}, 5000).then(
+        (events) => this.events.inherit(events),
+        () => undefined,
+      )
+    }
+  }
+
+  private review(): void {
+    if (this.isStopped) return
+    const state = this.state()
+    this.reviewedVersion = state.image.version
+    this.leaders.update(state)
+    this.events.observe(state, eventLoop.timeMs())
+    this.planner.step(state)
+    for (const listener of this.listeners) listener()
+  }
+}

@@ -1,0 +1,295 @@
+/**
+ * All that a broker does only in a cluster, from its start to its stop. A broker on its own never loads this.
+ * Runs on: main. Touches: the metadata worker, the peer worker and the shards, through their proxies.
+ *
+ *   enter -> the shards start -> attach -> the gateway listens -> serve ... leave -> the shards stop -> stop
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { clusterSamples } from '#core/threads/metrics/cluster-samples.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { Forwarding } from '#core/frontend/forwarding/forwarding.js'
+import type { Guard } from '#core/frontend/requests/guard.js'
+import { registrationOf } from '#core/cluster/metadata/broker-commands.js'
+import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
+import type { FromQuorum } from '#core/cluster/quorum/quorum-control.js'
+import { isQuorumProgress, type QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
+import type { MetadataHandle } from '../threads/metadata-handle.js'
+import type { MetadataProxy } from '../threads/metadata-proxy.js'
+import type { FleetCluster, WorkerFleet } from '../threads/worker-fleet.js'
+import type { TlsMaterial } from '../gateway/transport.js'
+import { shardCountFor } from './cluster-config.js'
+import { ClusterControl } from './cluster-control.js'
+import type { ControlOptions } from './control-options.js'
+import { CutOffMonitor } from './cut-off-monitor.js'
+import { Membership, type MembershipOptions } from './membership.js'
+import type { PeerProxy } from './peer-proxy.js'
+import { QuorumProxy } from './quorum-proxy.js'
+import { Renewal } from './renewal.js'
+import { shareFigures } from './share-figures.js'
+import { WaitingRoom } from './waiting-room.js'
+
+export interface MemberOptions
+  extends Omit<MembershipOptions, 'metadata' | 'state'>,
+    Pick<ControlOptions, 'endOf' | 'checkRoom'> {
+  readonly tls: TlsMaterial | undefined
+  readonly wantedShards: number
+  /** Ends the wait for other brokers. */
+  readonly signal: AbortSignal | undefined
+  readonly onWaiting: ((text: string) => void) | undefined
+  startMetadata(): Promise<MetadataProxy>
+}
+
+const pollMs = 20
+const mostVersionsAhead = 1000
+/** In election timeouts: how long a change waits for other brokers to apply it, and a stop for new leaders. */
+const spreadTimeouts = 2
+const handOverTimeouts = 10
+const questionTimeoutMs = 5000
+
+const cancelled = (): StreamBusError => new StreamBusError('SHUTTING_DOWN', 'the start was cancelled')
+
+export class ClusterMember {
+  /** Known after `enter`. */
+  shardCount = 0
+  private readonly options: MemberOptions
+  private readonly quorum: QuorumProxy
+  private readonly membership: Membership
+  private readonly renewal: Renewal
+  private readonly room: WaitingRoom
+  /** Brokers that are stopping too, and so take nothing over. */
+  private readonly leaving = new Set<number>()
+  private metadata: MetadataProxy | undefined
+  private startedControl: ClusterControl | undefined
+  private monitor: CutOffMonitor | undefined
+  private fleet: WorkerFleet | undefined
+  private failure: StreamBusError | undefined
+  private interrupt: ((error: StreamBusError) => void) | undefined
+  private clearedVersion = 0
+  private hasCaughtUp = false
+
+  constructor(thread: MetadataHandle, options: MemberOptions) {
+    this.options = options
+    this.quorum = new QuorumProxy(thread)
+    const onFatal = (error: StreamBusError): void => this.fail(error)
+    const state = () => this.startedControl?.state()
+    this.membership = new Membership(this.quorum, { ...options, metadata: () => this.metadata, state, onFatal })
+    this.renewal = new Renewal(this.quorum, () => this.register())
+    this.room = new WaitingRoom(options.log, options.onWaiting)
+    options.signal?.addEventListener('abort', () => this.interrupt?.(cancelled()), { once: true })
+  }
+
+  /** These three exist after `enter`. */
+  get peers(): PeerProxy {
+    return this.membership.peers!
+  }
+
+  get control(): ClusterControl {
+    return this.startedControl!
+  }
+
+  get forFleet(): FleetCluster {
+    const { storageId } = this.quorum.folder!
+    return { storageId, peerDoorbell: this.peers.doorbell, onReport: (report) => this.control.takeReport(report) }
+  }
+
+  get quorumStatus(): QuorumProxy['status'] {
+    return this.quorum.status
+  }
+
+  /** Resolves with the cluster's metadata. Only a broker that has none yet waits for others. */
+  async enter(): Promise<MetadataProxy> {
+    const { config, tls, wantedShards, startMetadata } = this.options
+    startMetadata().then(
+      (metadata) => (this.metadata = metadata),
+      (error) => this.fail(error),
+    )
+    // A member judges other brokers by its image, so it reads that before it listens.
+    while (this.metadata === undefined && (this.quorum.folder?.state ?? 'member') === 'member') await this.pause()
+    const slotCount = this.metadata?.image.cluster?.slotCount ?? (config.clusterSlots || wantedShards)
+    // Journals that are too small are refused before the folder becomes a cluster's.
+    shardCountFor(slotCount, wantedShards, config.journalMemoryBytes)
+    if (this.metadata === undefined) await this.room.open(config, tls)
+    await this.membership.connect()
+    while (this.metadata === undefined) {
+      this.room.waitsFor((await this.advance(slotCount)) + this.membership.lastRefusal)
+      await this.pause()
+    }
+    this.membership.refresh()
+    this.startControl(this.metadata)
+    return this.metadata
+  }
+
+  /** The shards run. Throws if the cluster has banned this broker meanwhile. */
+  async attach(fleet: WorkerFleet): Promise<void> {
+    await this.room.close()
+    if (this.failure !== undefined) throw this.failure
+    this.fleet = fleet
+    this.peers.attachShards(fleet.peerRings)
+  }
+
+  /** It stops with the guard's router. */
+  startForwarding(guard: Guard): void {
+    new Forwarding(guard, this.control.leaders, this.peers)
+    shareFigures(guard, this.peers, this.control)
+  }
+
+  /** The gateway listens. */
+  serve(renewalIntervalMs: number): void {
+    void this.renewal.repeat(renewalIntervalMs)
+  }
+
+  takeFromQuorum(message: FromQuorum): void {
+    this.quorum.take(message)
+    this.membership.refresh()
+  }
+
+  imageChanged(): void {
+    this.membership.refresh()
+  }
+
+  /** Nothing here names a topic any more that images up to `version` have deleted. */
+  cleared(version: number): void {
+    this.clearedVersion = version
+  }
+
+  /** Once it has caught up, the broker is ready whenever it has a majority, however far it falls behind. */
+  notReady(): StreamBusError | undefined {
+    // A full broker can't catch up until an operator frees space, and the operator needs a ready broker to do that.
+    const isFull = this.renewal.isRegistered && this.control.ownShards().some(({ trouble }) => trouble === 'disk full')
+    if (this.noteProgress() || isFull) return this.monitor?.problem()
+    const what = this.renewal.isRegistered ? 'its copies to catch up' : 'a majority of its cluster'
+    return new StreamBusError('STARTING', `the broker is waiting for ${what}`, {
+      remedy: 'Run `streambus cluster status` to see what is missing.',
+    })
+  }
+
+  samples(): ScrapedSample[] {
+    return clusterSamples(this.control.document(), this.control.ownShards(), this.peers.links())
+  }
+
+  /** Resolves when the brokers that are up have applied that version of the metadata, or after a moment. */
+  async spread(version: number): Promise<void> {
+    const timeoutMs = spreadTimeouts * this.options.config.electionTimeoutMs
+    await Promise.allSettled(this.othersUp.map((brokerId) => this.peers.ask(brokerId, 'applied', version, timeoutMs)))
+  }
+
+  /** Asks the leader of the metadata. Rejects with a retriable error while there is none. */
+  async describeQuorum(): Promise<QuorumProgress> {
+    const { leader } = this.quorum.status
+    if ((this.metadata!.image.brokerById(leader)?.featureLevel ?? 4) < 4) {
+      throw new StreamBusError(
+        'INVALID_REQUEST',
+        `broker ${leader} leads the metadata; upgrade it to 0.10 or later first`,
+      )
+    }
+    const isOwn = leader === this.options.config.brokerId
+    const asking = () =>
+      isOwn ? this.metadata!.describeQuorum() : this.peers.ask(leader, 'describeQuorum', {}, questionTimeoutMs)
+    const progress = leader < 0 ? undefined : await asking()
+    if (isQuorumProgress(progress) && progress.members.length > 0) return progress
+    throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'the metadata has no leader; see `streambus cluster status`')
+  }
+
+  /** Hands over all that this broker leads, if others can take it in time. */
+  async leave(): Promise<void> {
+    const { brokerId, electionTimeoutMs, shutdownTimeoutMs } = this.options.config
+    const untilMs = performance.now() + Math.min(handOverTimeouts * electionTimeoutMs, shutdownTimeoutMs / 2)
+    this.renewal.stop()
+    this.fleet?.handOver()
+    if (this.othersUp.length === 0) return
+    for (const other of this.othersUp) this.peers.send(other, 'leaving', {})
+    await Promise.race([this.renewal.renew(), delay(electionTimeoutMs, undefined, { ref: false })])
+    this.quorum.handOver()
+    const leadsNothing = () => this.control.leadsNothing() && this.quorum.status.leader !== brokerId
+    const hasHeirs = () => this.othersUp.some((other) => !this.leaving.has(other))
+    while (!leadsNothing() && hasHeirs() && performance.now() < untilMs) await delay(pollMs)
+  }
+
+  /** Also ends the metadata worker, which gives up the data folder: stop the shards first. */
+  async stop(): Promise<void> {
+    this.renewal.stop()
+    this.startedControl?.stop()
+    this.monitor?.stop()
+    await this.room.close()
+    await this.membership.peers?.stop()
+    await (this.metadata ?? this.quorum).stop()
+  }
+
+  /** The remedies for a broker on its own, a backup or giving up a file, would let a copy vote that lacks records. */
+  explain(error: StreamBusError): StreamBusError {
+    if (error.name !== 'JOURNAL_DAMAGED' && error.name !== 'SEGMENT_DAMAGED') return error
+    const remedy =
+      'Move the data folder aside and start the broker with an empty one: it fetches its copies from the others. ' +
+      'Keep the old folder if it holds the only copy of a partition.'
+    return new StreamBusError(error.name, error.message, { cause: error, remedy })
+  }
+
+  private get othersUp(): number[] {
+    return this.peers.links().flatMap(({ brokerId, isUp }) => (isUp ? [brokerId] : []))
+  }
+
+  private startControl(metadata: MetadataProxy): void {
+    const { config, log, wantedShards } = this.options
+    const { peers } = this
+    this.shardCount = shardCountFor(metadata.image.cluster!.slotCount, wantedShards, config.journalMemoryBytes)
+    this.startedControl = new ClusterControl({
+      config,
+      log,
+      peers,
+      storageId: this.quorum.folder!.storageId,
+      shardCount: this.shardCount,
+      image: () => metadata.image,
+      metadataLeader: () => this.quorum.status.leader,
+      propose: (command) => metadata.propose(command),
+      replaceDisk: (brokerId) => this.membership.replaceDisk(brokerId),
+      endOf: this.options.endOf,
+      checkRoom: this.options.checkRoom,
+    })
+    const voters = () => this.quorum.status.voters
+    this.monitor = new CutOffMonitor({ config, log, peers, control: this.control, image: () => metadata.image, voters })
+    this.control.onReport(() => this.noteProgress())
+    peers.handle('applied', (version) => this.whenApplied(Number(version)))
+    peers.handle('describeQuorum', () => metadata.describeQuorum())
+    peers.handle('leaving', (_message, from) => void this.leaving.add(from))
+    peers.onLink(({ brokerId }) => this.leaving.delete(brokerId))
+  }
+
+  /** Nobody waits for a broker that is far behind. */
+  private whenApplied(version: number): Promise<void> | undefined {
+    return version <= this.metadata!.image.version + mostVersionsAhead ? this.fleet?.whenApplied(version) : undefined
+  }
+
+  private noteProgress(): boolean {
+    return (this.hasCaughtUp ||= this.renewal.isRegistered && this.control.isInSync())
+  }
+
+  private async register(): Promise<void> {
+    const { clearedVersion } = this
+    const registration = registrationOf(this.membership.identity)
+    const renewed = await this.metadata!.propose({ type: 'renewBroker', version: 1, ...registration, clearedVersion })
+    if (!this.renewal.isRegistered) await this.spread(renewed.version)
+  }
+
+  private advance(slotCount: number): Promise<string> {
+    return new Promise((resolve, reject) => {
+      if (this.failure !== undefined) return reject(this.failure)
+      this.interrupt = reject
+      this.membership.advance(slotCount).then(resolve, reject)
+    })
+  }
+
+  private async pause(): Promise<void> {
+    await delay(pollMs)
+    if (this.failure !== undefined) throw this.failure
+    if (this.options.signal?.aborted) throw cancelled()
+  }
+
+  /** The links close at once: a broker that one member bans must not go on with those that know less. */
+  private fail(error: StreamBusError): void {
+    if (this.failure !== undefined) return
+    this.failure = error
+    void this.membership.peers?.stop()
+    this.interrupt?.(error)
+    if (this.fleet !== undefined) this.options.onFatal(error)
+  }
+}

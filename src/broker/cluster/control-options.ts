@@ -1,0 +1,27 @@
+/**
+ * What the control of a cluster needs from its broker.
+ * Runs on: main. Touches: types only.
+ */
+import type { Peers } from '#core/cluster/reports/peers.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Log } from '../process/log-sink.js'
+
+export interface ControlOptions {
+  readonly config: BrokerConfig
+  readonly storageId: string
+  readonly shardCount: number
+  readonly peers: Peers
+  readonly log: Log
+  image(): MetadataImage
+  /** -1: none. */
+  metadataLeader(): number
+  propose(command: MetadataCommand): Promise<unknown>
+  /** Gives up a broker's registered data folder for the empty one with which it waits. */
+  replaceDisk(brokerId: number): Promise<void>
+  /** The high watermark of this broker's copy. */
+  endOf(partitionId: number): Promise<number>
+  /** Throws TOO_MANY_PARTITIONS unless the brokers have room for that many copies of the topics. */
+  checkRoom(topics: readonly TopicImage[], replicationFactor: number): void
+}

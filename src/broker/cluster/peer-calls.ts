@@ -1,0 +1,98 @@
+/**
+ * Messages and questions between the main threads of brokers, as JSON.
+ * Runs on: main. Touches: timers.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Log } from '../process/log-sink.js'
+
+export type PeerHandler = (message: unknown, from: number) => unknown
+
+/** With a subject it is a message, or a question if it has an id too. Without a subject it is an answer. */
+interface Envelope {
+  readonly subject?: string
+  readonly id?: number
+  readonly message?: unknown
+  readonly error?: Pick<StreamBusError, 'code' | 'message' | 'remedy'>
+}
+
+interface Question {
+  readonly brokerId: number
+  readonly timer: NodeJS.Timeout
+  resolve(answer: unknown): void
+  reject(error: StreamBusError): void
+}
+
+export class PeerCalls {
+  private readonly sendText: (brokerId: number, text: string) => void
+  private readonly log: Log
+  private readonly handlers = new Map<string, PeerHandler>()
+  private readonly questions = new Map<number, Question>()
+  /** Random, so that a late answer to an earlier run of this broker matches nothing. */
+  private nextId = Math.floor(Math.random() * 2 ** 50)
+
+  constructor(sendText: (brokerId: number, text: string) => void, log: Log) {
+    this.sendText = sendText
+    this.log = log
+  }
+
+  handle(subject: string, handler: PeerHandler): void {
+    this.handlers.set(subject, handler)
+  }
+
+  send(brokerId: number, envelope: Envelope): void {
+    this.sendText(brokerId, JSON.stringify(envelope))
+  }
+
+  ask(brokerId: number, subject: string, message: unknown, timeoutMs: number): Promise<unknown> {
+    const id = this.nextId++
+    return new Promise((resolve, reject) => {
+      this.send(brokerId, { subject, id, message })
+      const timer = setTimeout(() => this.fail(id, `did not answer within ${timeoutMs} ms`), timeoutMs)
+      this.questions.set(id, { brokerId, timer, resolve, reject })
+    })
+  }
+
+  /** Rejects the open questions to a broker. */
+  lose(brokerId: number): void {
+    for (const [id, question] of this.questions) if (question.brokerId === brokerId) this.fail(id, "can't be reached")
+  }
+
+  receive(from: number, text: string): void {
+    this.dispatch(from, text).catch((error: unknown) => {
+      this.log.warn(`a message from broker ${from} failed: ${StreamBusError.from(error).message}`)
+    })
+  }
+
+  private async dispatch(from: number, text: string): Promise<void> {
+    const { subject, id, message, error } = JSON.parse(text) as Envelope
+    if (id === undefined) return void (await this.handlers.get(subject ?? '')?.(message, from))
+    if (subject !== undefined) return this.send(from, { id, ...(await this.answer(subject, message, from)) })
+    if (this.questions.get(id)?.brokerId !== from) return
+    if (error === undefined) return this.take(id).resolve(message)
+    const failure = StreamBusError.fromCode(error.code, error.message, error.remedy)
+    this.take(id).reject(failure)
+  }
+
+  private async answer(subject: string, question: unknown, from: number): Promise<Envelope> {
+    try {
+      const handler = this.handlers.get(subject)
+      if (handler !== undefined) return { message: await handler(question, from) }
+      throw new StreamBusError('NETWORK_EXCEPTION', `the other broker does not answer "${subject}" yet`)
+    } catch (error) {
+      const { code, message, remedy } = StreamBusError.from(error)
+      return { error: { code, message, remedy } }
+    }
+  }
+
+  private fail(id: number, what: string): void {
+    const question = this.take(id)
+    question.reject(new StreamBusError('NETWORK_EXCEPTION', `broker ${question.brokerId} ${what}`))
+  }
+
+  private take(id: number): Question {
+    const question = this.questions.get(id)!
+    this.questions.delete(id)
+    clearTimeout(question.timer)
+    return question
+  }
+}

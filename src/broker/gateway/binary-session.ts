@@ -1,0 +1,433 @@
+/**
+ * A connection that speaks streambus.v1: several messages in a frame, answered by correlation id.
+ * Runs on: main. Touches: its socket, the rings through operations.
+ * A produce request makes no object: its fields are read off the frame and the batch is copied once, into the ring.
+ */
+import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
+import { writeInt64 } from '#core/base/bytes/int64.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Block } from '#core/frontend/shards/block-pool.js'
+import { kindOf } from '#core/frontend/figures/front-end-metrics.js'
+import { operationByApi } from '#core/frontend/operations/all.js'
+import { fetch } from '#core/frontend/operations/fetch.js'
+import type { Operation } from '#core/frontend/operations/operation.js'
+import { produce } from '#core/frontend/operations/produce.js'
+import { hasUnreadable, PlainBatches } from '#core/frontend/compression/plain-batches.js'
+import { senderOf } from '#core/frontend/auth/principal.js'
+import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
+import type { Subscription } from '#core/frontend/reads/subscriptions.js'
+import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { FrameWriter, MessageFlag, messageHeaderBytes, writeMessageHead } from '#core/wire/protocol/frame.js'
+import { clusterProtocolVersion } from '#core/wire/protocol/protocol-version.js'
+import { Session, tokenMissing } from './session.js'
+
+const {
+  Hello: helloApi,
+  Authenticate: authenticateApi,
+  Produce: produceApi,
+  Fetch: fetchApi,
+  Delivery: deliveryApi,
+} = codecs.Api
+const produceKind = kindOf(produceApi)
+
+/** Before the batches of a delivery: the message's head, then subscription, high watermark and length. */
+const deliveryHeadBytes = messageHeaderBytes + 4 + 8 + 4
+/** Produce requests of one frame between two looks at the clock. */
+const producesPerLook = 64
+/** More than the heads of a message and of a batch take. */
+const frameHeadBytes = 1024
+/** A writer that has grown beyond this is not kept. */
+const keptWriterBytes = 64 * 1024
+/** Clients of earlier versions may not know these codes, and would give up. */
+const clusterCodes: readonly number[] = [errorTable.NOT_LEADER_OR_FOLLOWER.code, errorTable.NOT_ENOUGH_REPLICAS.code]
+
+export class BinarySession extends Session {
+  readonly isJson = false
+  isGreeted = false
+  private knowsClusters = false
+  private out = new FrameWriter(512)
+
+  /** Producers wait for a turn only behind their own requests. */
+  protected isUrgent(frame: Uint8Array): boolean {
+    return frame.length > 5 && frame[4]! * 256 + frame[5]! === produceApi
+  }
+
+  protected take(frame: Uint8Array, isBinary: boolean): number {
+    if (!isBinary) throw malformed('a text frame; streambus.v1 has binary frames only')
+    if (frame.length === 0) throw malformed('an empty frame')
+    this.tap?.sawFrame(frame, false)
+    const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
+    const startedMs = this.lastHeardMs
+    let at = 0
+    let messageCount = 0
+    while (at < frame.length && !this.isClosed && !this.isRejected) {
+      const end = messageEnd(view, at)
+      const flags = view.getUint16(at + 6)
+      if (flags !== 0) throw malformed(`message at byte ${at} has flags ${flags}; a request has 0`)
+      const apiNumber = view.getUint16(at + 4)
+      this.takeMessage(frame, view, apiNumber, view.getUint32(at + 8), at + messageHeaderBytes, end, startedMs)
+      at = end
+      const mayTakeLong = apiNumber !== produceApi || ++messageCount % producesPerLook === 0
+      if (mayTakeLong && at < frame.length && this.context.turns.isOver()) return at
+    }
+    return frame.length
+  }
+
+  private takeMessage(
+    frame: Uint8Array,
+    view: DataView,
+    apiNumber: number,
+    correlationId: number,
+    body: number,
+    end: number,
+    startedMs: number,
+  ): void {
+    if (!this.isGreeted && apiNumber !== helloApi) {
+      throw new StreamBusError('HANDSHAKE_REQUIRED', `the first message has api ${apiNumber}; expected Hello (0)`)
+    }
+    if (!this.isAuthenticated && !authenticates(apiNumber, view, end)) {
+      const what =
+        apiNumber === helloApi ? 'Hello came without Authenticate in the same frame' : `api ${apiNumber} came`
+      return this.reject(tokenMissing(what), () => undefined)
+    }
+    if (apiNumber === produceApi) return this.takeProduce(frame, view, correlationId, body, end, startedMs)
+    const operation = apiNumber === fetchApi ? fetch : operationByApi[apiNumber]
+    if (operation === undefined) throw malformed(`api ${apiNumber} is none that a client may send`)
+    if (end - body > fixedLimits.requestBytes && operation.name !== 'PutKey') {
+      const what = `api ${apiNumber} has ${end - body} bytes; expected at most ${fixedLimits.requestBytes}`
+      return this.answerError(apiNumber, correlationId, new StreamBusError('INVALID_REQUEST', what), startedMs)
+    }
+    const reader = new ByteReader(frame).window(body, end)
+    reader.mostElements = fixedLimits.requestElements
+    let request: unknown
+    try {
+      // A body is read whole before anything happens: what can't be read ends the connection.
+      request = operation.read(reader)
+      reader.expectEnd(operation.name)
+    } catch (error) {
+      if (!StreamBusError.is(error) || error.name !== 'INVALID_REQUEST') throw error
+      return this.answerError(apiNumber, correlationId, error, startedMs)
+    }
+    if (operation === fetch) this.fetch(request as codecs.FetchRequest, correlationId, startedMs)
+    else this.carryOut(operation as Operation, request, apiNumber, correlationId, startedMs)
+  }
+
+  private takeProduce(
+    frame: Uint8Array,
+    view: DataView,
+    correlationId: number,
+    body: number,
+    end: number,
+    startedMs: number,
+  ): void {
+    const batch = produce.read(frame, view, body, end, correlationId, startedMs)
+    const error = produce.append(this.guard, this, batch)
+    if (error !== undefined && batch.acks !== 0) this.answerError(produceApi, correlationId, error, startedMs)
+  }
+
+  protected answerProduce({ token, code, baseOffset, logStartOffset, partitionId, startedMs }: ProduceOutcome): void {
+    if (code === 0) {
+      const body = this.out.begin(produceApi, MessageFlag.response, token)
+      body.i64(baseOffset)
+      body.i64(logStartOffset)
+      this.out.end()
+    } else this.out.error(produceApi, token, this.errorBodyOf(this.guard.refusalOf(code, partitionId, baseOffset)))
+    this.context.metrics.answered(produceKind, performance.now() - startedMs, code !== 0)
+    this.context.router.flushLater(this)
+  }
+
+  /** One frame with everything that was answered since the last. */
+  flush(): void {
+    if (this.out.messageCount === 0) return
+    const { out } = this
+    const frame = out.view()
+    if (out.sizeBytes > keptWriterBytes) this.out = new FrameWriter(512)
+    else out.reset()
+    try {
+      this.put(frame)
+    } catch (error) {
+      this.breakOff(error)
+    }
+  }
+
+  // ---- answers
+
+  private answer(apiNumber: number, correlationId: number, startedMs: number, write: (body: ByteWriter) => void): void {
+    if (this.isClosed) return
+    write(this.out.begin(apiNumber, MessageFlag.response, correlationId))
+    this.out.end()
+    // Small requests may have large answers: they don't pile up here, but where a peer that does not read is noticed.
+    if (this.out.sizeBytes > keptWriterBytes) this.flush()
+    this.context.metrics.answered(kindOf(apiNumber), performance.now() - startedMs, false)
+    this.context.router.flushLater(this)
+  }
+
+  private answerError(apiNumber: number, correlationId: number, error: unknown, startedMs: number): void {
+    if (this.isClosed) return
+    this.out.error(apiNumber, correlationId, this.errorBodyOf(StreamBusError.from(error)))
+    this.context.metrics.answered(kindOf(apiNumber), performance.now() - startedMs, true)
+    this.context.router.flushLater(this)
+  }
+
+  private errorBodyOf({ code, message }: StreamBusError): codecs.ErrorBody {
+    const isUnknown = !this.knowsClusters && clusterCodes.includes(code)
+    return { code: isUnknown ? errorTable.NETWORK_EXCEPTION.code : code, message: cut(message) }
+  }
+
+  private greeted({ protocolVersion }: codecs.HelloResponse): void {
+    this.isGreeted = true
+    this.knowsClusters = protocolVersion >= clusterProtocolVersion
+  }
+
+  private watchLeaders(): void {
+    if (this.knowsClusters && this.isAuthenticated && !this.isClosed) this.context.leaderPushes?.add(this)
+  }
+
+  sendLeaders(body: Uint8Array): void {
+    this.out.begin(codecs.Api.Leaders, 0, 0).raw(body)
+    this.out.end()
+  }
+
+  /** Carries out an operation, at once or later, and answers. */
+  private carryOut(
+    operation: Operation,
+    request: unknown,
+    apiNumber: number,
+    correlationId: number,
+    startedMs: number,
+  ): void {
+    const succeed = (response: unknown): void => {
+      if (operation.failed !== undefined) return
+      if (apiNumber === helloApi) this.greeted(response as codecs.HelloResponse)
+      this.answer(apiNumber, correlationId, startedMs, (body) => operation.write(body, response))
+      operation.answered?.(this.guard, response)
+      if (apiNumber === helloApi || apiNumber === authenticateApi) this.watchLeaders()
+    }
+    const refuse = (error: unknown): void => {
+      if (operation.failed !== undefined) return operation.failed(this.guard, this, request, error)
+      // Without a version that both sides speak, there is no connection.
+      if (apiNumber === helloApi) throw error
+      const answer = (): void => this.answerError(apiNumber, correlationId, error, startedMs)
+      if (apiNumber === authenticateApi) this.reject(StreamBusError.from(error), answer)
+      else answer()
+    }
+    try {
+      const response = operation.run(this.guard, this, request)
+      if (!(response instanceof Promise)) return succeed(response)
+      this.inFlightRequests++
+      response
+        .finally(() => this.inFlightRequests--)
+        .then(succeed)
+        .catch(refuse)
+        .catch((error: unknown) => this.breakOff(error))
+    } catch (error) {
+      refuse(error)
+    }
+  }
+
+  protected sendFailure(error: StreamBusError): void {
+    const writer = new FrameWriter(256)
+    const message = cut(`${error.message}. ${error.remedy}`)
+    codecs.writeFailurePush(writer.begin(codecs.Api.Failure, 0, 0), { code: error.code, message })
+    writer.end()
+    this.put(writer.view())
+  }
+
+  // ---- batches
+
+  private fetch(request: codecs.FetchRequest, correlationId: number, startedMs: number): void {
+    try {
+      this.track((sink) => fetch.start(this.guard, this, request, sink), {
+        onBatches: (block, highWatermark, logStartOffset) => {
+          if (block === undefined) {
+            const nothing = { highWatermark, logStartOffset, batches: new Uint8Array(0) }
+            this.answer(fetchApi, correlationId, startedMs, (body) => codecs.writeFetchResponse(body, nothing))
+          } else this.sendFetched(block, correlationId, highWatermark, logStartOffset, startedMs)
+        },
+        onFetchError: (code, highWatermark, logStartOffset) => {
+          const error = fetch.errorOf(this.guard, request, code, highWatermark, logStartOffset)
+          this.answerError(fetchApi, correlationId, error, startedMs)
+        },
+      })
+    } catch (error) {
+      this.answerError(fetchApi, correlationId, error, startedMs)
+    }
+  }
+
+  private sendFetched(
+    block: Block,
+    correlationId: number,
+    highWatermark: number,
+    logStartOffset: number,
+    startedMs: number,
+  ): void {
+    if (hasUnreadable(block.view, block.start, block.end, this.readableCodecs)) {
+      const batches = block.bytes.slice(block.start, block.end)
+      return void this.sendFetchedPlain(batches, correlationId, highWatermark, logStartOffset, startedMs)
+    }
+    this.flush()
+    this.put(fetch.write(block, correlationId, highWatermark, logStartOffset))
+    this.context.metrics.answered(kindOf(fetchApi), performance.now() - startedMs, false)
+  }
+
+  protected sendDelivery(
+    subscription: Subscription,
+    block: Block,
+    from: number,
+    to: number,
+    highWatermark: number,
+    isWhole: boolean,
+  ): void {
+    if (hasUnreadable(block.view, from, to, this.readableCodecs)) {
+      return void this.deliverPlain(subscription, block.bytes.slice(from, to), highWatermark)
+    }
+    this.flush()
+    if (isWhole) {
+      const at = from - deliveryHeadBytes
+      writeDelivery(block.view, at, subscription.id, highWatermark, to - from)
+      return this.put(block.bytes.subarray(at, to))
+    }
+    // Before these batches lie others, which the next subscriber may want.
+    const frame = new Uint8Array(deliveryHeadBytes + to - from)
+    writeDelivery(new DataView(frame.buffer), 0, subscription.id, highWatermark, to - from)
+    frame.set(block.bytes.subarray(from, to), deliveryHeadBytes)
+    this.put(frame)
+  }
+
+  // ---- batches for a client that lacks their codec. `unwrittenCount` keeps others back, so that they stay in order.
+
+  private plainOf(batches: Uint8Array): PlainBatches {
+    return new PlainBatches(batches, {
+      readable: this.readableCodecs,
+      codecs: this.context.codecs,
+      room: this.guard.packed.room,
+      sender: senderOf(this),
+      mostBytes: this.maxFrameBytes - frameHeadBytes,
+    })
+  }
+
+  private async inOrder(write: () => Promise<void>): Promise<void> {
+    this.unwrittenCount++
+    try {
+      await write()
+    } catch (error) {
+      this.breakOff(error)
+    } finally {
+      this.unwrittenCount--
+      this.onDrain()
+    }
+  }
+
+  private deliverPlain(subscription: Subscription, batches: Uint8Array, highWatermark: number): Promise<void> {
+    return this.inOrder(async () => {
+      const plain = this.plainOf(batches)
+      for (let part = await plain.next(); part !== undefined; part = await plain.next()) {
+        // It may have ended meanwhile.
+        if (subscription.state === 'ended' || this.isClosed) return
+        const frame = new Uint8Array(deliveryHeadBytes + part.sizeBytes)
+        writeDelivery(new DataView(frame.buffer), 0, subscription.id, highWatermark, part.sizeBytes)
+        joinInto(frame, deliveryHeadBytes, part.chunks)
+        // The size in the log was subtracted already; the client gives back what it got.
+        if (!subscription.isAutomatic) subscription.creditBytes -= part.sizeBytes - part.packedBytes
+        this.flush()
+        this.put(frame)
+        await this.drained()
+      }
+    })
+  }
+
+  /** With as many batches as a Fetch may return; the client asks for the others again. */
+  private sendFetchedPlain(
+    packed: Uint8Array,
+    correlationId: number,
+    highWatermark: number,
+    logStartOffset: number,
+    startedMs: number,
+  ): Promise<void> {
+    return this.inOrder(async () => {
+      const plain = this.plainOf(packed)
+      const chunks: Uint8Array[] = []
+      let sizeBytes = 0
+      for (let part = await plain.next(); part !== undefined; part = await plain.next()) {
+        if (sizeBytes > 0 && sizeBytes + part.sizeBytes > this.context.config.maxFetchBytes) break
+        chunks.push(...part.chunks)
+        sizeBytes += part.sizeBytes
+      }
+      const batches = new Uint8Array(sizeBytes)
+      joinInto(batches, 0, chunks)
+      const response = { highWatermark, logStartOffset, batches }
+      this.answer(fetchApi, correlationId, startedMs, (body) => codecs.writeFetchResponse(body, response))
+    })
+  }
+
+  sendFrames(push: codecs.ConnectionFramesPush): void {
+    codecs.writeConnectionFramesPush(this.out.begin(codecs.Api.ConnectionFrames, 0, 0), push)
+    this.out.end()
+    this.context.router.flushLater(this)
+  }
+
+  groupChanged(group: string, memberId: string): void {
+    codecs.writeGroupChangedPush(this.out.begin(codecs.Api.GroupChanged, 0, 0), { group, memberId })
+    this.out.end()
+    this.context.router.flushLater(this)
+  }
+
+  protected sendEnd(subscription: Subscription, code: number, logStartOffset: number): void {
+    const error = this.errorBodyOf(this.guard.errorOf(code, subscription.partitionId))
+    const body = this.out.begin(codecs.Api.SubscriptionEnd, 0, 0)
+    codecs.writeSubscriptionEndPush(body, { subscriptionId: subscription.id, ...error, logStartOffset })
+    this.out.end()
+    this.context.router.flushLater(this)
+  }
+}
+
+function joinInto(bytes: Uint8Array, start: number, chunks: readonly Uint8Array[]): void {
+  let at = start
+  for (const chunk of chunks) {
+    bytes.set(chunk, at)
+    at += chunk.length
+  }
+}
+
+function writeDelivery(
+  view: DataView,
+  at: number,
+  subscriptionId: number,
+  highWatermark: number,
+  length: number,
+): void {
+  writeMessageHead(view, at, deliveryHeadBytes + length, deliveryApi, 0, 0)
+  view.setUint32(at + messageHeaderBytes, subscriptionId)
+  writeInt64(view, at + messageHeaderBytes + 4, highWatermark)
+  view.setUint32(at + messageHeaderBytes + 12, length)
+}
+
+/** Whether a message may come from somebody who has not authenticated: Authenticate, or Hello right before it. */
+function authenticates(apiNumber: number, view: DataView, end: number): boolean {
+  if (apiNumber === authenticateApi) return true
+  return (
+    apiNumber === helloApi && end + messageHeaderBytes <= view.byteLength && view.getUint16(end + 4) === authenticateApi
+  )
+}
+
+/** Where the message at `at` ends. */
+function messageEnd(view: DataView, at: number): number {
+  const left = view.byteLength - at
+  const length = left < 4 ? -1 : view.getUint32(at)
+  if (length < messageHeaderBytes - 4 || length > left - 4) {
+    throw malformed(`message at byte ${at} says ${length} bytes; expected ${messageHeaderBytes - 4} to ${left - 4}`)
+  }
+  return at + 4 + length
+}
+
+function malformed(what: string): StreamBusError {
+  return new StreamBusError('MALFORMED_FRAME', what)
+}
+
+/** Texts on the wire have a u16 length. */
+function cut(message: string): string {
+  return message.length > 8000 ? `${message.slice(0, 8000)}...` : message
+}

@@ -1,0 +1,26 @@
+/**
+ * Clock and event loop of the main thread, for the parts of the front end that are in the core.
+ * Runs on: main. Touches: timers.
+ */
+import type { BrokerClock } from '#core/base/clock/broker-clock.js'
+import type { EventLoop } from '#core/frontend/event-loop.js'
+
+/** Brokers in one process have one wall clock, so any of them knows how wrong it is. */
+let clocks: readonly BrokerClock[] = []
+
+/** Makes `timeMs` the time of a cluster's broker. Returns what undoes that. */
+export function goByClock(clock: BrokerClock): () => void {
+  clocks = [...clocks, clock]
+  return () => void (clocks = clocks.filter((other) => other !== clock))
+}
+
+export const eventLoop: EventLoop = {
+  nowMs: () => performance.now(),
+  timeMs: () => clocks[0]?.timeMs() ?? Date.now(),
+  nextTurn: (task) => void setImmediate(task),
+  after: (delayMs, task) => void setTimeout(task, delayMs),
+  every: (intervalMs, task) => {
+    const timer = setInterval(task, intervalMs)
+    return () => clearInterval(timer)
+  },
+}

@@ -1,0 +1,43 @@
+/**
+ * When `frontEnd: auto` prefers `ws` to uWebSockets.js, although its binary fits.
+ * Runs on: main. Touches: nothing.
+ *
+ * uWebSockets.js is faster, but its binary is from June 2023: it contains an unpatched TLS library, and nobody can
+ * rebuild it from public sources. It also hands over whole frames only, so a client that has not authenticated can make
+ * the broker hold up to `maxFrameBytes`. Neither matters where only local programs connect that may do everything.
+ */
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+
+export interface Exposure {
+  readonly host: string
+  readonly hasTls: boolean
+  readonly hasTokens: boolean
+}
+
+export function exposureOf(config: BrokerConfig): Exposure {
+  const { host, tlsCertificateFile, tokensFile, tokenEntries } = config
+  return { host, hasTls: tlsCertificateFile !== '', hasTokens: tokensFile !== '' || tokenEntries !== '' }
+}
+
+/** Undefined: uWebSockets.js is the better choice. */
+export function whyPreferWs({ host, hasTls, hasTokens }: Exposure): string | undefined {
+  if (hasTls) return 'TLS is on'
+  if (!isLoopbackAddress(host)) return `other machines can reach ${host}`
+  return hasTokens ? 'clients need a token' : undefined
+}
+
+/** uWebSockets.js asks for a client's certificate, goes on without one, and doesn't report which one it got. */
+export const whyNoClientCertificates = 'tlsClientCaFile is set, and uWebSockets.js does not enforce client certificates'
+
+export function uwsRefusal(): StreamBusError {
+  return new StreamBusError('UNSUITABLE_RUNTIME', `frontEnd is uws, but ${whyNoClientCertificates}`, {
+    remedy: 'Set frontEnd: auto or ws; or leave tlsClientCaFile out.',
+  })
+}
+
+/** Throws UNSUITABLE_RUNTIME. */
+export function checkFrontEnd({ frontEnd, tlsClientCaFile }: BrokerConfig): void {
+  if (frontEnd === 'uws' && tlsClientCaFile !== '') throw uwsRefusal()
+}

@@ -1,0 +1,19 @@
+/**
+ * What sessions share: one object for a gateway.
+ * Runs on: main. Touches: types only.
+ */
+import type { OperationContext } from '#core/frontend/requests/guard.js'
+import type { Turns } from '#core/frontend/requests/turns.js'
+import type { AuthenticationFailures } from '#core/frontend/auth/authentication-failures.js'
+import type { Authenticator } from '#core/frontend/auth/authenticator.js'
+import type { LeaderPushes } from './leader-pushes.js'
+
+export interface GatewayContext extends OperationContext {
+  readonly authenticator: Authenticator
+  readonly failures: AuthenticationFailures
+  /** Logs a warning. */
+  warn(message: string): void
+  readonly turns: Turns
+  /** Undefined: the broker is on its own. */
+  readonly leaderPushes: LeaderPushes | undefined
+}

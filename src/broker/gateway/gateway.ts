@@ -1,0 +1,520 @@
+/**
+ * The front end of a broker: sockets on one side, the rings of its shards on the other.
+ * Runs on: main. Touches: sockets, rings, journals' memory (reads). Never: the disk.
+ */
+import { resolve } from 'node:path'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import type { KeyTarget } from '#core/frontend/keys/key-index.js'
+import type { ShardChannel } from '#core/threads/mailbox/control.js'
+import type { ThreadMetrics } from '#core/threads/metrics/prometheus.js'
+import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
+import { createMetricsMemory, MetricsReader } from '#core/threads/metrics/shared-metrics.js'
+import { Connections } from '#core/frontend/connections/connections.js'
+import { AuthenticationFailures } from '#core/frontend/auth/authentication-failures.js'
+import { Authenticator } from '#core/frontend/auth/authenticator.js'
+import { type Authorize, authorizeByRole, rowOf } from '#core/frontend/auth/authorize.js'
+import { type AuditEntry, type AuditSink, AuditTrail } from '#core/frontend/auth/audit.js'
+import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
+import { BinarySession } from './binary-session.js'
+import type { ConsoleFiles } from './console-page.js'
+import { chooseTransport, preloadTransport } from './choose-transport.js'
+import type { ClusterAccess } from '#core/frontend/cluster-access.js'
+import { eventLoop } from './event-loop.js'
+import { exposureOf } from './front-end-rule.js'
+import { binarySubprotocol, FrontDoor, jsonSubprotocol, type Subprotocol, type Verdict } from './front-door.js'
+import type { GatewayContext } from './gateway-context.js'
+import { type FilterListener, type FilterPort, Filters } from '#core/frontend/reads/filters.js'
+import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import { type HttpSources, serveEndpoint } from './http-endpoints.js'
+import { LazyApi } from './lazy-api.js'
+import { JsonSession } from './json-session.js'
+import { Health } from './health.js'
+import { LeaderPushes } from './leader-pushes.js'
+import { MainGauges } from './main-gauges.js'
+import { Turns } from '#core/frontend/requests/turns.js'
+import { Backlog } from '#core/frontend/http/backlog.js'
+import { Observer } from './observer.js'
+import { Guard } from '#core/frontend/requests/guard.js'
+import { Principal } from '#core/frontend/auth/principal.js'
+import { ProduceStages } from '#core/frontend/shards/produce-stages.js'
+import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
+import { Router } from '#core/frontend/shards/router.js'
+import type { Session } from './session.js'
+import { endSilentSessions } from './session-timeouts.js'
+import { slowSubscriptions } from './slow-subscriptions.js'
+import { StrandedSessions } from './stranded-sessions.js'
+import { ticketCrypto } from './ticket-crypto.js'
+import { type TunnelOrigin, TunnelSession } from './tunnel-session.js'
+import { shuttingDown, turnAway } from './turn-away.js'
+import { codecs } from './unpackers.js'
+import type { TokenTable } from '#core/frontend/auth/token-table.js'
+import type { CoordinatorQuestion } from '#core/frontend/workers/kafka-messages.js'
+import { SweepTimer } from '#core/frontend/streams/sweep-timer.js'
+import { brokerAsker, Errands } from '#core/frontend/transactions/errands.js'
+import {
+  type Acceptance,
+  isApiPath,
+  type Socket,
+  type SocketHandler,
+  type TlsMaterial,
+  type Transport,
+  type TransportOptions,
+  type UpgradeRequest,
+} from './transport.js'
+
+export interface GatewayOptions {
+  readonly config: BrokerConfig
+  readonly cluster: ClusterAccess
+  readonly shards: readonly ShardChannel[]
+  /** Main's own bell, which shards and the read thread ring. */
+  readonly doorbell: SharedArrayBuffer
+  /** Starts the read thread, at the first read that needs it. */
+  readonly startReader: () => ReadRings
+  /** Starts the thread that runs filters, when there is one. */
+  readonly startFilters: (listener: FilterListener, router: Router) => FilterPort
+  readonly localKeys?: KeyTarget
+  /** In a cluster: called before the first request. */
+  readonly startForwarding?: (guard: Guard) => void
+  readonly log: GatewayLog
+  /** How many files the system lets this process have open; undefined: any number. */
+  readonly openFiles?: number | undefined
+  readonly authorize?: Authorize
+  /** Who may connect; undefined: everybody, as an admin. */
+  readonly tokens?: TokenTable | undefined
+  /** The least time that the answer to a failed authentication waits. */
+  readonly firstFailureDelayMs?: number | undefined
+  /** Undefined: no TLS. */
+  readonly tls?: TlsMaterial | undefined
+  /** What browsers get at `/`; undefined: nothing. */
+  readonly consoleFiles?: ConsoleFiles | undefined
+  /** Stands in for the WebSocket server; tests only. */
+  readonly makeTransport?: ((options: TransportOptions) => Transport) | undefined
+  /** Metrics of front ends in threads of their own. */
+  readonly otherFrontEnds?: () => readonly ThreadMetrics[]
+  /** In place of 20 seconds; tests only. */
+  readonly historyIntervalMs?: number | undefined
+}
+
+export interface GatewayLog extends AuditSink {
+  info(message: string): void
+  warn(message: string): void
+}
+
+const sessionClasses = {
+  [binarySubprotocol]: BinarySession,
+  [jsonSubprotocol]: JsonSession,
+  [tunnelSubprotocol]: TunnelSession,
+}
+const sweepIntervalMs = 1000
+/** Above maxFrameBytes: a frame that is a little too large still gets a typed error. */
+const payloadSlackBytes = 64 * 1024
+/** For answers and failure messages to leave before sockets are cut off. */
+const gonePollMs = 10
+
+export class Gateway {
+  readonly metrics: FrontEndMetrics
+  readonly health: Health
+  /** How many the limit of open files leaves to this listener. The one for Kafka clients gets as many. */
+  readonly maxSockets: number
+  /** Writes an entry to the audit log and the history. */
+  readonly audited: (entry: AuditEntry) => void
+  readonly frontEnd: 'uws' | 'ws'
+  /** Why that front end was chosen. */
+  readonly frontEndReason: string
+  private readonly config: BrokerConfig
+  private readonly historyIntervalMs: number | undefined
+  private readonly door: FrontDoor
+  private readonly api: LazyApi
+  private readonly transport: Transport
+  private readonly router: Router
+  private readonly filters: Filters
+  private readonly context: GatewayContext
+  private readonly guard: Guard
+  private readonly authenticator: Authenticator
+  private readonly failures: AuthenticationFailures
+  private readonly connections: Connections<Session>
+  private readonly gauges: MainGauges
+  private readonly observer: Observer
+  private readonly tunnelBacklog = new Backlog()
+  private connectionsOpened = 0
+  private errands: Errands | undefined
+  private sweep: NodeJS.Timeout | undefined
+  private isStopping = false
+  private listeningPort = 0
+
+  /** Loads what the listener needs, ahead of time. */
+  static preload(config: BrokerConfig): void {
+    preloadTransport(config.frontEnd, exposureOf(config))
+  }
+
+  /** Opens the listener. Throws ADDRESS_IN_USE, UNSUITABLE_RUNTIME. */
+  static async open(options: GatewayOptions): Promise<Gateway> {
+    const gateway = new Gateway(options)
+    await gateway.listen()
+    return gateway
+  }
+
+  private constructor(options: GatewayOptions) {
+    const { config } = options
+    const { nowMs } = eventLoop
+    this.config = config
+    this.historyIntervalMs = options.historyIntervalMs
+    const memory = createMetricsMemory('main')
+    this.metrics = new FrontEndMetrics(memory, 'main')
+    this.gauges = new MainGauges(this.metrics.writer)
+    this.authenticator = new Authenticator(options.tokens, eventLoop.timeMs, ticketCrypto)
+    this.failures = new AuthenticationFailures(this.metrics, options.log, options.firstFailureDelayMs)
+    const isOpenToAll = () => !this.authenticator.isRequired && options.tls?.clientCa === undefined
+    const maxSockets = Math.floor(socketsWithin(options.openFiles) / (config.kafkaPort < 0 ? 1 : 2))
+    this.maxSockets = maxSockets
+    const maxUntrustedSockets = Math.min(
+      config.maxUnauthenticatedConnections + fixedLimits.untrustedSockets,
+      Math.ceil(maxSockets / 4),
+    )
+    this.audited = (entry: AuditEntry): void => {
+      options.log.audit(entry)
+      this.observer.audited(entry)
+    }
+    const audit = new AuditTrail({ audit: this.audited }, nowMs)
+    this.connections = new Connections({
+      limits: config,
+      mostByOpenFiles: maxSockets - maxUntrustedSockets - fixedLimits.adminConnections,
+      mostNewcomers: () => this.mostNewcomers(),
+      hasLogins: () => this.authenticator.isRequired,
+      metrics: this.metrics,
+      log: options.log,
+      audit,
+      nowMs,
+    })
+    this.door = new FrontDoor(config, isOpenToAll)
+    this.door.answerTo(options.tls?.names ?? [])
+    const isKnown = (partitionId: number): boolean => options.cluster.image().partitionById(partitionId) !== undefined
+    this.router = new Router({
+      loop: eventLoop,
+      config,
+      shards: options.shards,
+      doorbell: options.doorbell,
+      startReader: options.startReader,
+      dataFolderBytes: Buffer.byteLength(resolve(config.dataFolder)),
+      metrics: this.metrics,
+      stages: new ProduceStages(this.metrics.writer, nowMs, sharedClockOffsetMs(process.hrtime, nowMs)),
+      isKnown,
+      onTurn: (turnMs) => this.gauges.lookAtHeap(turnMs),
+    })
+    const threads: ThreadMetrics[] = [
+      { owner: 'main', reader: new MetricsReader(memory) },
+      ...options.shards.map((shard, index) => ({
+        owner: 'shard' as const,
+        reader: new MetricsReader(shard.metrics),
+        shard: index,
+      })),
+    ]
+    this.health = new Health({
+      config,
+      metrics: this.metrics,
+      gauges: this.gauges,
+      router: this.router,
+      sessions: this.connections.all,
+      threads,
+      frontEnds: options.otherFrontEnds ?? (() => []),
+      isStopping: () => this.isStopping,
+      worstGroups: (limit) => this.guard.lags.worst(limit),
+      worstPartitions: (summary) => this.guard.lags.worstPartitions(summary),
+    })
+    this.health.tlsExpiresAtMs = options.tls?.expiresAtMs
+    const turns = new Turns(eventLoop)
+    this.observer = new Observer({
+      cluster: options.cluster,
+      intervalMs: options.historyIntervalMs,
+      boards: options.shards.map(({ board }) => board),
+      reads: this.metrics.reads,
+      refusedWrites: this.metrics.refusedWrites,
+      router: this.router,
+      questions: () => this.guard.questions,
+      threads: () => [...threads, ...(options.otherFrontEnds?.() ?? [])],
+      proxies: this.router.proxies,
+      gauges: this.gauges,
+      turns,
+      sessions: this.connections.all,
+      publish: () => this.metrics.writer.publish(Number.POSITIVE_INFINITY),
+      problem: () => this.health.problem(),
+      warn: (message) => options.log.warn(message),
+    })
+    this.filters = new Filters({
+      start: (listener) => options.startFilters(listener, this.router),
+      subscriptions: this.router.subscriptions,
+      metrics: this.metrics,
+      loop: eventLoop,
+      isKnown,
+    })
+    this.context = {
+      loop: eventLoop,
+      codecs,
+      config,
+      cluster: options.cluster,
+      authenticator: this.authenticator,
+      failures: this.failures,
+      authorize: options.authorize ?? authorizeByRole,
+      audit,
+      figures: this.observer,
+      warn: (message) => options.log.warn(message),
+      router: this.router,
+      filters: this.filters,
+      localKeys: options.localKeys,
+      metrics: this.metrics,
+      turns,
+      leaderPushes: options.cluster.leaders && new LeaderPushes(options.cluster, options.cluster.leaders),
+      slowestSubscriptions: () =>
+        slowSubscriptions({
+          sessions: this.connections.all,
+          placeOf: (partitionId) => options.cluster.image().partitionById(partitionId),
+          endOf: (partitionId) => this.endOf(partitionId),
+        }),
+      status: () => this.health.status(),
+      isStopping: () => this.isStopping,
+    }
+    this.guard = new Guard(this.context)
+    options.startForwarding?.(this.guard)
+    const sources: HttpSources = {
+      door: this.door,
+      authenticator: this.authenticator,
+      failures: this.failures,
+      requireStatusRight: (requester) => this.guard.requireRight(requester, rowOf('ClusterStatus')),
+      notReady: () => this.health.notReady(),
+      notServing: () => this.health.notServing(),
+      damagedSegments: () => this.health.damagedSegments,
+      metrics: () => this.health.metricsText(),
+      console: () => (config.console ? options.consoleFiles : undefined),
+    }
+    this.api = new LazyApi(
+      {
+        guard: this.guard,
+        authenticator: this.authenticator,
+        failures: this.failures,
+        connections: this.connections,
+        doorRefusal: (host, origin, address) => {
+          const refusal = this.door.refusalOf(host, origin)
+          if (refusal !== undefined) this.connections.refused(refusal.reason, address, refusal.error.message)
+          return refusal?.error
+        },
+        warn: (message) => options.log.warn(message),
+      },
+      turns,
+    )
+    const transportOptions: TransportOptions = {
+      host: config.host,
+      port: config.port,
+      maxPayloadBytes: config.maxFrameBytes + payloadSlackBytes,
+      // Sessions stop well before: what uWS drops here would be a mistake of theirs.
+      maxBackpressureBytes: 2 * (config.maxSendBufferBytes + config.maxFrameBytes),
+      maxUnprovenBytes: fixedLimits.unauthenticatedBytes,
+      maxUntrustedSockets,
+      idleTimeoutMs: () => config.idleTimeoutMs,
+      tls: options.tls,
+      tlsFailed: (address, reason) =>
+        this.connections.logRefusal('TLS', address, `the TLS handshake failed: ${reason}`),
+      crowdedOut: (address, most) => {
+        const what = `${most} connections have not authenticated yet, most of them from this address`
+        this.connections.refused('connections', address, what)
+      },
+      upgrade: (request) => this.accept(request),
+      http: (exchange) => (isApiPath(exchange.path) ? this.api.serve(exchange) : serveEndpoint(exchange, sources)),
+    }
+    const chosen =
+      options.makeTransport === undefined
+        ? chooseTransport(config.frontEnd as 'auto' | 'uws' | 'ws', transportOptions, {
+            host: config.host,
+            hasTls: options.tls !== undefined,
+            hasTokens: options.tokens !== undefined,
+          })
+        : { transport: options.makeTransport(transportOptions), reason: 'it was given' }
+    this.transport = chosen.transport
+    this.frontEnd = chosen.transport.kind
+    this.frontEndReason = chosen.reason
+  }
+
+  get connectionCount(): number {
+    return this.connections.all.size
+  }
+
+  get subscriptionCount(): number {
+    return this.router.subscriptions.count
+  }
+
+  get connectionFinder(): Guard['connections'] {
+    return this.guard.connections
+  }
+
+  get port(): number {
+    return this.listeningPort
+  }
+
+  /** For the history: what the values are now. */
+  noteReload(changes: readonly string[]): void {
+    this.observer.reconfigured(changes)
+  }
+
+  /** For the history. */
+  noteStart(isAfterCrash: boolean): void {
+    this.observer.started(isAfterCrash)
+  }
+
+  /** The high watermark of a partition, by this broker's copy if it has one. */
+  async endOf(partitionId: number): Promise<number> {
+    return (await this.guard.questions.describe(partitionId)).highWatermark
+  }
+
+  imageChanged(): void {
+    this.errands?.review()
+  }
+
+  /** Passes a message of the Kafka thread to a coordinator, wherever it is. The thread has checked the rights. */
+  coordinate({ principal: name, partitionId, api, body }: CoordinatorQuestion): Promise<Uint8Array> {
+    // Closed, so that nobody keeps it for events.
+    const caller = { ...brokerAsker, isClosed: true, principal: new Principal({ name, roles: [], topics: [] }, '') }
+    const answer = this.guard.groups.send(caller, partitionId, api, body)
+    this.router.flushShards()
+    return answer
+  }
+
+  /** The values of the configuration, which everybody here shares, have changed. */
+  reconfigure(): void {
+    this.door.reconfigure()
+    this.router.reconfigure()
+  }
+
+  private async listen(): Promise<void> {
+    this.listeningPort = await this.transport.listen()
+    this.gauges.start()
+    this.observer.start()
+    this.router.start()
+    const streamSweeps = new SweepTimer(this.guard, (message) => this.context.warn(message))
+    this.errands = new Errands(this.guard)
+    this.errands.review()
+    const stranded = new StrandedSessions()
+    this.sweep = setInterval(() => {
+      this.errands?.review()
+      endSilentSessions(this.connections.all, performance.now())
+      stranded.sweep(this.guard, this.connections.all, performance.now())
+      this.endExpired()
+      void streamSweeps.tick()
+      this.guard.lagSampler.tick(this.historyIntervalMs)
+    }, sweepIntervalMs)
+  }
+
+  private endExpired(): void {
+    const { authenticator } = this
+    for (const connection of this.connections.all) {
+      if (authenticator.hasExpired(connection.principal)) connection.credentialEnded()
+    }
+  }
+
+  /** For the history: call it before `beginStop`. */
+  noteStop(): Promise<void> {
+    return this.observer.stopping()
+  }
+
+  /** Accepts nothing new and answers SHUTTING_DOWN to what would change anything; what is under way goes on. */
+  beginStop(): void {
+    this.isStopping = true
+    this.errands?.stop()
+    this.transport.stopListening()
+  }
+
+  /** Sends what the shards have answered, tells every connection why it ends, and closes it. */
+  async close(): Promise<void> {
+    this.beginStop()
+    this.router.kick()
+    await pause(gonePollMs)
+    for (const session of this.connections.all) session.fail(shuttingDown())
+    this.api.loaded?.close()
+    await pause(gonePollMs)
+    clearInterval(this.sweep)
+    await this.transport.close()
+    this.router.stop()
+    this.filters.close()
+    this.gauges.stop()
+    this.observer.stop()
+  }
+
+  // ---- connections
+
+  private accept(request: UpgradeRequest): Acceptance {
+    const verdict = this.door.admit(request)
+    if (!verdict.allowed) return this.refuse(verdict, request.remoteAddress)
+    const { protocol } = verdict
+    if (this.isStopping) return turnAway(protocol, shuttingDown())
+    const { remoteAddress, certificateName } = request
+    const origin: TunnelOrigin = {
+      upgrade: request,
+      backlog: this.tunnelBacklog,
+      serve: (exchange) => this.api.serve(exchange),
+      connectionId: ++this.connectionsOpened,
+      remoteAddress,
+      principal: this.authenticator.atOpening(certificateName),
+      admit: (session: Session, principal: Principal) => this.connections.admit(session, principal),
+      onAuthenticated: (session: Session) => this.connections.authenticated(session),
+      onEnd: (session: Session) => this.onEnd(session),
+    }
+    return { protocol, open: (socket) => this.open(socket, protocol, origin) }
+  }
+
+  private open(socket: Socket, protocol: Subprotocol, origin: TunnelOrigin): SocketHandler {
+    const session = new sessionClasses[protocol](this.context, this.guard, socket, origin)
+    this.metrics.opened(session.isJson)
+    this.connections.add(session)
+    session.start()
+    return session
+  }
+
+  /** uWebSockets.js keeps a frame of each until it is whole: there they are limited by the memory that this takes. */
+  private mostNewcomers(): number {
+    const { maxUnauthenticatedConnections, maxFrameBytes } = this.config
+    if (this.frontEnd === 'ws') return maxUnauthenticatedConnections
+    const fitting = Math.floor(fixedLimits.uwsUnauthenticatedBytes / maxFrameBytes)
+    return Math.min(maxUnauthenticatedConnections, fitting)
+  }
+
+  private onEnd(session: Session): void {
+    this.connections.delete(session)
+    this.observer.attachments.closed(session)
+    this.context.leaderPushes?.delete(session)
+    this.router.delete(session)
+    this.metrics.closed(session.isJson)
+  }
+
+  // ---- security that changes while connections are open
+
+  /** Connections whose token or certificate is not in the table any more end; the others have its rights. */
+  replaceTokens(table: TokenTable): void {
+    this.authenticator.replace(table)
+    this.api.loaded?.reauthorize()
+    for (const session of this.connections.all) {
+      const principal = this.authenticator.again(session.principal)
+      if (principal === undefined) session.credentialEnded()
+      else if (session.isAuthenticated) session.become(principal)
+    }
+  }
+
+  /** For new connections; those that are open live on. Throws INVALID_CERTIFICATE. */
+  async replaceTls(material: TlsMaterial): Promise<void> {
+    await this.transport.replaceTls(material)
+    this.health.tlsExpiresAtMs = material.expiresAtMs
+    this.door.answerTo(material.names)
+  }
+
+  private refuse(verdict: Verdict & { readonly allowed: false }, address: string): Acceptance {
+    this.connections.refused(verdict.reason, address, verdict.error.message)
+    return turnAway(verdict.protocol, verdict.error, verdict.closeCode)
+  }
+}
+
+/** Sockets and files share their numbers: what connections take, segments can't have. */
+function socketsWithin(openFiles = Number.POSITIVE_INFINITY): number {
+  return Math.max(4 * fixedLimits.adminConnections, Math.floor(openFiles / 2) - fixedLimits.ownFiles)
+}
+
+function pause(durationMs: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, durationMs))
+}

@@ -1,0 +1,139 @@
+/**
+ * What a broker says about itself: whether it is ready, its status document, and its metrics.
+ * Runs on: main, when it is asked. Touches: the metrics of all threads (reads).
+ */
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
+import type { Router } from '#core/frontend/shards/router.js'
+import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.generated.js'
+import { renderPrometheus, type ScrapedSample, type ThreadMetrics } from '#core/threads/metrics/prometheus.js'
+import { aliasOf } from '#core/base/text/name-alias.js'
+import type { MainGauges } from './main-gauges.js'
+import type { Session } from './session.js'
+import { diskLevels, statusDocument } from './status-document.js'
+
+export interface HealthSources {
+  readonly config: BrokerConfig
+  readonly metrics: FrontEndMetrics
+  readonly gauges: MainGauges
+  readonly router: Router
+  readonly sessions: ReadonlySet<Session>
+  /** Main's and the shards'. */
+  readonly threads: readonly ThreadMetrics[]
+  /** Of front ends in threads of their own, as many as there are now. */
+  readonly frontEnds: () => readonly ThreadMetrics[]
+  readonly isStopping: () => boolean
+  /** The groups that are furthest behind, so many at most. */
+  readonly worstGroups: (limit: number) => readonly GroupLagSummary[]
+  readonly worstPartitions: (summary: GroupLagSummary) => readonly PartitionLag[]
+}
+
+/** Each is a time series, whose number must not grow with that of the groups. */
+const groupsInMetrics = 20
+
+export class Health {
+  /** That the last scrub found. */
+  damagedSegments = 0
+  tlsExpiresAtMs: number | undefined
+  kafkaAddresses: readonly string[] | undefined
+  /** In a cluster: why the broker has not caught up since its start, or has lost its majority. */
+  catchingUp: (() => StreamBusError | undefined) | undefined
+  clusterSamples: (() => readonly ScrapedSample[]) | undefined
+  private readonly sources: HealthSources
+  private isReady = false
+  private failure: StreamBusError | undefined
+  private readonly offlineShards = new Set<number>()
+
+  constructor(sources: HealthSources) {
+    this.sources = sources
+  }
+
+  becomeReady(): void {
+    this.isReady = true
+  }
+
+  /** A shard takes no writes any more. */
+  becomeUnready(error: StreamBusError, shard: number): void {
+    this.failure = error
+    this.offlineShards.add(shard)
+  }
+
+  /** The brokers of a cluster fill their disks at the same time, so the reserve is no reason to avoid this one. */
+  notReady(): StreamBusError | undefined {
+    return this.catchingUp === undefined ? this.problem() : this.notServing()
+  }
+
+  /** Why clients should stay away. Reads, and the commands that free space, work at the disk's reserve. */
+  notServing(): StreamBusError | undefined {
+    if (this.sources.isStopping()) return new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped')
+    if (this.failure !== undefined) return this.failure
+    if (!this.isReady) return new StreamBusError('STARTING', 'the broker is starting')
+    return this.catchingUp?.()
+  }
+
+  /** Why the broker takes no writes. */
+  problem(): StreamBusError | undefined {
+    const reason = this.notServing()
+    if (reason !== undefined && reason.name !== 'STARTING') return reason
+    const { diskFreeBytes, diskReserveBytes } = diskLevels(this.sources.threads)
+    if (!this.isReady || diskFreeBytes >= diskReserveBytes) return reason
+    const [free, reserve] = [diskFreeBytes, diskReserveBytes].map((bytes) => `${Math.floor(bytes / 2 ** 20)} MiB`)
+    return new StreamBusError('DISK_RESERVE_REACHED', `${free} are free on the disk, and writes stop below ${reserve}`)
+  }
+
+  /** The part of ClusterStatus that front ends know. */
+  status(): Record<string, unknown> {
+    const { config, metrics, gauges, router, sessions, threads, frontEnds } = this.sources
+    metrics.writer.publish(Number.POSITIVE_INFINITY)
+    return statusDocument({
+      threads: [...threads, ...frontEnds()],
+      proxies: router.proxies,
+      sessions,
+      subscriptionCount: router.subscriptions.count,
+      waitingRequestBytes: router.waitingBudget.usedBytes,
+      damagedSegments: this.damagedSegments,
+      maxConnections: config.maxConnections,
+      problem: this.problem(),
+      tlsExpiresAtMs: this.tlsExpiresAtMs,
+      kafkaAddresses: this.kafkaAddresses,
+      gauges,
+    })
+  }
+
+  /** In the format of Prometheus. */
+  metricsText(): string {
+    const { metrics, gauges, router, threads, frontEnds } = this.sources
+    metrics.setLevels(router.subscriptions.count, router.subscriptions.feedCount, router.waitingBudget.usedBytes)
+    const samples: ScrapedSample[] = [...gauges.scrape(), ...(this.clusterSamples?.() ?? [])]
+    samples.push({ name: 'streambus_damaged_segments', value: this.damagedSegments })
+    for (const [index, proxy] of router.proxies.entries()) {
+      const labels = { shard: String(index) }
+      samples.push({ name: 'streambus_ring_used_bytes', labels, value: proxy.usedBytes })
+      samples.push({ name: 'streambus_ring_capacity_bytes', labels, value: proxy.capacityBytes })
+      samples.push({ name: 'streambus_shard_offline', labels, value: this.offlineShards.has(index) ? 1 : 0 })
+    }
+    for (const summary of this.sources.worstGroups(groupsInMetrics)) {
+      const { lagMs, lagRecords } = summary
+      const group = aliasOf(summary.group)
+      samples.push({ name: 'streambus_group_lag_seconds', labels: { group }, value: lagMs / 1000 })
+      samples.push({ name: 'streambus_group_lag_records', labels: { group }, value: lagRecords })
+      for (const one of this.sources.worstPartitions(summary)) {
+        const labels = {
+          group,
+          topic: one.topic,
+          partition: String(one.partition),
+          member: one.memberId && aliasOf(one.memberId),
+        }
+        samples.push({ name: 'streambus_group_partition_lag_seconds', labels, value: one.lagMs / 1000 })
+        samples.push({ name: 'streambus_group_partition_lag_records', labels, value: one.lagRecords })
+      }
+    }
+    if (this.tlsExpiresAtMs !== undefined) {
+      const value = (this.tlsExpiresAtMs - Date.now()) / 1000
+      samples.push({ name: 'streambus_tls_certificate_expiry_seconds', value })
+    }
+    metrics.writer.publish(Number.POSITIVE_INFINITY)
+    return renderPrometheus([...threads, ...frontEnds()], samples)
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * HTTP/2 for TLS clients that ask for it. Browsers open a connection of HTTP/1.1 for each WebSocket.
+ * Runs on: main. Touches: sockets.
+ * A client that resets streams faster than about 33 a second, after the first 1,000, is stopped by Node.js itself.
+ */
+import type { createServer, Http2Server, Http2ServerRequest, Http2ServerResponse, Http2Session } from 'node:http2'
+import { createRequire } from 'node:module'
+import type { TLSSocket } from 'node:tls'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { NodeConnection } from './node-connection.js'
+import { NodeExchange } from './node-exchange.js'
+import { isApiPath, lingerMs } from './transport.js'
+
+interface Served {
+  readonly connection: NodeConnection
+  readonly socket: TLSSocket
+  openCount: number
+  /** Requests outside /v1. They need no token, and each answer may be a copy of the console. */
+  pageCount: number
+}
+
+const refusedStream = 7
+
+export class Http2Sessions {
+  private readonly server: Http2Server
+  private readonly serve: (exchange: NodeExchange) => void
+  private readonly sessions = new Map<Http2Session | undefined, Served>()
+
+  constructor(serve: (exchange: NodeExchange) => void) {
+    this.serve = serve
+    const http2: { createServer: typeof createServer } = createRequire(import.meta.url)('node:http2')
+    const settings = { maxConcurrentStreams: fixedLimits.httpRequestsPerSocket, maxHeaderListSize: 16 * 1024 }
+    this.server = http2.createServer({ settings }, (request, response) => this.request(request, response))
+  }
+
+  add(socket: TLSSocket, connection: NodeConnection): void {
+    this.server.once('session', (session) => {
+      const served = { connection, socket, openCount: 0, pageCount: 0 }
+      connection.session = session
+      this.sessions.set(session, served)
+      socket.once('close', () => this.sessions.delete(session))
+      // Node.js waits for the client to close its side, which it may never do.
+      socket.once('finish', () => setTimeout(() => socket.destroy(), lingerMs).unref())
+      session.setTimeout(fixedLimits.httpStallMs)
+      session.removeAllListeners('timeout').on('timeout', () => {
+        if (served.openCount === served.pageCount) session.destroy()
+      })
+    })
+    this.server.emit('connection', socket)
+  }
+
+  private request(request: Http2ServerRequest, response: Http2ServerResponse): void {
+    const { stream } = request
+    const served = this.sessions.get(stream.session)
+    const pages = isApiPath(request.url) ? 0 : 1
+    if (served === undefined || served.pageCount + pages > fixedLimits.http2PageRequests)
+      return stream.close(refusedStream)
+    served.openCount++
+    served.pageCount += pages
+    stream.on('close', () => {
+      served.openCount--
+      served.pageCount -= pages
+    })
+    this.serve(new NodeExchange(request, response, served.connection))
+  }
+
+  retire(): void {
+    for (const { connection } of this.sessions.values()) connection.retire()
+  }
+
+  close(): void {
+    for (const { socket } of this.sessions.values()) socket.destroy()
+  }
+}

@@ -1,0 +1,292 @@
+/**
+ * Record batches as JSON text, a part at a time: a batch may unpack to a thousand times its size.
+ * Runs on: main; codecs on the threads of libuv. Touches: a copy of the batches.
+ */
+import { isUtf8 } from 'node:buffer'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import {
+  batchError,
+  batchHeaderBytes,
+  codecNames,
+  maxRecordHeaders,
+  RecordBatchView,
+  RecordReader,
+} from '#core/storage/log/record-batch.js'
+import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { JsonScanner } from '#core/base/text/json-scanner.js'
+import type { ReadEncoding } from '#core/frontend/requests/json-rules.js'
+import type { Turns } from '#core/frontend/requests/turns.js'
+import type { RecordText } from '#core/frontend/http/record-formats.js'
+import { unpackerOf } from './unpackers.js'
+
+/** A part is handed out when it has grown to this. */
+const partBytes = 256 * 1024
+/** Between two looks at the clock. */
+const workBytes = 64 * 1024
+/** What a record costs besides its bytes. */
+const recordWorkBytes = 100
+/** Longer strings are looked through for what has to be escaped, before memory is taken for them. */
+const plainBytes = 64 * 1024
+const scanner = new JsonScanner(fixedLimits.jsonValueLevels)
+
+/** What a batch unpacks to is assumed until it is known: gzip packs no better than this. */
+const usualRatio = 1032
+/** Of all readers together. */
+let unpackedBytes = 0
+
+export interface ReadOptions {
+  /** Records before it are left out. */
+  readonly offset: number
+  readonly encoding: ReadEncoding
+  /** How large a record's text may be. */
+  readonly maxBytes: number
+  readonly maxUnpackedBytes: number
+  readonly turns: Pick<Turns, 'isOver' | 'next'>
+  /** Whose turns it takes. */
+  readonly sender: unknown
+}
+
+export type JsonRecord = Omit<RecordText, 'partition'>
+
+export class JsonRecords {
+  /** The offset after the last record that was handed out. */
+  nextOffset: number
+  private readonly options: ReadOptions
+  private readonly bytes: Uint8Array
+  private readonly batch = new RecordBatchView()
+  private reader = new RecordReader()
+  /** Of the batch at hand. */
+  private position = 0
+  private isOpen = false
+  private unpackedBytes = 0
+  private readonly records: JsonRecord[] = []
+  private sizeBytes = 0
+
+  /** Copies the batches of bytes[start, end). */
+  constructor(bytes: Uint8Array, start: number, end: number, options: ReadOptions) {
+    this.bytes = bytes.slice(start, end)
+    this.options = options
+    this.nextOffset = options.offset
+  }
+
+  /** The next records, with commas between them; undefined: there are no more. A promise when it takes longer. */
+  next(): string | undefined | Promise<string | undefined> {
+    const records = this.nextRecords(Number.POSITIVE_INFINITY)
+    return records instanceof Promise ? records.then(joined) : joined(records)
+  }
+
+  /** The same one by one, and at most `limit` of them. */
+  nextRecords(limit: number): JsonRecord[] | Promise<JsonRecord[]> {
+    const { turns, sender } = this.options
+    while (this.hasRoom(limit) && this.position < this.bytes.length) {
+      if (turns.isOver()) return turns.next(sender).then(() => this.nextRecords(limit))
+      if (this.isOpen) this.readSome(limit)
+      else {
+        const unpacked = this.open()
+        if (unpacked !== undefined) return unpacked.then(() => this.nextRecords(limit))
+      }
+    }
+    this.sizeBytes = 0
+    return this.records.splice(0)
+  }
+
+  private hasRoom(limit: number): boolean {
+    return this.sizeBytes < partBytes && this.records.length < limit
+  }
+
+  private add(record: JsonRecord, sizeBytes: number): void {
+    this.records.push(record)
+    this.sizeBytes += sizeBytes
+    this.nextOffset = record.nextOffset
+  }
+
+  private open(): Promise<void> | undefined {
+    const { batch, bytes, reader } = this
+    batch.over(bytes, this.position)
+    if (batch.isControl) return this.close()
+    // Others check it themselves; a reader of JSON never sees the batch, and would take a damaged value for good.
+    if (!batch.crcMatches()) return this.giveUp(batchError('crc', `the batch at offset ${batch.baseOffset}`))
+    if (batch.codec === 0) {
+      reader.over(batch)
+      this.isOpen = true
+      return undefined
+    }
+    const { maxUnpackedBytes, turns, sender } = this.options
+    if (unpackedBytes >= fixedLimits.jsonUnpackedBytes) return turns.next(sender)
+    this.hold(Math.min(maxUnpackedBytes, batch.sizeBytes * usualRatio))
+    return unpack(batch, maxUnpackedBytes).then(
+      (unpacked) => {
+        this.hold(unpacked.length)
+        reader.over(batch, () => unpacked, maxUnpackedBytes)
+        this.isOpen = true
+      },
+      (error: unknown) => this.giveUp(error),
+    )
+  }
+
+  private hold(sizeBytes: number): void {
+    unpackedBytes += sizeBytes - this.unpackedBytes
+    this.unpackedBytes = sizeBytes
+  }
+
+  /** Frees what was unpacked. `next` unpacks it again. */
+  release(): void {
+    if (this.unpackedBytes === 0) return
+    this.hold(0)
+    this.reader = new RecordReader()
+    this.isOpen = false
+  }
+
+  /** To be called before a wait for the client. Those who wait keep at most half of the memory from the others. */
+  rest(): void {
+    if (unpackedBytes > fixedLimits.jsonUnpackedBytes / 2) this.release()
+  }
+
+  private close(): undefined {
+    this.release()
+    this.isOpen = false
+    this.nextOffset = Math.max(this.nextOffset, this.batch.lastOffset + 1)
+    this.position += this.batch.sizeBytes
+  }
+
+  /** Puts an error in the place of the records that are left of the batch. */
+  private giveUp(error: unknown): undefined {
+    const { baseOffset, lastOffset } = this.batch
+    const offset = Math.max(this.nextOffset, baseOffset)
+    const text = unreadable(offset, lastOffset, error)
+    this.add({ offset, nextOffset: lastOffset + 1, timestampMs: this.batch.maxTimestamp, text }, text.length)
+    return this.close()
+  }
+
+  private readSome(limit: number): void {
+    const { reader } = this
+    try {
+      for (let work = 0; work < workBytes && this.hasRoom(limit); ) {
+        if (!reader.next()) return this.close()
+        const recordBytes = recordWorkBytes + reader.valueEnd - reader.valueStart + reader.keyEnd - reader.keyStart
+        work += recordBytes
+        if (reader.offset < this.nextOffset) continue
+        const text = this.recordText(recordBytes)
+        const { offset, timestamp } = reader
+        this.add({ offset, nextOffset: offset + 1, timestampMs: timestamp, text }, Math.max(text.length, recordBytes))
+      }
+    } catch (error) {
+      this.giveUp(error)
+    }
+  }
+
+  private recordText(recordBytes: number): string {
+    const { reader } = this
+    const { encoding, maxBytes } = this.options
+    const { offset, timestamp, key, value } = reader
+    try {
+      if (recordBytes > maxBytes) throw tooLarge('the record takes', maxBytes)
+      const isText = key === null || isUtf8(key)
+      const keyText = key === null ? 'null' : isText ? quoted(key, maxBytes) : base64(key, maxBytes)
+      const text =
+        `{"offset":${offset},"timestamp":${timestamp},"key":${keyText},${isText ? '' : '"keyEncoding":"base64",'}` +
+        `"headers":${headersText(reader, maxBytes)},${valueText(value, encoding, maxBytes)}}`
+      if (text.length <= maxBytes) return text
+      throw tooLarge('the record takes', maxBytes)
+    } catch (error) {
+      return unreadable(offset, offset, error)
+    }
+  }
+}
+
+function joined(records: readonly JsonRecord[]): string | undefined {
+  return records.length === 0 ? undefined : records.map(({ text }) => text).join(',')
+}
+
+function unreadable(offset: number, lastOffset: number, thrown: unknown): string {
+  const { code, name, message } = StreamBusError.from(thrown)
+  return JSON.stringify({ offset, lastOffset, error: { code, name, message } })
+}
+
+function tooLarge(what: string, maxBytes: number): StreamBusError {
+  return new StreamBusError('MESSAGE_TOO_LARGE', `${what} more than ${maxBytes} bytes, the most for readers of JSON`)
+}
+
+async function unpack(batch: RecordBatchView, maxBytes: number): Promise<Uint8Array> {
+  const { codec, position } = batch
+  const where = `the batch at offset ${batch.baseOffset}`
+  const unpacker = unpackerOf(codec)
+  if (unpacker === undefined) {
+    const what = `${where} is compressed with ${codecNames[codec]}, and the broker lacks the package for it`
+    throw new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', what)
+  }
+  const packed = batch.bytes.subarray(position + batchHeaderBytes, position + batch.sizeBytes)
+  try {
+    const mostBytes = mostUnpackedBytes(codec, packed, maxBytes + 1)
+    if (mostBytes <= maxBytes) return await unpacker(packed, mostBytes)
+  } catch (cause) {
+    throw new StreamBusError('CORRUPT_MESSAGE', `${where} can't be unpacked as ${codecNames[codec]}`, { cause })
+  }
+  throw tooLarge(`${where} unpacks to`, maxBytes)
+}
+
+/** The value of `headers`, followed by the field `headerEncodings` if any of them is in base64. */
+function headersText(reader: RecordReader, maxBytes: number): string {
+  if (reader.headerCount === 0) return '{}'
+  if (reader.headerCount > maxRecordHeaders) {
+    throw new StreamBusError('MESSAGE_TOO_LARGE', `${reader.headerCount} headers; JSON readers get ${maxRecordHeaders}`)
+  }
+  // By name: of several with one name, the last one stays.
+  const texts = new Map<string, string>()
+  let binaryNames: Set<string> | undefined
+  let sizeBytes = 0
+  for (const { key, value } of reader.headers) {
+    const isText = value === null || isUtf8(value)
+    if (isText) binaryNames?.delete(key)
+    else (binaryNames ??= new Set()).add(key)
+    const text = value === null ? 'null' : isText ? quoted(value, maxBytes) : base64(value, maxBytes)
+    sizeBytes += text.length
+    if (sizeBytes > maxBytes) throw tooLarge('the record takes', maxBytes)
+    texts.set(key, text)
+  }
+  const headers = `{${Array.from(texts, ([name, text]) => `${JSON.stringify(name)}:${text}`).join(',')}}`
+  if (binaryNames === undefined || binaryNames.size === 0) return headers
+  const encodings = Array.from(binaryNames, (name) => `${JSON.stringify(name)}:"base64"`)
+  return `${headers},"headerEncodings":{${encodings.join(',')}}`
+}
+
+/** The fields `value` and `encoding`: what was asked for, where the value allows it. */
+function valueText(value: Uint8Array | null, encoding: ReadEncoding, maxBytes: number): string {
+  if (value === null) return `"value":null,"encoding":"${encoding === 'base64' ? 'base64' : 'text'}"`
+  if (encoding === 'base64' || !isUtf8(value)) return `"value":${base64(value, maxBytes)},"encoding":"base64"`
+  if (encoding !== 'text' && isJson(value)) return `"value":${textOf(value)},"encoding":"json"`
+  // Control characters take six bytes each in a string.
+  const isTooLong = value.length > plainBytes && escapedBytes(value) > maxBytes
+  return isTooLong ? valueText(value, 'base64', maxBytes) : `"value":${JSON.stringify(textOf(value))},"encoding":"text"`
+}
+
+/** Whether it can stand in an answer as it is. */
+function isJson(value: Uint8Array): boolean {
+  return scanner.over(value, 0, value.length).skipValue() && scanner.isAtEnd()
+}
+
+function quoted(bytes: Uint8Array, maxBytes: number): string {
+  if (bytes.length > plainBytes && escapedBytes(bytes) > maxBytes) throw tooLarge('the record takes', maxBytes)
+  return JSON.stringify(textOf(bytes))
+}
+
+/** The size of the text in a JSON string, at most. */
+function escapedBytes(bytes: Uint8Array): number {
+  let size = bytes.length
+  for (let index = 0; index < bytes.length; index++) {
+    const byte = bytes[index]!
+    if (byte < 32) size += 5
+    else if (byte === 34 || byte === 92) size++
+  }
+  return size
+}
+
+function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')
+}
+
+function base64(bytes: Uint8Array, maxBytes: number): string {
+  if (bytes.length > maxBytes * 0.75) throw tooLarge('the record takes', maxBytes)
+  return `"${Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64')}"`
+}

@@ -1,0 +1,181 @@
+/**
+ * Requests of streambus.json.v1: where the fields of a frame lie, and what each operation's fields may hold.
+ * Runs on: main. Touches: the frame. Nothing is parsed before its size and its name are known to be right.
+ */
+import { isUtf8 } from 'node:buffer'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { either, integer, type JsonRules, optional, string } from '#core/frontend/requests/json-rules.js'
+import { jsonRules } from '#core/frontend/operations/all.js'
+import { closeBrace, JsonScanner, openBrace } from '#core/base/text/json-scanner.js'
+
+export type JsonId = string | number | undefined
+
+export interface JsonRequest {
+  readonly op: string
+  readonly id?: string | number
+  readonly [field: string]: unknown
+}
+
+const safe = Number.MAX_SAFE_INTEGER
+/** More fields than any operation has. */
+const mostFields = 32
+/** An id, each of its characters written as an escape. */
+const mostIdBytes = 2000
+/** Above jsonValueLevels: the answer to a value with too many can name it. */
+export const mostFrameLevels = 1000
+const idRule = either(string(0, 200), integer(-safe, safe))
+
+/** The fields of one record, which `json-produce` reads off the frame. */
+export const recordFields = [
+  'key',
+  'keyEncoding',
+  'value',
+  'encoding',
+  'headers',
+  'timestamp',
+  'headerEncodings',
+] as const
+
+/** The names of an operation's own fields, by operation. */
+export const jsonFields: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
+  Object.entries(jsonRules).map(([op, rules]) => [op, Object.keys(rules)]),
+)
+
+const scanner = new JsonScanner(mostFrameLevels)
+
+/** JSON text as bytes. */
+export class JsonBytes {
+  readonly bytes: Buffer
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+  }
+
+  /** A JSON string with its quotes, as what it means. */
+  stringAt(start: number, end: number): string {
+    const isPlain = this.bytes.subarray(start, end).indexOf(92) < 0
+    if (isPlain) return this.bytes.toString('utf8', start + 1, end - 1)
+    return JSON.parse(this.bytes.toString('utf8', start, end)) as string
+  }
+
+  /** For messages: the beginning of a part of the frame. */
+  shown(start: number, end: number): string {
+    const text = this.bytes.toString('utf8', start, Math.min(end, start + 80))
+    return end - start > 80 ? `${text}...` : text
+  }
+}
+
+/** A frame that holds one JSON object, and where its fields lie. Valid as long as the frame's bytes are. */
+export class RequestFrame extends JsonBytes {
+  readonly names: string[] = []
+  private readonly starts: number[] = []
+  private readonly ends: number[] = []
+  private readonly levels: number[] = []
+  private fieldCount = 0
+
+  /** Throws MALFORMED_FRAME when it holds anything else. */
+  constructor(frame: Uint8Array) {
+    super(frame)
+    if (!isUtf8(frame)) throw new StreamBusError('MALFORMED_FRAME', 'the frame is not UTF-8')
+    scanner.over(frame, 0, frame.length)
+    if (!scanner.enter(openBrace)) {
+      throw malformed(`the frame is ${this.shown(0, frame.length)}; expected an object such as {"id":1,"op":"ping"}`)
+    }
+    while (scanner.next(closeBrace)) {
+      const { nameStart, nameEnd, position } = scanner
+      if (!scanner.skipValue()) throw this.broken()
+      if (++this.fieldCount > mostFields) continue
+      this.names.push(this.stringAt(nameStart - 1, nameEnd + 1))
+      this.starts.push(position)
+      this.ends.push(scanner.position)
+      this.levels.push(scanner.levels)
+    }
+    if (!scanner.hasEnded || !scanner.isAtEnd()) throw this.broken()
+  }
+
+  private broken(): StreamBusError {
+    const { position, isTooDeep } = scanner
+    if (isTooDeep) return malformed(`the frame has more than ${mostFrameLevels} levels at byte ${position}`)
+    const found = position < this.bytes.length ? this.shown(position, position + 20) : 'the end'
+    return malformed(`the frame is not JSON at byte ${position}: ${found}`)
+  }
+
+  /** What answers are matched by; undefined: there is none, or none that is allowed. */
+  get id(): JsonId {
+    const id = this.parsed('id', mostIdBytes)
+    return idRule.matches(id) ? (id as JsonId) : undefined
+  }
+
+  get op(): unknown {
+    return this.parsed('op', mostIdBytes)
+  }
+
+  /** Where a field's value begins; -1: there is no such field. */
+  startOf(name: string): number {
+    return this.starts[this.names.indexOf(name)] ?? -1
+  }
+
+  endOf(name: string): number {
+    return this.ends[this.names.indexOf(name)] ?? -1
+  }
+
+  /** How many arrays and objects of a field's value lie in each other. */
+  levelsOf(name: string): number {
+    return this.levels[this.names.indexOf(name)] ?? 0
+  }
+
+  private parsed(name: string, mostBytes = fixedLimits.requestBytes): unknown {
+    const start = this.startOf(name)
+    const end = this.endOf(name)
+    // No field is more than a list of strings, or an object of them: millions of small objects are not made.
+    if (start < 0 || end - start > mostBytes || this.levelsOf(name) > 1) return undefined
+    return JSON.parse(this.bytes.toString('utf8', start, end))
+  }
+
+  /** Throws INVALID_REQUEST with the field, its value and what was expected. */
+  check(): JsonRequest {
+    const { op } = this
+    if (typeof op !== 'string' || !Object.hasOwn(jsonRules, op)) {
+      throw invalid(`op is ${this.found('op')}; expected one of ${Object.keys(jsonRules).join(', ')}`)
+    }
+    const rules = jsonRules[op]!
+    this.checkNames(op, rules)
+    const request: Record<string, unknown> = { op }
+    for (const [name, rule] of Object.entries({ ...rules, id: optional(idRule) })) {
+      const value = this.parsed(name)
+      if (value === undefined && rule.isOptional === true && this.startOf(name) < 0) continue
+      if (!rule.matches(value)) {
+        throw invalid(`${op}: ${name} is ${this.found(name)}; expected ${rule.expected}`)
+      }
+      request[name] = value
+    }
+    return request as JsonRequest
+  }
+
+  private found(name: string): string {
+    const start = this.startOf(name)
+    return start < 0 ? 'missing' : this.shown(start, this.endOf(name))
+  }
+
+  private checkNames(op: string, rules: JsonRules): void {
+    if (op !== 'produce' && this.bytes.length > fixedLimits.requestBytes) {
+      throw invalid(`${op}: the request has ${this.bytes.length} bytes; expected at most ${fixedLimits.requestBytes}`)
+    }
+    const known = ['id', 'op', ...Object.keys(rules), ...(op === 'produce' ? [...recordFields, 'records'] : [])]
+    for (const [index, name] of this.names.entries()) {
+      if (!known.includes(name)) {
+        throw invalid(`${op}: there is no field ${JSON.stringify(name.slice(0, 80))}; expected ${known.join(', ')}`)
+      }
+      if (this.names.indexOf(name) !== index) throw invalid(`${op}: the field ${name} occurs twice`)
+    }
+  }
+}
+
+function malformed(what: string): StreamBusError {
+  return new StreamBusError('MALFORMED_FRAME', what)
+}
+
+export function invalid(what: string): StreamBusError {
+  return new StreamBusError('INVALID_REQUEST', what)
+}

@@ -1,0 +1,129 @@
+/**
+ * A request and its answer on node:http or node:http2.
+ * Runs on: main. Touches: its socket or HTTP/2 stream.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'
+import type { Writable } from 'node:stream'
+import type { Content, Headers } from '#core/frontend/http/call.js'
+import type { Exchange, ExchangeListener } from '#core/frontend/http/exchange.js'
+import { RequestBody } from '#core/frontend/http/request-body.js'
+import type { NodeConnection } from './node-connection.js'
+import { announcesBody, hasNoLength, lingerMs } from './transport.js'
+
+export type NodeRequest = IncomingMessage | Http2ServerRequest
+export type NodeResponse = ServerResponse | Http2ServerResponse
+
+export class NodeExchange implements Exchange {
+  readonly path: string
+  readonly query: string
+  readonly connection: NodeConnection
+  readonly body: RequestBody
+  isOver = false
+  listener: ExchangeListener | undefined
+  private readonly request: NodeRequest
+  private readonly response: NodeResponse
+
+  constructor(request: NodeRequest, response: NodeResponse, connection: NodeConnection) {
+    this.request = request
+    this.response = response
+    this.connection = connection
+    const { url = '/' } = request
+    const queryAt = url.indexOf('?')
+    this.path = queryAt < 0 ? url : url.slice(0, queryAt)
+    this.query = queryAt < 0 ? '' : url.slice(queryAt + 1)
+    this.body = new RequestBody(request)
+    // The request's own `close` only says that its body was read.
+    const closing = 'stream' in response ? response.stream : response
+    closing.on('close', () => this.over())
+    if ('stream' in request ? !request.stream.endAfterHeaders : announcesBody(this)) this.readBody()
+    else this.body.end()
+  }
+
+  get method(): string {
+    return this.request.method ?? 'GET'
+  }
+
+  get remoteAddress(): string {
+    return this.connection.remoteAddress
+  }
+
+  get certificateName(): string | undefined {
+    return this.connection.certificateName
+  }
+
+  header(name: string): string | undefined {
+    const { headers } = this.request
+    return (name === 'host' ? (headers[':authority'] ?? headers.host) : headers[name])?.toString()
+  }
+
+  private readBody(): void {
+    const { request, body } = this
+    request.on('data', (chunk: Buffer) => body.push(chunk))
+    // HTTP/2 also emits `end` for a body that was broken off.
+    request.on('end', () => (request.aborted ? this.over() : body.end()))
+  }
+
+  answer(status: number, headers: Headers, body: Content): void {
+    if (this.isOver) return
+    this.writeHead(
+      status,
+      hasNoLength(this, status, body) ? headers : { ...headers, 'content-length': `${Buffer.byteLength(body)}` },
+    )
+    this.output.end(body)
+    this.linger()
+  }
+
+  begin(status: number, headers: Headers): void {
+    if (this.isOver) return
+    this.writeHead(status, headers)
+    if (!('stream' in this.response)) this.response.flushHeaders()
+    this.output.on('drain', () => this.listener?.onDrain())
+  }
+
+  write(piece: Content): boolean {
+    return this.isOver || this.output.write(piece)
+  }
+
+  end(): void {
+    if (this.isOver) return
+    this.output.end()
+    this.linger()
+  }
+
+  abort(): void {
+    if (this.isOver) return
+    const { request } = this
+    if ('stream' in request) request.stream.destroy(new Error('the answer was broken off'))
+    // HTTP/1.0, which nginx speaks by default, takes an orderly close for the end of a complete answer.
+    else if (request.httpVersion === '1.0' && !('encrypted' in request.socket)) request.socket.resetAndDestroy()
+    else request.socket.destroy()
+    this.over()
+  }
+
+  private get output(): Writable {
+    return this.response
+  }
+
+  private writeHead(status: number, headers: Headers): void {
+    const { response } = this
+    if ('stream' in response) response.writeHead(status, headers)
+    else response.writeHead(status, this.connection.isRetired ? { ...headers, connection: 'close' } : headers)
+  }
+
+  /** Drops the rest of a body for a moment, and then stops a client that is still sending. */
+  private linger(): void {
+    const { request, body } = this
+    if (body.isComplete) return
+    body.discard()
+    const stop = (): void => void ('stream' in request ? request.stream.close() : request.socket.destroy())
+    const timer = setTimeout(stop, lingerMs).unref()
+    request.once('close', () => clearTimeout(timer))
+  }
+
+  private over(): void {
+    if (this.isOver) return
+    this.isOver = true
+    this.listener?.onOver()
+  }
+}

@@ -1,0 +1,493 @@
+/**
+ * What the connections of all subprotocols have in common: limits, life, and room in the socket.
+ * Runs on: main. Touches: its socket.
+ */
+import type { ConnectionFramesPush } from '#core/wire/protocol/codecs.generated.js'
+import { batchWrappingBytes, largestBatchBytes } from '#core/base/config/batch-limits.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
+import { type ErrorName, errorNameOf } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { FailureReason } from '#core/frontend/auth/authentication-failures.js'
+import { type Block, recordCountOf } from '#core/frontend/shards/block-pool.js'
+import type { Fetch, FetchSink } from '#core/frontend/reads/fetch.js'
+import { closeCodes } from './front-door.js'
+import type { Flushable } from '#core/frontend/shards/router.js'
+import type { GatewayContext } from './gateway-context.js'
+import type { Caller } from '#core/frontend/requests/caller.js'
+import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
+import type { Tap } from '#core/frontend/figures/attachments.js'
+import type { SeenConnection } from '#core/frontend/figures/connection-state.js'
+import { everyCodec } from '#core/frontend/compression/plain-batches.js'
+import type { Guard } from '#core/frontend/requests/guard.js'
+import { endForbiddenFetches } from '#core/frontend/operations/fetch.js'
+import { endForbidden } from '#core/frontend/operations/subscribe.js'
+import { nobody, type Principal, senderOf } from '#core/frontend/auth/principal.js'
+import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
+import type { Subscription } from '#core/frontend/reads/subscriptions.js'
+import { endedAsSlow } from './slow-consumer.js'
+import type { Socket, SocketHandler } from './transport.js'
+import { Usage } from '#core/frontend/connections/usage.js'
+
+/** Where a connection comes from, and who hears of what becomes of it. */
+export interface SessionOrigin {
+  readonly connectionId: number
+  readonly remoteAddress: string
+  readonly principal: Principal
+  /** Returns why the connection can't be the principal's: there are too many. */
+  admit(session: Session, principal: Principal): StreamBusError | undefined
+  onAuthenticated(session: Session): void
+  onEnd(session: Session): void
+}
+
+export abstract class Session implements SocketHandler, Caller, Flushable, SeenConnection {
+  readonly connectionId: number
+  principal: Principal
+  readonly remoteAddress: string
+  clientName = ''
+  readableCodecs = everyCodec
+  readonly traffic = new ConnectionTraffic(performance.now())
+  /** Somebody watches what it sends and receives. */
+  tap: Tap | undefined
+  readonly subscriptions = new Map<number, Subscription>()
+  inFlightBytes = 0
+  inFlightRequests = 0
+  /** Set when the connection is admitted; before that it can't ask for anything that counts. */
+  usage = new Usage()
+  isClosed = false
+  /** It failed to authenticate, and hears so in a moment: what it sends until then is not looked at. */
+  isRejected = false
+  lastHeardMs: number
+  readonly openedMs: number
+  readonly idleTimeoutMs: number
+  protected readonly context: GatewayContext
+  protected readonly guard: Guard
+  protected readonly socket: Socket
+  readonly fetches = new Set<Fetch>()
+  private nextSubscription = 1
+  private keptBack: Fetch[] = []
+  /** Somebody was told that there is no room: look again when the socket drains. */
+  private isHeld = false
+  /** Answers with batches that take several turns, and are not written yet: nothing more is taken meanwhile. */
+  protected unwrittenCount = 0
+  /** Wait for the socket to take what was sent. */
+  private readonly whenDrained: (() => void)[] = []
+  /** What the client has sent and no turn had time for. */
+  private inbox: { bytes: Uint8Array; readonly isBinary: boolean }[] = []
+  private inboxBytes = 0
+  /** The largest frame that was sent while there was room, if it was an unusual one. */
+  private largeFrameBytes = 0
+  private readonly origin: SessionOrigin
+  private rejection: NodeJS.Timeout | undefined
+
+  constructor(context: GatewayContext, guard: Guard, socket: Socket, origin: SessionOrigin) {
+    this.context = context
+    this.guard = guard
+    this.socket = socket
+    this.origin = origin
+    this.connectionId = origin.connectionId
+    this.remoteAddress = origin.remoteAddress
+    this.principal = origin.principal
+    if (this.isAuthenticated) socket.trust()
+    this.idleTimeoutMs = context.config.idleTimeoutMs
+    this.openedMs = performance.now()
+    this.lastHeardMs = this.openedMs
+  }
+
+  abstract readonly isJson: boolean
+  /** Hello was said, where it has to be. */
+  abstract readonly isGreeted: boolean
+  abstract flush(): void
+  /** Says why the connection ends. */
+  protected abstract sendFailure(error: StreamBusError): void
+  /** Takes a frame, or the first messages of it; returns how many bytes. Throws what ends the connection. */
+  protected abstract take(bytes: Uint8Array, isBinary: boolean): number
+  /** Whether a frame is taken although this turn's time for requests is used up. */
+  protected abstract isUrgent(bytes: Uint8Array): boolean
+  abstract sendFrames(push: ConnectionFramesPush): void
+  abstract groupChanged(group: string, memberId: string): void
+  protected abstract answerProduce(outcome: ProduceOutcome): void
+  protected abstract sendDelivery(
+    subscription: Subscription,
+    block: Block,
+    from: number,
+    to: number,
+    highWatermark: number,
+    isWhole: boolean,
+  ): void
+  protected abstract sendEnd(subscription: Subscription, code: number, logStartOffset: number): void
+
+  get isAuthenticated(): boolean {
+    return this.principal !== nobody
+  }
+
+  /** The idle timeout counts from here. */
+  get lastActiveMs(): number {
+    return this.lastHeardMs
+  }
+
+  /** Called once the connection is counted, for a protocol in which the broker speaks first. */
+  start(): void {}
+
+  onMessage(bytes: Uint8Array, isBinary: boolean): void {
+    if (this.isClosed || this.isRejected) return
+    this.lastHeardMs = performance.now()
+    this.context.metrics.received(bytes.length)
+    this.traffic.receivedBytes += bytes.length
+    // A login is small, and a client may not send much before it is done.
+    const isUrgent = !this.isAuthenticated || this.isUrgent(bytes)
+    const mayTake = this.inbox.length === 0 && (isUrgent || !this.context.turns.isOver())
+    const takenBytes = mayTake ? this.takeFrame(bytes, isBinary) : 0
+    if (takenBytes < bytes.length) this.postpone(new Uint8Array(bytes.subarray(takenBytes)), isBinary)
+  }
+
+  private takeFrame(bytes: Uint8Array, isBinary: boolean): number {
+    let takenBytes = bytes.length
+    try {
+      this.refuseTooLarge(bytes.length)
+      takenBytes = this.take(bytes, isBinary)
+    } catch (error) {
+      this.context.metrics.malformed()
+      this.fail(StreamBusError.from(error))
+    }
+    this.context.router.flushShards()
+    this.flush()
+    return takenBytes
+  }
+
+  /** Requests that take long wait for later turns, so that one connection does not keep the others waiting. */
+  private postpone(bytes: Uint8Array, isBinary: boolean): void {
+    if (this.isClosed || this.isRejected) return
+    this.inboxBytes += bytes.length
+    const maxBytes = 2 * this.context.config.maxFrameBytes
+    if (this.inboxBytes > maxBytes) {
+      const what = `${this.inboxBytes} bytes of requests wait for their turn; at most ${maxBytes} may`
+      return this.fail(new StreamBusError('THROTTLING_QUOTA_EXCEEDED', what))
+    }
+    if (this.inbox.length >= fixedLimits.waitingFrames) {
+      return this.fail(
+        new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `${this.inbox.length} frames wait for their turn`),
+      )
+    }
+    this.inbox.push({ bytes, isBinary })
+    if (this.inbox.length === 1) this.takeLater()
+  }
+
+  private takeLater(): void {
+    void this.context.turns.next(senderOf(this)).then(() => {
+      do {
+        const first = this.inbox[0]
+        if (first === undefined || this.isRejected) return
+        const takenBytes = this.takeFrame(first.bytes, first.isBinary)
+        this.inboxBytes -= takenBytes
+        first.bytes = first.bytes.subarray(takenBytes)
+        if (first.bytes.length === 0) this.inbox.shift()
+      } while (!this.context.turns.isOver())
+      if (this.inbox.length > 0) this.takeLater()
+    })
+  }
+
+  /** A setting that equals the largest batch leaves room for the head of its request too. */
+  get maxFrameBytes(): number {
+    const { maxFrameBytes } = this.context.config
+    return maxFrameBytes === largestBatchBytes ? maxFrameBytes + batchWrappingBytes : maxFrameBytes
+  }
+
+  private refuseTooLarge(sizeBytes: number): void {
+    const maxBytes = this.isAuthenticated ? this.maxFrameBytes : fixedLimits.unauthenticatedFrameBytes
+    if (sizeBytes <= maxBytes) return
+    const when = this.isAuthenticated ? '' : ' before a connection has authenticated'
+    throw new StreamBusError(
+      'FRAME_TOO_LARGE',
+      `a frame of ${sizeBytes} bytes; at most ${maxBytes} are accepted${when}`,
+    )
+  }
+
+  // ---- who it is
+
+  /** The connection is `principal`'s from now on; what it may not read any more ends. */
+  become(principal: Principal): void {
+    const refusal = this.origin.admit(this, principal)
+    if (refusal !== undefined) {
+      // The rest of the frame must not be carried out.
+      this.isRejected = true
+      return this.fail(refusal)
+    }
+    const wasAuthenticated = this.isAuthenticated
+    this.principal = principal
+    if (wasAuthenticated) {
+      endForbiddenFetches(this.guard, this, this.fetches)
+      return endForbidden(this.guard, this)
+    }
+    this.socket.trust()
+    this.origin.onAuthenticated(this)
+  }
+
+  /** Its token has expired or was revoked. */
+  credentialEnded(): void {
+    this.fail(this.context.authenticator.whyEnded(this.principal))
+  }
+
+  /** Refuses, slowly: `answer` answers the request that failed, then the connection ends. */
+  protected reject(error: StreamBusError, answer: () => void): void {
+    this.isRejected = true
+    const delayMs = this.context.failures.add(this.remoteAddress, reasonOf(error), performance.now())
+    this.rejection = setTimeout(() => {
+      answer()
+      this.fail(error)
+    }, delayMs).unref()
+  }
+
+  /** Tells the peer why, and ends this connection; others know nothing of it. */
+  fail(error: StreamBusError): void {
+    if (this.isClosed) return
+    this.flush()
+    // What was to be sent may have been too much for the peer.
+    if (this.isClosed) return
+    this.sendFailure(error)
+    this.socket.close(closeCodeOf(error), error.name)
+    this.onClose()
+  }
+
+  onClose(): void {
+    if (this.isClosed) return
+    this.isClosed = true
+    clearTimeout(this.rejection)
+    for (const subscription of this.subscriptions.values()) this.context.router.subscriptions.remove(subscription)
+    this.usage.addSubscriptions(-this.subscriptions.size)
+    this.subscriptions.clear()
+    for (const fetch of this.fetches) this.context.router.fetches.cancel(fetch)
+    this.usage.addFetches(-this.fetches.size)
+    this.fetches.clear()
+    this.keptBack = []
+    this.inbox = []
+    for (const resolve of this.whenDrained.splice(0)) resolve()
+    this.origin.onEnd(this)
+  }
+
+  // ---- what shards bring. An error in an answer ends this connection at most: the others share the thread.
+
+  produced(outcome: ProduceOutcome): void {
+    this.inFlightBytes -= outcome.batchBytes
+    this.inFlightRequests--
+    if (outcome.code !== 0) this.context.metrics.refusedWrite(errorNameOf(errorCodeIn(outcome.code)))
+    if (this.isClosed) return
+    try {
+      this.answerProduce(outcome)
+    } catch (error) {
+      this.breakOff(error)
+    }
+  }
+
+  deliver(
+    subscription: Subscription,
+    block: Block,
+    from: number,
+    to: number,
+    highWatermark: number,
+    isWhole: boolean,
+  ): void {
+    if (this.isClosed) return
+    try {
+      this.sendDelivery(subscription, block, from, to, highWatermark, isWhole)
+    } catch (error) {
+      this.breakOff(error)
+    }
+  }
+
+  endSubscription(subscription: Subscription, code: number, logStartOffset: number): void {
+    if (this.subscriptions.delete(subscription.id)) this.usage.addSubscriptions(-1)
+    if (this.isClosed) return
+    try {
+      this.sendEnd(subscription, code, logStartOffset)
+    } catch (error) {
+      this.breakOff(error)
+    }
+  }
+
+  /** Ends the connection after an error that no answer can report. */
+  protected breakOff(thrown: unknown): void {
+    if (this.isClosed) return
+    const what = thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown)
+    this.context.warn(`an answer to ${this.remoteAddress} failed, and its connection ends: ${what}`)
+    try {
+      this.fail(StreamBusError.from(thrown))
+    } catch {
+      this.socket.close(closeCodes.internal, 'UNKNOWN_SERVER_ERROR')
+      this.onClose()
+    }
+  }
+
+  // ---- room in the socket
+
+  hasRoom(): boolean {
+    const hasRoom = this.unwrittenCount === 0 && this.isDrained()
+    if (!hasRoom) this.isHeld = true
+    return hasRoom
+  }
+
+  protected isDrained(): boolean {
+    return !this.isClosed && !this.isFull
+  }
+
+  get unsentBytes(): number {
+    return this.socket.bufferedBytes()
+  }
+
+  get isFull(): boolean {
+    return this.socket.bufferedBytes() >= this.context.config.maxSendBufferBytes
+  }
+
+  get hasWaitingRequests(): boolean {
+    return this.inbox.length > 0
+  }
+
+  /** Includes the heap that each waiting frame takes. */
+  protected get heldBytes(): number {
+    return this.inboxBytes + 256 * this.inbox.length + this.unsentBytes
+  }
+
+  mayWatch(): boolean {
+    return !this.isClosed && this.context.authorize(this.principal, 'alter', 'cluster', '')
+  }
+
+  /** Sends a frame, or ends the connection of a client that does not read. */
+  protected put(bytes: Uint8Array): void {
+    if (!this.mayPut(bytes.length)) return
+    this.context.metrics.sent(bytes.length)
+    this.traffic.sentBytes += bytes.length
+    this.tapSent(bytes)
+    this.socket.send(bytes)
+  }
+
+  protected tapSent(frame: Uint8Array): void {
+    this.tap?.sawFrame(frame, true)
+  }
+
+  protected putText(text: string): void {
+    if (!this.mayPut(text.length)) return
+    this.context.metrics.sent(text.length)
+    this.traffic.sentBytes += text.length
+    this.tap?.sawText(/^\{"op":"(\w+)/.exec(text)?.[1] ?? 'answer', text.length, true)
+    this.socket.sendText(text)
+  }
+
+  private mayPut(sizeBytes: number): boolean {
+    if (this.isClosed) return false
+    if (sizeBytes > this.largeFrameBytes && sizeBytes > fixedLimits.jsonFrameBytes && !this.isFull)
+      this.largeFrameBytes = sizeBytes
+    if (!endedAsSlow(this.socket, sizeBytes, this.context.config, this.largeFrameBytes)) return true
+    this.onClose()
+    return false
+  }
+
+  /** Resolves when the socket takes more, or the connection has ended. */
+  protected async drained(): Promise<void> {
+    while (!this.isClosed && this.isFull) await new Promise<void>((resolve) => this.whenDrained.push(resolve))
+  }
+
+  onDrain(): void {
+    for (const resolve of this.whenDrained.splice(0)) resolve()
+    if (!this.isHeld || !this.hasRoom()) return
+    this.isHeld = false
+    const { keptBack } = this
+    this.keptBack = []
+    for (const fetch of keptBack) this.context.router.fetches.again(fetch)
+    for (const subscription of this.subscriptions.values()) this.context.router.subscriptions.resume(subscription)
+  }
+
+  newSubscriptionId(): number {
+    while (this.subscriptions.has(this.nextSubscription)) this.nextSubscription++
+    return this.nextSubscription++
+  }
+
+  // ---- fetches of this connection
+
+  /** Keeps the fetch until it is answered, so that it ends with the connection. */
+  protected track(startedBy: (sink: FetchSink) => Fetch, sink: SessionFetchSink): void {
+    this.inFlightRequests++
+    let isDone = false
+    let fetch: Fetch | undefined
+    const done = (): void => {
+      isDone = true
+      this.inFlightRequests--
+      if (fetch !== undefined && this.fetches.delete(fetch)) this.usage.addFetches(-1)
+    }
+    try {
+      fetch = startedBy({
+        canTake: () => this.hasRoom(),
+        keepBack: (kept) => this.keepBack(kept),
+        onBatches: (block, highWatermark, logStartOffset) => {
+          done()
+          if (block !== undefined) {
+            const recordCount = recordCountOf(block)
+            this.traffic.sentRecords += recordCount
+            this.context.metrics.fetched(fetch!.partitionId, recordCount, block.end - block.start)
+          }
+          try {
+            sink.onBatches(block, highWatermark, logStartOffset)
+          } catch (error) {
+            this.breakOff(error)
+          }
+          if (block !== undefined) this.context.router.blocks.release(block)
+          this.context.router.flushLater(this)
+        },
+        onFetchError: (code, highWatermark, logStartOffset) => {
+          done()
+          try {
+            sink.onFetchError(code, highWatermark, logStartOffset)
+          } catch (error) {
+            this.breakOff(error)
+          }
+          this.context.router.flushLater(this)
+        },
+      })
+    } catch (error) {
+      done()
+      throw error
+    }
+    if (isDone) return
+    this.fetches.add(fetch)
+    this.usage.addFetches(1)
+  }
+
+  private keepBack(fetch: Fetch): void {
+    this.keptBack.push(fetch)
+    this.isHeld = true
+    // It may have drained since.
+    if (this.hasRoom()) setImmediate(() => this.onDrain())
+  }
+}
+
+export type SessionFetchSink = Pick<FetchSink, 'onBatches' | 'onFetchError'>
+
+const closeCodeByError: Partial<Record<ErrorName, number>> = {
+  AUTHENTICATION_REQUIRED: closeCodes.unauthenticated,
+  FRAME_TOO_LARGE: closeCodes.tooLarge,
+  IDLE_TIMEOUT: closeCodes.timeout,
+  SASL_AUTHENTICATION_FAILED: closeCodes.unauthenticated,
+  CONNECTION_CLOSED: closeCodes.down,
+  NOT_LEADER_OR_FOLLOWER: closeCodes.down,
+  SHUTTING_DOWN: closeCodes.down,
+  THROTTLING_QUOTA_EXCEEDED: closeCodes.slow,
+  TOO_MANY_CONNECTIONS: closeCodes.down,
+  UNKNOWN_SERVER_ERROR: closeCodes.internal,
+  UNSUPPORTED_SASL_MECHANISM: closeCodes.unauthenticated,
+}
+
+function closeCodeOf(error: StreamBusError): number {
+  return closeCodeByError[error.name] ?? closeCodes.malformed
+}
+
+const reasonByError: Partial<Record<ErrorName, FailureReason>> = {
+  AUTHENTICATION_REQUIRED: 'missing',
+  UNSUPPORTED_SASL_MECHANISM: 'mechanism',
+}
+
+function reasonOf(error: StreamBusError): FailureReason {
+  return reasonByError[error.name] ?? 'token'
+}
+
+export function tokenMissing(what: string): StreamBusError {
+  return new StreamBusError('AUTHENTICATION_REQUIRED', `${what}, and this broker answers only those who authenticate`)
+}

@@ -1,0 +1,26 @@
+/**
+ * Closes the connections that wait for records which a cut-off broker can't get. That moves clients which know only a
+ * load balancer's address, or don't read the push Leaders. One that comes back still reads the local copies.
+ * Runs on: main, once a second. Touches: those connections.
+ */
+import type { Guard } from '#core/frontend/requests/guard.js'
+import { strandedError } from '#core/frontend/requests/stranded.js'
+import type { Session } from './session.js'
+
+/** For a client that connects during the cut. It may have nowhere better to go. */
+const stayMs = 10_000
+
+export class StrandedSessions {
+  private wasCutOff = false
+
+  sweep(guard: Guard, sessions: Iterable<Session>, nowMs: number): void {
+    const { wasCutOff } = this
+    this.wasCutOff = guard.context.cluster.leaders?.minority !== undefined
+    if (!this.wasCutOff) return
+    for (const session of sessions) {
+      if (wasCutOff && nowMs - session.openedMs < stayMs) continue
+      const error = strandedError(guard, session.subscriptions.values()) ?? strandedError(guard, session.fetches)
+      if (error !== undefined) session.fail(error)
+    }
+  }
+}

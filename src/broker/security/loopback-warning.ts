@@ -1,0 +1,35 @@
+/**
+ * Finds a broker that is meant for other machines, but listens on loopback. Debian, for one, gives a machine's own
+ * name the address 127.0.1.1.
+ * Runs on: main, the command line. Touches: the system's resolver.
+ */
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
+
+/** Resolves with the address that a server or a client would use for the name; undefined: it has none. */
+export type Resolve = (name: string) => Promise<string | undefined>
+
+/** Undefined: there is nothing to warn of. */
+export async function loopbackWarningOf(
+  { host, clusterPeers }: BrokerConfig,
+  resolve: Resolve = addressOf,
+): Promise<string | undefined> {
+  const address = await resolve(host)
+  if (address === undefined || !isLoopbackAddress(address)) return undefined
+  const names = clusterPeers.map((peer) => peer.replace(/^\[|\]?:\d+$/g, ''))
+  const addresses = await Promise.all(names.map(resolve))
+  const remote = names.find((_, index) => !isLoopbackAddress(addresses[index] ?? address))
+  const isMeantToBeLocal = isLoopbackAddress(host)
+  if (remote === undefined && (isMeantToBeLocal || names.length > 0)) return undefined
+  const what = isMeantToBeLocal ? `host is ${host}` : `host is ${host}, which is ${address} on this machine`
+  const advertised = isMeantToBeLocal ? "to this machine's name" : `to ${host}`
+  const remedy = `set host to 0.0.0.0, and advertisedHost ${advertised}`
+  return `${what}, so ${remote ?? 'other machines'} can't connect; ${remedy}`
+}
+
+async function addressOf(name: string): Promise<string | undefined> {
+  if (isLoopbackAddress(name) || /^[\d.]+$|:/.test(name)) return name
+  const { lookup } = await import('node:dns/promises')
+  // Whoever listens or connects reports a name that doesn't resolve.
+  return (await lookup(name).catch(() => undefined))?.address
+}

@@ -1,0 +1,572 @@
+/**
+ * The workers of one broker: spawned together, started in order, told of new metadata, stopped in order.
+ * Runs on: main. Touches: worker threads, the shared memory that they are given.
+ *
+ *   metadata worker says what the folder holds -> the first shard or, after a crash, the sync worker recovers it
+ *   -> shards start -> the gateway listens
+ *   stop: shards settle everything -> sync worker -> read worker -> metadata worker
+ *
+ * A worker that dies, or says 'fatal', ends the broker (fail-stop): what was acknowledged is in the journals.
+ */
+import { peerRingBytes } from '#core/base/config/buffer-sizes.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { type BrokerConfig, readReplyRingBytes, readRequestRingBytes } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
+import { journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
+import { createAppendCounter } from '#core/threads/mailbox/append-counter.js'
+import type { FromCompaction, ToCompaction } from '#core/threads/mailbox/compaction-messages.js'
+import { createDeletionProgress } from '#core/threads/mailbox/deletion-progress.js'
+import { createRewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
+import type { ShardReport } from '#core/cluster/reports/shard-report.js'
+import { largestPeerFrameBytes, type PeerRings } from '#core/threads/mailbox/peer-frames.js'
+import { createBoard } from '#core/threads/mailbox/partition-board.js'
+import type {
+  FromRead,
+  FromShard,
+  FromSync,
+  ReadSettings,
+  RecoveryReport,
+  RingPair,
+  ShardChannel,
+  ShardMemory,
+  ShardSettings,
+  SyncSettings,
+  ToRead,
+  ToShard,
+  ToSync,
+  WorkerSettings,
+} from '#core/threads/mailbox/control.js'
+import { batchWrappingBytes, journalShapeOf, largestBatchBytes } from '#core/base/config/batch-limits.js'
+import { syncRingBytes } from '#core/threads/mailbox/sync-frames.js'
+import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
+import type { ThreadMetrics } from '#core/threads/metrics/prometheus.js'
+import { createMetricsMemory, MetricsReader, MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
+import { createDoorbell, Doorbell } from '#core/threads/ring/doorbell.js'
+import { createRing } from '#core/threads/ring/ring.js'
+import type { StartWorker, WorkerThread } from '../surroundings.js'
+import { workerExecArgv } from './worker-exec-argv.js'
+
+/** What shards need in a cluster. */
+export interface FleetCluster {
+  readonly storageId: string
+  readonly peerDoorbell: SharedArrayBuffer
+  onReport(report: ShardReport): void
+}
+
+export interface FleetOptions {
+  readonly cluster?: FleetCluster | undefined
+  readonly config: BrokerConfig
+  /** Absolute. */
+  readonly dataFolder: string
+  readonly shardCount: number
+  /** Cores to pin shards to, by shard; undefined: no pinning. */
+  readonly cores: readonly number[] | undefined
+  readonly startWorker: StartWorker
+  readonly diskModule: string | undefined
+  /** How many files the system lets this process have open. */
+  readonly openFiles: number
+  /** How long something may be left of a deleted topic where little is written. */
+  readonly clearAfterMs: number
+  /** The newest metadata. */
+  shareImage(): SharedArrayBuffer
+  /** Main's own bell: rung by shards and the read thread after a reply. */
+  readonly mainDoorbell: SharedArrayBuffer
+  onFatal(error: StreamBusError): void
+  /** A shard takes no writes any more. */
+  onOffline(shard: number, error: StreamBusError): void
+  /** On no shard anything names a topic any more that images up to `version` have deleted. */
+  onCleared(version: number): void
+  onCompaction?(shard: number, message: ToCompaction, reply: (answer: FromCompaction) => void): void
+  /** A read of a segment failed; of no interest if the partition was deleted. */
+  onReadFailed(partitionId: number, message: string): void
+  onLog(level: 'debug' | 'info' | 'warn' | 'error', message: string): void
+}
+
+/** A front end in a thread of its own: its rings to every shard and to the read thread, and its bell. */
+export interface FrontEndChannel {
+  readonly id: number
+  readonly doorbell: SharedArrayBuffer
+  readonly shards: readonly ShardChannel[]
+  readonly reader: ReadRings
+  /** For its FrontEndMetrics. */
+  readonly metrics: SharedArrayBuffer
+}
+
+/** How large its rings to each shard are: powers of two. */
+const largestFrameBytes = largestBatchBytes + batchWrappingBytes
+
+export interface FrontEndRings {
+  readonly requestBytes: number
+  /** Its requests may be as large as the largest batch. */
+  readonly writesBatches?: boolean
+  readonly replyBytes: number
+  /** Beyond the heap that every front end gets. */
+  readonly moreHeapBytes?: number
+}
+
+/** The worker of a front end. */
+export interface FrontEndWorker {
+  post(message: unknown): void
+  /** Ends the thread, whatever it does. */
+  close(): void
+  /** The same, and its listener learns of it as of a crash. */
+  kill(): void
+}
+
+export interface FleetStart {
+  readonly recovery: RecoveryReport
+  /** Median over the shards, in ms. */
+  readonly commitLatencyMs: number
+}
+
+interface ShardHandle {
+  readonly channel: ShardChannel
+  readonly worker: WorkerThread
+  appliedVersion: number
+  clearedVersion: number
+}
+
+/** One worker's answer to a ping; never, from one that is stuck. */
+export interface WorkerProbe {
+  readonly worker: string
+  readonly answered: Promise<void>
+}
+
+interface VersionWaiter {
+  readonly version: number
+  resolve(): void
+}
+
+/** Small, because what lives on a shard is in typed arrays and shared memory. */
+const maxYoungGenerationSizeMb = 8
+/** Of front ends in workers: they hold records for a moment. */
+const frontEndYoungMb = 16
+const frontEndOldMb = 256
+const MiB = 1 << 20
+
+export class WorkerFleet {
+  readonly channels: readonly ShardChannel[]
+  /** By shard; empty for a broker on its own. */
+  readonly peerRings: PeerRings[] = []
+  private readonly options: FleetOptions
+  private readonly shards: ShardHandle[] = []
+  private readonly syncDoorbell = createDoorbell()
+  private readonly appendCounter = createAppendCounter()
+  private readonly rewriteCounter = createRewriteCounter()
+  private readonly deletionProgress: SharedArrayBuffer
+  private readonly syncSettings: SyncSettings
+  private sync: WorkerThread | undefined
+  private recoveryEnded = Promise.resolve()
+  private read: { readonly worker: WorkerThread; readonly doorbell: SharedArrayBuffer } | undefined
+  private nextFrontEnd = 1
+  /** Of front ends in threads of their own, ended ones included. */
+  readonly frontEndMetrics: ThreadMetrics[] = []
+  /** Of those that have ended: the next ones go on with their counters. */
+  private readonly freeMetrics: SharedArrayBuffer[] = []
+  private readonly frontEnds = new Set<WorkerThread>()
+  private waiters: VersionWaiter[] = []
+  private readonly pings = new Map<number, () => void>()
+  private nextPing = 1
+  /** Workers that ended because they were told to. */
+  private readonly dismissed = new WeakSet<WorkerThread>()
+  private readonly causesOfDeath = new WeakMap<WorkerThread, StreamBusError>()
+  private stopping = false
+  private isTerminated = false
+
+  /** Spawns the shards; they load in parallel and wait for `start`. */
+  constructor(options: FleetOptions) {
+    this.options = options
+    this.deletionProgress = createDeletionProgress(options.shardCount)
+    const mailboxes = Array.from({ length: options.shardCount }, () => ({
+      requests: createRing(syncRingBytes),
+      replies: createRing(syncRingBytes),
+      shardDoorbell: createDoorbell(),
+    }))
+    this.syncSettings = { ...this.commonSettings(), kind: 'sync', doorbell: this.syncDoorbell, shards: mailboxes }
+    for (const [shard, mailbox] of mailboxes.entries()) this.shards.push(this.spawnShard(shard, mailbox))
+    this.channels = this.shards.map((handle) => handle.channel)
+  }
+
+  private commonSettings(): WorkerSettings {
+    const { config, dataFolder, shardCount, diskModule, openFiles } = this.options
+    // Half of them are for connections, and partitions whose records are not synced yet need one each.
+    const mostOpenFiles = Math.floor(openFiles / 4 / shardCount)
+    const storageId = this.options.cluster?.storageId
+    return {
+      config: { ...config, shards: shardCount },
+      dataFolder,
+      clusterId: '',
+      storageId,
+      diskModule,
+      mostOpenFiles,
+      rewriteCounter: this.rewriteCounter,
+    }
+  }
+
+  private spawn(name: string, settings: WorkerSettings): WorkerThread {
+    const worker = this.options.startWorker(name, {
+      name,
+      workerData: settings,
+      resourceLimits: { maxYoungGenerationSizeMb, maxOldGenerationSizeMb: this.options.config.shardHeapBytes / MiB },
+      ...workerExecArgv(),
+    })
+    // An error comes before the exit that it causes.
+    worker.on('error', (error) => this.workerEnded(worker, this.causeOfDeath(name, error)))
+    worker.on('exit', (code) => {
+      const message = `the ${name} thread ended with code ${code}`
+      this.workerEnded(worker, new StreamBusError('UNKNOWN_SERVER_ERROR', message))
+    })
+    worker.on('message', (message: FromShard | FromSync) => {
+      if (message.kind === 'fatal') this.options.onFatal(StreamBusError.fromCode(message.code, message.message))
+      else if (message.kind === 'log') this.options.onLog(message.level, message.message)
+    })
+    return worker
+  }
+
+  private workerEnded(worker: WorkerThread, cause: StreamBusError): void {
+    if (this.causesOfDeath.has(worker)) return
+    this.causesOfDeath.set(worker, cause)
+    if (!this.stopping && !this.dismissed.has(worker)) this.options.onFatal(cause)
+  }
+
+  private causeOfDeath(name: string, error: Error): StreamBusError {
+    if ((error as { code?: string }).code !== 'ERR_WORKER_OUT_OF_MEMORY') {
+      return new StreamBusError('UNKNOWN_SERVER_ERROR', `the ${name} thread failed: ${error.stack ?? error.message}`)
+    }
+    const heapMiB = Math.round(this.options.config.shardHeapBytes / MiB)
+    return new StreamBusError('OUT_OF_MEMORY', `the ${name} thread ran out of memory: shardHeapBytes is ${heapMiB} MiB`)
+  }
+
+  private spawnShard(
+    shard: number,
+    mailbox: { requests: SharedArrayBuffer; replies: SharedArrayBuffer; shardDoorbell: SharedArrayBuffer },
+  ): ShardHandle {
+    const { config, shardCount, cores, mainDoorbell, clearAfterMs } = this.options
+    const journalShape = journalShapeOf(config, 'journalMemoryBytes', shardCount)
+    const volatileShape = journalShapeOf(config, 'volatileMemoryBytes', shardCount)
+    const memory: ShardMemory = {
+      doorbell: mailbox.shardDoorbell,
+      journalMemory: pageAlignedMemory(journalShape.capacityBytes),
+      journalPositions: new SharedArrayBuffer(journalPositionsBytes),
+      volatileMemory: new SharedArrayBuffer(volatileShape.capacityBytes),
+      volatilePositions: new SharedArrayBuffer(journalPositionsBytes),
+      metrics: createMetricsMemory('shard'),
+      board: createBoard(),
+    }
+    const requests = createRing(config.requestRingBytes, largestFrameBytes)
+    const replies = createRing(config.replyRingBytes)
+    const settings: ShardSettings = {
+      ...this.commonSettings(),
+      ...memory,
+      kind: 'shard',
+      shard,
+      shardCount,
+      journalShape,
+      volatileShape,
+      frontEnds: [{ requests, replies, doorbell: mainDoorbell }],
+      appendCounter: this.appendCounter,
+      deletionProgress: this.deletionProgress,
+      syncRequests: mailbox.requests,
+      syncReplies: mailbox.replies,
+      syncDoorbell: this.syncDoorbell,
+      core: cores?.[shard],
+      clearAfterMs,
+      peerRings: this.createPeerRings(memory.doorbell),
+    }
+    const versions = { appliedVersion: -1, clearedVersion: -1 }
+    const channel = { ...memory, requests, replies }
+    const handle: ShardHandle = { channel, worker: this.spawn('shard', settings), ...versions }
+    handle.worker.on('message', (message: FromShard) => this.onShardMessage(shard, handle, message))
+    return handle
+  }
+
+  private createPeerRings(shardDoorbell: SharedArrayBuffer): PeerRings | undefined {
+    const peerDoorbell = this.options.cluster?.peerDoorbell
+    if (peerDoorbell === undefined) return undefined
+    const rings = {
+      toPeers: createRing(peerRingBytes, largestPeerFrameBytes),
+      fromPeers: createRing(peerRingBytes, largestPeerFrameBytes),
+      shardDoorbell,
+      peerDoorbell,
+    }
+    this.peerRings.push(rings)
+    return rings
+  }
+
+  /** Other brokers are to lead from now on. The shards' reports show when they do. */
+  handOver(): void {
+    for (const handle of this.shards) this.tellShard(handle, { kind: 'handOver' })
+  }
+
+  private onShardMessage(shard: number, handle: ShardHandle, message: FromShard): void {
+    if (message.kind === 'applied') {
+      handle.appliedVersion = message.version
+      this.resolveWaiters()
+    } else if (message.kind === 'report') {
+      this.options.cluster?.onReport(message.report)
+    } else if (message.kind === 'needImage') {
+      this.tellShard(handle, { kind: 'image', image: this.options.shareImage() })
+    } else if (message.kind === 'cleared') {
+      handle.clearedVersion = message.version
+      this.options.onCleared(Math.min(...this.shards.map(({ clearedVersion }) => clearedVersion)))
+    } else if (message.kind === 'pong') {
+      this.pings.get(message.token)?.()
+      this.pings.delete(message.token)
+    } else if (message.kind === 'compact' || message.kind === 'swapped') {
+      this.options.onCompaction?.(shard, message, (answer) => this.tellShard(handle, answer))
+    } else if (message.kind === 'needSync') {
+      void this.startSync()
+    } else if (message.kind === 'offline') {
+      this.options.onOffline(shard, StreamBusError.fromCode(message.code, message.message, message.remedy))
+    }
+  }
+
+  /** The next message of that kind; throws when the worker reports that it can't go on, or ends. */
+  private expect<Of extends Message, Kind extends Of['kind']>(
+    worker: WorkerThread,
+    kind: Kind,
+  ): Promise<Extract<Of, { kind: Kind }>> {
+    return new Promise((resolve, reject) => {
+      const onMessage = (message: Of): void => {
+        if (message.kind === kind) finish(() => resolve(message as Extract<Of, { kind: Kind }>))
+        else if (message.kind === 'fatal') finish(() => reject(StreamBusError.fromCode(message.code, message.message)))
+      }
+      const onExit = (): void => finish(() => reject(this.causesOfDeath.get(worker)))
+      const finish = (settle: () => void): void => {
+        worker.off('message', onMessage)
+        worker.off('exit', onExit)
+        settle()
+      }
+      worker.on('message', onMessage)
+      worker.on('exit', onExit)
+      // It may have ended before anybody waited for it.
+      if (this.causesOfDeath.has(worker)) onExit()
+    })
+  }
+
+  private tellShard(handle: ShardHandle, message: ToShard): void {
+    handle.worker.postMessage(message)
+    new Doorbell(handle.channel.doorbell).ring()
+  }
+
+  /** Two of them would share rings that are made for one: the one that recovered ends first. */
+  private async startSync(): Promise<void> {
+    await this.recoveryEnded
+    // A worker spawned for shards that are gone would keep the process from ending.
+    if (this.isTerminated) return
+    this.sync ??= this.spawn('sync', this.syncSettings)
+  }
+
+  private tellSync(worker: WorkerThread, message: ToSync): void {
+    worker.postMessage(message)
+    new Doorbell(this.syncDoorbell).ring()
+  }
+
+  /** A folder that was closed cleanly is made ready by the first shard: no other thread has to be started for it. */
+  private async recover(clusterId: Uuid, image: SharedArrayBuffer): Promise<RecoveryReport> {
+    const first = this.shards[0]!
+    const recovered = this.expect<FromShard, 'recovered'>(first.worker, 'recovered')
+    this.tellShard(first, { kind: 'recover', clusterId, image })
+    const { report } = await recovered
+    return report ?? this.replay(clusterId, image)
+  }
+
+  /** Journals are replayed by the sync worker, which then ends: a broker that writes nothing needs none. */
+  private async replay(clusterId: Uuid, image: SharedArrayBuffer): Promise<RecoveryReport> {
+    const worker = this.spawn('sync', this.syncSettings)
+    this.sync = worker
+    const recovered = this.expect<FromSync, 'recovered'>(worker, 'recovered')
+    this.tellSync(worker, { kind: 'recover', clusterId, image })
+    const { report } = await recovered
+    this.dismissed.add(worker)
+    this.recoveryEnded = ended(worker)
+    this.sync = undefined
+    this.tellSync(worker, { kind: 'stop' })
+    return report
+  }
+
+  /** Recovers the folder, then starts all shards with `image`. Throws what recovery or a shard found. */
+  async start(clusterId: Uuid, image: SharedArrayBuffer): Promise<FleetStart> {
+    const report = await this.recover(clusterId, image)
+    const ready = this.shards.map((handle) => this.expect<FromShard, 'ready'>(handle.worker, 'ready'))
+    for (const handle of this.shards) this.tellShard(handle, { kind: 'start', clusterId, image })
+    const latencies = (await Promise.all(ready)).map((message) => message.commitLatencyMs).sort((a, b) => a - b)
+    return { recovery: report, commitLatencyMs: latencies[latencies.length >> 1]! }
+  }
+
+  /** Sends changes of the metadata to all shards. */
+  sendChanges(changes: string): void {
+    for (const handle of this.shards) this.tellShard(handle, { kind: 'changes', changes })
+  }
+
+  /** Sends the whole metadata to all shards. */
+  sendImage(): void {
+    const image = this.options.shareImage()
+    for (const handle of this.shards) this.tellShard(handle, { kind: 'image', image })
+  }
+
+  /** Resolves when every shard has applied that version or a later one. */
+  whenApplied(version: number): Promise<void> {
+    if (this.shards.every((handle) => handle.appliedVersion >= version)) return Promise.resolve()
+    return new Promise((resolve) => this.waiters.push({ version, resolve }))
+  }
+
+  private resolveWaiters(): void {
+    const least = Math.min(...this.shards.map((handle) => handle.appliedVersion))
+    const done = this.waiters.filter((waiter) => waiter.version <= least)
+    this.waiters = this.waiters.filter((waiter) => waiter.version > least)
+    for (const waiter of done) waiter.resolve()
+  }
+
+  /** Keys that changed while the broker runs, to those who keep a copy. */
+  reconfigure(config: BrokerConfig): void {
+    const { diskReserveBytes, retentionCheckIntervalMs, producerIdExpirationMs, catchUpBytesPerSecond } = config
+    const settings = {
+      diskReserveBytes,
+      retentionCheckIntervalMs,
+      producerIdExpirationMs,
+      catchUpBytesPerSecond,
+      compactionCheckIntervalMs: config.compactionCheckIntervalMs,
+    }
+    for (const handle of this.shards) this.tellShard(handle, { kind: 'settings', settings })
+  }
+
+  /** Asks every shard's loop for a sign of life. */
+  probe(): WorkerProbe[] {
+    return this.shards.map((handle, shard) => {
+      const token = this.nextPing++
+      const answered = new Promise<void>((resolve) => this.pings.set(token, resolve))
+      this.tellShard(handle, { kind: 'ping', token })
+      return { worker: `shard ${shard}`, answered }
+    })
+  }
+
+  /** Main's rings to the read worker, which starts with the first need. */
+  startReader(): ReadRings {
+    return this.openReader(0, this.options.mainDoorbell)
+  }
+
+  private openReader(id: number, frontEndDoorbell: SharedArrayBuffer): ReadRings {
+    const requests = createRing(readRequestRingBytes)
+    const replies = createRing(readReplyRingBytes(this.options.config.requestRingBytes), largestFrameBytes)
+    const rings: RingPair = { requests, replies, doorbell: frontEndDoorbell }
+    this.read ??= this.spawnReader()
+    this.tellReader({ kind: 'openFrontEnd', id, rings })
+    return { requests, replies, doorbell: this.read.doorbell }
+  }
+
+  private spawnReader(): { readonly worker: WorkerThread; readonly doorbell: SharedArrayBuffer } {
+    const doorbell = createDoorbell()
+    const settings: ReadSettings = { ...this.commonSettings(), kind: 'read', doorbell, frontEnds: [] }
+    const worker = this.spawn('read', settings)
+    worker.on('message', ({ partitionId, message }: FromRead) => this.options.onReadFailed(partitionId, message))
+    return { worker, doorbell }
+  }
+
+  private tellReader(message: ToRead): void {
+    if (this.read === undefined) return
+    this.read.worker.postMessage(message)
+    new Doorbell(this.read.doorbell).ring()
+  }
+
+  /** Rings for a front end in a thread of its own. All shards must have started. */
+  private openFrontEnd({ requestBytes, writesBatches, replyBytes }: FrontEndRings): FrontEndChannel {
+    const id = this.nextFrontEnd++
+    const doorbell = createDoorbell()
+    const shards = this.shards.map((handle) => {
+      const requests = createRing(requestBytes, writesBatches === true ? largestFrameBytes : 0)
+      const rings = { requests, replies: createRing(replyBytes) }
+      this.tellShard(handle, { kind: 'openFrontEnd', id, rings: { ...rings, doorbell } })
+      return { ...handle.channel, ...rings }
+    })
+    return { id, doorbell, shards, reader: this.openReader(id, doorbell), metrics: this.takeMetrics() }
+  }
+
+  private takeMetrics(): SharedArrayBuffer {
+    const free = this.freeMetrics.pop()
+    if (free !== undefined) return free
+    const memory = createMetricsMemory('frontEnd')
+    this.frontEndMetrics.push({ owner: 'frontEnd', reader: new MetricsReader(memory) })
+    return memory
+  }
+
+  /**
+   * Starts a front end in a worker, which may end at any time without harm to the broker. `settingsOf` returns the
+   * worker's data.
+   */
+  startFrontEnd(
+    name: string,
+    rings: FrontEndRings,
+    settingsOf: (channel: FrontEndChannel) => object,
+    listener: { received(message: unknown): void; ended(): void },
+  ): FrontEndWorker {
+    const channel = this.openFrontEnd(rings)
+    const maxOldGenerationSizeMb = frontEndOldMb + Math.ceil((rings.moreHeapBytes ?? 0) / MiB)
+    const resourceLimits = { maxYoungGenerationSizeMb: frontEndYoungMb, maxOldGenerationSizeMb }
+    const workerData = settingsOf(channel)
+    const worker = this.options.startWorker(name, { name, workerData, resourceLimits, ...workerExecArgv() })
+    this.frontEnds.add(worker)
+    let isClosing = false
+    worker.on('message', (message) => listener.received(message))
+    worker.on('error', (error) => this.options.onLog('error', `the ${name} thread failed: ${error.message}`))
+    worker.once('exit', () => {
+      this.frontEnds.delete(worker)
+      this.closeFrontEnd(channel)
+      if (!isClosing && !this.stopping) listener.ended()
+    })
+    const close = (): void => {
+      isClosing = true
+      void worker.terminate()
+    }
+    return { post: (message) => worker.postMessage(message), close, kill: () => void worker.terminate() }
+  }
+
+  /** Its thread has ended. */
+  private closeFrontEnd({ id, metrics }: FrontEndChannel): void {
+    new MetricsWriter(metrics, 'frontEnd').clearGauges()
+    this.freeMetrics.push(metrics)
+    for (const handle of this.shards) this.tellShard(handle, { kind: 'closeFrontEnd', id })
+    this.tellReader({ kind: 'closeFrontEnd', id })
+  }
+
+  /** Everything is settled, synced and marked clean when this resolves. */
+  async stop(): Promise<void> {
+    this.stopping = true
+    await this.endFrontEnds()
+    const stopped = this.shards.map((handle) => ended(handle.worker))
+    for (const handle of this.shards) this.tellShard(handle, { kind: 'stop' })
+    await Promise.all(stopped)
+    if (this.sync !== undefined) {
+      const syncEnded = ended(this.sync)
+      this.tellSync(this.sync, { kind: 'stop' })
+      await syncEnded
+    }
+    if (this.read === undefined) return
+    const readEnded = ended(this.read.worker)
+    this.tellReader({ kind: 'stop' })
+    await readEnded
+  }
+
+  private async endFrontEnds(): Promise<void> {
+    await Promise.all(Array.from(this.frontEnds, (worker) => worker.terminate()))
+  }
+
+  /** Without settling: after a failure. */
+  async terminate(): Promise<void> {
+    this.stopping = true
+    this.isTerminated = true
+    const workers = [...this.frontEnds, ...this.shards.map((handle) => handle.worker)]
+    if (this.sync !== undefined) workers.push(this.sync)
+    if (this.read !== undefined) workers.push(this.read.worker)
+    await Promise.all(workers.map((worker) => worker.terminate()))
+  }
+}
+
+function ended(worker: WorkerThread): Promise<void> {
+  // A worker that has ended has no thread any more, and says nothing more.
+  if (worker.threadId === -1) return Promise.resolve()
+  return new Promise((resolve) => worker.once('exit', () => resolve()))
+}
+
+type Message = FromShard | FromSync

@@ -1,0 +1,19 @@
+/**
+ * `bench report`: tells saved results again, or writes them in another form.
+ * Runs on: main. Touches: the files, stdout.
+ */
+import type { Invocation } from '../environment.js'
+import { ExitCode } from '../exit-code.js'
+import { tell } from '../output.js'
+import { checkOutputs, type OutputFiles, writeOutputs } from '#src/tools/bench/slo/outputs.js'
+import { isGood, readReport } from '#src/tools/bench/slo/slo-report.js'
+import { printReport } from './print-report.js'
+
+/** The exit code: as of the run. */
+export function benchReport(invocation: Invocation, path: string, files: OutputFiles): number {
+  const report = readReport(path)
+  checkOutputs(files)
+  printReport(invocation, report)
+  for (const written of writeOutputs(files, report)) tell(`wrote ${written}`)
+  return isGood(report) ? ExitCode.done : ExitCode.failed
+}

@@ -1,0 +1,42 @@
+/**
+ * Whether a cluster can take a fault: every broker must report that all is well.
+ * Runs on: the command line. Touches: the connections to the brokers.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import type { BrokerLine } from './broker-line.js'
+
+const pollMs = 100
+
+/** Returns the first thing that is wrong, if any. */
+export function troubleIn({ brokers, metadataLeader, sets, moves, problems }: ClusterDocument): string | undefined {
+  const away = brokers.find(({ state }) => state !== 'up' && state !== 'drained')
+  if (away !== undefined) return `broker ${away.brokerId} is ${away.state}`
+  if (metadataLeader < 0) return 'the metadata has no leader'
+  for (const { setId, leader, copies } of sets) {
+    if (leader < 0 && copies.length > 0) return `set ${setId} has no leader`
+    const copy = copies.find(({ state }) => state !== 'in sync')
+    if (copy !== undefined) return `the copy of set ${setId} on broker ${copy.brokerId} is ${copy.state}`
+  }
+  if (moves.length > 0) return `${moves[0]!.what} is moving`
+  return problems.find(({ severity }) => severity === 'critical')?.what
+}
+
+async function troubleAt(line: BrokerLine): Promise<string | undefined> {
+  const silent = `broker ${line.brokerId} doesn't answer`
+  return line.isConnected ? line.document().then(troubleIn, () => silent) : silent
+}
+
+/** Waits until the cluster is healthy. Returns what is still wrong when the time is over. */
+export async function troubleAfter(
+  lines: readonly BrokerLine[],
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  const endMs = performance.now() + timeoutMs
+  for (;;) {
+    const trouble = (await Promise.all(lines.map(troubleAt))).find((found) => found !== undefined)
+    if (trouble === undefined || performance.now() >= endMs || signal?.aborted === true) return trouble
+    await delay(pollMs)
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * What a chaos run needs of a cluster: a connection to each broker, and a topic of its own.
+ * Runs on: the command line. Touches: those connections, that topic.
+ */
+import { randomBytes } from 'node:crypto'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
+import { type Client, connect, type ConnectOptions } from '#src/client/index.js'
+import { BrokerLine } from './broker-line.js'
+import { troubleAfter, troubleIn } from './cluster-health.js'
+import type { Layout } from './damage-limit.js'
+
+const copies = 3
+const patienceMs = 10_000
+
+export class Testbed {
+  readonly client: Client
+  readonly lines: BrokerLine[] = []
+  readonly topicName = `streambus-chaos-${randomBytes(4).toString('hex')}`
+
+  private constructor(client: Client) {
+    this.client = client
+  }
+
+  /** Throws unless the cluster is healthy and takes faults from this client. */
+  static async open(options: ConnectOptions): Promise<Testbed> {
+    const testbed = new Testbed(await connect({ ...options, clientName: 'streambus chaos' }))
+    try {
+      await testbed.reachBrokers(options)
+      return testbed
+    } catch (error) {
+      await testbed.close()
+      throw error
+    }
+  }
+
+  private async reachBrokers(options: ConnectOptions): Promise<void> {
+    const document = (await this.client.admin().clusterStatus())['cluster'] as ClusterDocument | undefined
+    if (document === undefined || document.brokers.length < copies) {
+      throw new StreamBusError('USAGE', `${this.client.server} is not in a cluster of ${copies} or more brokers`, {
+        remedy: 'Start one on this machine: streambus cluster local',
+      })
+    }
+    if (document.brokers.some(({ state }) => state === 'down')) refuseTrouble(troubleIn(document))
+    const scheme = this.client.connection.address.url.startsWith('wss:') ? 'wss://' : ''
+    for (const { brokerId, host, port } of document.brokers) {
+      const server = `${scheme}${host.includes(':') ? `[${host}]` : host}:${port}`
+      this.lines.push(await BrokerLine.open(brokerId, server, options))
+    }
+    refuseTrouble(await troubleAfter(this.lines, patienceMs))
+    // This fails without the setting or the right, before any harm is done.
+    await Promise.all(this.lines.map((line) => line.heal()))
+  }
+
+  /** If the command is killed, the records expire after a day. */
+  async createTopic(partitions: number): Promise<TopicInfo> {
+    const admin = this.lines[0]!.client.admin()
+    const name = this.topicName
+    await admin.createTopic({ name, partitions, replicationFactor: copies, configs: { 'retention.ms': '1d' } })
+    refuseTrouble(await troubleAfter(this.lines, patienceMs))
+    return (await admin.listTopics({ names: [name] }))[0]!
+  }
+
+  /** Returns whether it is gone. */
+  deleteTopic(): Promise<boolean> {
+    const deleting = this.client.admin().deleteTopic(this.topicName, { signal: AbortSignal.timeout(patienceMs) })
+    return deleting.then(
+      () => true,
+      (error) => StreamBusError.is(error) && error.name === 'UNKNOWN_TOPIC_OR_PARTITION',
+    )
+  }
+
+  line(brokerId: number): BrokerLine {
+    return this.lines.find((line) => line.brokerId === brokerId)!
+  }
+
+  /** Waits a little if an election is under way. */
+  async layout(): Promise<Layout> {
+    const line = this.lines[0]!
+    const admin = line.client.admin()
+    for (const endMs = performance.now() + patienceMs; ; ) {
+      refuseTrouble(await troubleAfter(this.lines, patienceMs))
+      const { metadataLeader } = await line.document()
+      const internal = await admin.listTopics({ names: ['__consumer_offsets', '__transaction_state'] })
+      const topics = [...(await admin.listTopics()), ...internal]
+      const own = topics.find(({ name }) => name === this.topicName)?.partitions[0]
+      if (own === undefined) throw new Error(`somebody deleted the topic ${this.topicName}`)
+      if (Math.min(own.leader, metadataLeader) < 0 && performance.now() < endMs) continue
+      return { brokers: this.lines.map(({ brokerId }) => brokerId), metadataLeader, own, topics }
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.allSettled([this, ...this.lines].map(({ client }) => client.close()))
+  }
+}
+
+function refuseTrouble(trouble: string | undefined): void {
+  if (trouble === undefined) return
+  throw new StreamBusError('NOT_ENOUGH_REPLICAS', `the cluster is not healthy enough for a fault: ${trouble}`, {
+    remedy: 'See what to do: streambus cluster status',
+  })
+}

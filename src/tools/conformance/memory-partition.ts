@@ -1,0 +1,73 @@
+/**
+ * A partition in memory, with the rules for producers that the real broker has.
+ * Runs on: main. Touches: nothing.
+ */
+import { errorTable } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { refusalDetail } from '#core/storage/log/batch-refusal.js'
+import { ProducerState } from '#core/storage/log/producer-state.js'
+import { assignBatch, RecordBatchView } from '#core/storage/log/record-batch.js'
+
+interface StoredBatch {
+  readonly endOffset: number
+  readonly bytes: Uint8Array
+}
+
+export class MemoryPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly partitionId: number
+  logStartOffset = 0
+  endOffset = 0
+  private readonly batches: StoredBatch[] = []
+  private readonly producers = new ProducerState()
+
+  constructor(topic: string, partition: number, partitionId: number) {
+    this.topic = topic
+    this.partition = partition
+    this.partitionId = partitionId
+  }
+
+  /** The offset of a batch that its producer has sent before; undefined: it is new. Throws if a batch is missing. */
+  offsetOf({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchView): number | undefined {
+    const verdict = this.producers.check(producerId, producerEpoch, baseSequence, recordCount)
+    if (verdict.kind === 'error') {
+      const { code, meaning } = errorTable[verdict.error]
+      throw new StreamBusError(verdict.error, `${meaning}${refusalDetail(code, verdict.expected)}`)
+    }
+    return verdict.kind === 'duplicate' ? verdict.baseOffset : undefined
+  }
+
+  /** Returns the offset of the first record. */
+  append(batch: Uint8Array): number {
+    const bytes = new Uint8Array(batch)
+    const { endOffset: baseOffset } = this
+    assignBatch(new DataView(bytes.buffer), 0, baseOffset, 0)
+    const { producerId, producerEpoch, baseSequence, recordCount, maxTimestamp } = new RecordBatchView(bytes)
+    this.producers.append(producerId, producerEpoch, baseSequence, recordCount, baseOffset, maxTimestamp)
+    this.endOffset += recordCount
+    this.batches.push({ endOffset: this.endOffset, bytes })
+    return baseOffset
+  }
+
+  /** The batches from the one with `offset` on: the first whatever its size, then as many as `maxBytes` allows. */
+  read(offset: number, maxBytes: number): { readonly bytes: Uint8Array; readonly nextOffset: number } {
+    const found: Uint8Array[] = []
+    let sizeBytes = 0
+    let nextOffset = offset
+    for (const { endOffset, bytes } of this.batches) {
+      if (endOffset <= offset) continue
+      if (found.length > 0 && sizeBytes + bytes.length > maxBytes) break
+      found.push(bytes)
+      sizeBytes += bytes.length
+      nextOffset = endOffset
+    }
+    return { bytes: Buffer.concat(found), nextOffset }
+  }
+
+  /** As ListOffsets has it, for the times that stand for a place. */
+  offsetFor(timestampMs: number): number {
+    if (timestampMs === -2) return this.logStartOffset
+    return timestampMs === -1 ? this.endOffset : -1
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Batches for Kafka, which numbers the records itself. Every gap becomes a step of the partition's offset map.
+ * Runs on: main. Touches: the fetched bytes, in place.
+ *
+ * A batch's sequence is the offset at which it has to land, and all runs use one producer id. So Kafka refuses a batch
+ * that a killed run has sent before.
+ */
+import type { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { Committed } from './kafka/fetch.js'
+import { hasAppendTime, type Outgoing, Packer, Records, seal } from './records.js'
+
+export interface DenseTarget {
+  readonly producerId: number
+  readonly maxMessageBytes: number
+  sourceOf(targetOffset: number): number
+  /** The step must be stored before the batches are sent. */
+  addStep(targetOffset: number, sourceOffset: number): void
+}
+
+/** Kafka takes one batch of a partition at a time, so smaller ones are joined. */
+const leastBatchBytes = 128 << 10
+const mostBatchBytes = 512 << 10
+/** More than a record takes besides its body. */
+const recordHeadBytes = 32
+
+export function denseBatches(
+  committed: Committed,
+  fromOffset: number,
+  targetEnd: number,
+  target: DenseTarget,
+): Outgoing[] {
+  const out: Outgoing[] = []
+  const packer = new Packer()
+  // Compression can also make bytes grow.
+  const roomBytes = Math.min(mostBatchBytes, target.maxMessageBytes / 2)
+  let endOffset = targetEnd
+  let codec = 0
+  const send = (batch: RecordBatchView): void => {
+    const stamp = { leaderEpoch: -1, producerId: target.producerId, baseSequence: endOffset % 2 ** 31 }
+    batch.baseOffset = 0
+    out.push({ bytes: seal(batch, stamp), targetOffset: endOffset, targetEnd: (endOffset += batch.recordCount) })
+  }
+  const flush = (): void => {
+    if (packer.count > 0) send(packer.take(codec))
+  }
+  /** False: an earlier run found this offset compacted away, on another of the source's brokers. */
+  const place = (sourceOffset: number): boolean => {
+    const expectedOffset = target.sourceOf(endOffset + packer.count)
+    if (sourceOffset > expectedOffset) target.addStep(endOffset + packer.count, sourceOffset)
+    return sourceOffset >= expectedOffset
+  }
+  const fitsWhole = (batch: RecordBatchView): boolean => {
+    const { baseOffset, lastOffset, recordCount, sizeBytes } = batch
+    if (sizeBytes < leastBatchBytes || sizeBytes > target.maxMessageBytes || hasAppendTime(batch)) return false
+    if (baseOffset < fromOffset || lastOffset - baseOffset !== recordCount - 1) return false
+    return place(baseOffset) && target.sourceOf(endOffset + packer.count + recordCount - 1) === lastOffset
+  }
+  for (const batch of committed.batches) {
+    if (fitsWhole(batch)) {
+      flush()
+      send(batch)
+      continue
+    }
+    for (const records = new Records(batch); records.next(); ) {
+      if (records.offset < fromOffset || !place(records.offset)) continue
+      if (packer.sizeBytes + recordHeadBytes + records.bodyEnd - records.bodyStart > roomBytes) flush()
+      if (packer.count === 0 || batch.codec !== 0) codec = batch.codec
+      packer.add(records, packer.count)
+    }
+  }
+  flush()
+  place(committed.nextOffset)
+  return out
+}
