@@ -7,7 +7,7 @@ import { releaseVersion } from '#core/version.js'
 import type { LoadOptions } from '#src/tools/bench/load-options.js'
 import { runLoad } from '#src/tools/bench/run-load.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
-import { BrokerLine } from '#src/tools/chaos/broker-line.js'
+import { BrokerConnection } from '#src/tools/chaos/broker-line.js'
 import { type Client, connect } from '#src/client/index.js'
 import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
@@ -192,8 +192,8 @@ async function gapOf(fault: Fault, leader: LocalBroker, writer: SteadyWriter): P
   return followedBy(writer.takeLongestMs(), () => faults[fault].end(leader))
 }
 
-async function overLine({ id, server }: LocalBroker, act: (line: BrokerLine) => Promise<void>): Promise<void> {
-  const line = await BrokerLine.open(id, server, {})
+async function overLine({ id, server }: LocalBroker, act: (line: BrokerConnection) => Promise<void>): Promise<void> {
+  const line = await BrokerConnection.open(id, server, {})
   await followedBy(act(line), () => line.client.close())
 }
 

@@ -21,7 +21,7 @@ const keyCount = numberOption('--keys', 10_000_000)
 const overwrites = Math.floor(keyCount / 2)
 const calmMs = 1000 * numberOption('--seconds', 10)
 const dataFolder = mkdtempSync(`${tmpdir()}/streambus-bench-compaction-`)
-const mostMb = 256
+const maxMb = 256
 
 async function withBroker(use: (client: Client, broker: BrokerProcess) => Promise<void>): Promise<void> {
   const broker = new BrokerProcess({ dataFolder, port: 0, shards: 1, compactionCheckIntervalMs: 200 })
@@ -101,9 +101,9 @@ async function measure(client: Client, broker: BrokerProcess): Promise<void> {
   const factor = during.latency.percentileMs(99) / before.latency.add(after.latency).percentileMs(99)
   const addedMb = during.peakMb - before.peakMb
   console.log(
-    `compaction added ${addedMb.toFixed(0)} MB (goal: under ${mostMb}); P99 x ${factor.toFixed(2)} (goal: 2 at most)`,
+    `compaction added ${addedMb.toFixed(0)} MB (goal: under ${maxMb}); P99 x ${factor.toFixed(2)} (goal: 2 at most)`,
   )
-  if (addedMb >= mostMb || factor > 2) process.exitCode = 1
+  if (addedMb >= maxMb || factor > 2) process.exitCode = 1
 }
 
 await endWith(async () => {

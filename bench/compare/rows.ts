@@ -247,7 +247,7 @@ const rates: readonly Rate[] = [
 
 /** A synced write in place of what is due each millisecond: what the disk alone does to the tail. */
 export const rawJournalRow = (rateId: string): RowId => `raw-journal-${rateId}`
-const mostTimesRaw = 10
+const maxTimesRaw = 10
 
 function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partitions: number): Row {
   const [p50Ms, p99Ms, p999Ms] = bounds
@@ -266,7 +266,7 @@ function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partition
       { figure: 'p50Ms', atMost: p50Ms },
       { figure: 'p99Ms', atMost: p99Ms },
       { figure: 'p999Ms', atMost: p999Ms },
-      { figure: 'p99Ms', atMost: mostTimesRaw, over: never },
+      { figure: 'p99Ms', atMost: maxTimesRaw, over: never },
       ...cpuBound,
     ],
   }

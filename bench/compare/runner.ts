@@ -22,7 +22,7 @@ export interface RunnerOptions {
 }
 
 /** Not started again after it failed so often. */
-const mostStarts = 4
+const maxStarts = 4
 const startLimitMs = 240_000
 /** For whatever a subject's own limits do not bound. */
 const sampleLimitMs = 300_000
@@ -121,7 +121,7 @@ export class Runner {
     const subject = this.options.subjects[id]!
     if (subject.isUp) return
     const count = (this.starts.get(id) ?? 0) + 1
-    if (count > mostStarts) throw new Error(`${id} went down or did not start ${mostStarts} times`)
+    if (count > maxStarts) throw new Error(`${id} went down or did not start ${maxStarts} times`)
     this.starts.set(id, count)
     this.options.log(`starting and warming ${id}`)
     try {

@@ -32,7 +32,7 @@ const consumedTopic = `bench-${process.pid}-consumed`
  * (measured: P99 at 10,000 a second 5 to 12 ms after 0.8 s, 1.3 to 2.6 after 4 s). Drivers that stay, or were compiled
  * before, need less.
  */
-const leastPacedWarmUpSeconds = 3
+const minPacedWarmUpSeconds = 3
 /** What a row may take besides its seconds: processes, connections, reading back. */
 const besidesSeconds = 60
 
@@ -226,5 +226,5 @@ export async function startBrokerOf(
 
 /** A short run asks for short times everywhere. */
 export function pacedWarmUp({ warmUpSeconds, seconds }: Pick<Request, 'warmUpSeconds' | 'seconds'>): number {
-  return Math.max(warmUpSeconds, Math.min(leastPacedWarmUpSeconds, seconds))
+  return Math.max(warmUpSeconds, Math.min(minPacedWarmUpSeconds, seconds))
 }

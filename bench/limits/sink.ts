@@ -14,7 +14,7 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { cpuSecondsOf } from '../compare/processes.js'
 import type { LimitAnswer } from './main.js'
 
-const mostInFlight = 5
+const maxInFlight = 5
 /** Different ones, so that no cache holds what is sent. */
 const frameCount = 32
 const warmUpShare = 0.3
@@ -107,6 +107,6 @@ function flood(
       resolve({ count: answered, elapsed: elapsedMs / 1000 })
     }
     socket.on('message', onAnswer).on('close', fail)
-    for (let left = mostInFlight; left > 0; left--) send()
+    for (let left = maxInFlight; left > 0; left--) send()
   })
 }

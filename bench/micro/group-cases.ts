@@ -4,7 +4,7 @@
  * Runs on: the process that measures.
  */
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-room.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { encodeRequest, FakeTopics, type GroupApi, joinOf, type RequestOf } from '../../test/support/group-fixture.js'
@@ -19,7 +19,7 @@ const nowMs = 1_700_000_000_000
 class Bench {
   readonly topics = new FakeTopics()
   readonly topicId = this.topics.set('orders', partitionCount)
-  readonly coordinator = new GroupCoordinator(this.topics, new SharedRoom(1 << 30), brokerConfigOf())
+  readonly coordinator = new GroupCoordinator(this.topics, new SharedBudget(1 << 30), brokerConfigOf())
   private sent = 0
 
   constructor() {
@@ -28,7 +28,7 @@ class Bench {
 
   send(name: GroupApi, body: Uint8Array): void {
     const request = {
-      ticket: ++this.sent,
+      callId: ++this.sent,
       api: Api[name],
       body,
       principal: 'p',

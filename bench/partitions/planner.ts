@@ -3,8 +3,8 @@
  * around the model of its tests. It prints sizes, rounds and CPU time; no record is copied.
  * Runs on: a process of its own. Touches: nothing.
  */
-import { Census } from '#core/cluster/placement/census.js'
-import { holdingOf } from '#core/cluster/placement/holding.js'
+import { PlacementIndex } from '#core/cluster/placement/census.js'
+import { replicaRoleOf } from '#core/cluster/placement/holding.js'
 import { plan } from '#core/cluster/planner/plan.js'
 import { shareOf } from '#core/cluster/status/shares.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
@@ -62,7 +62,7 @@ function measureImage(): void {
   const holder = { brokerId: 0, storageId: image.brokerById(0)!.storageId! }
   time("find a broker's partitions (a placement change)", () => {
     for (const topic of image.topics) {
-      for (const partition of topic.partitions) holdingOf(image, { topic, partition }, holder)
+      for (const partition of topic.partitions) replicaRoleOf(image, { topic, partition }, holder)
     }
   })
 }
@@ -74,7 +74,7 @@ time('place all', () => {
 const held = racks.map((_, brokerId) => holds(brokerId))
 print('copies on a broker', `${Math.min(...held)} to ${Math.max(...held)}`)
 time('place one more topic of 10', () => model.create('one-more', 10, 3))
-time('count the partitions again after that', () => Census.of(model.image))
+time('count the partitions again after that', () => PlacementIndex.of(model.image))
 measureImage()
 model.settle()
 print("one broker's report", kibibytes(model.reports.get(0)!.report))
@@ -90,5 +90,5 @@ model.down.clear()
 model.apply({ type: 'endDrain', version: 1, brokerId: 1 })
 model.join(brokerCount, 'rack-0')
 model.apply({ type: 'rebalance', version: 1 })
-follow('add a broker and rebalance: the sets', () => Census.of(model.image).moving.length > 0)
+follow('add a broker and rebalance: the sets', () => PlacementIndex.of(model.image).moving.length > 0)
 follow('... then the partitions, the first rounds', (rounds) => rounds === rebalanceRounds)

@@ -3,7 +3,7 @@
  * Runs on: main, and tests. Touches: nothing.
  */
 import type { Bound } from '#src/tools/bench/bound.js'
-import { isRateKept, judgeValues, type Ruling } from '#src/tools/bench/judge.js'
+import { isRateKept, checkValues, type BoundResult } from '#src/tools/bench/judge.js'
 import { median, type Spread, spreadOf } from '#src/tools/bench/statistics.js'
 import type { Figures, Results } from '../compare/results.js'
 import { type Objective, type Row, rows, type SubjectId } from '../compare/rows.js'
@@ -55,15 +55,15 @@ function judgeOne(results: Results, row: Row, objective: Objective): Judgement {
   const spread = spreadOf(values)
   const bound = boundOf(objective)
   const judged = objective.pool === 'per-minute' ? perMinute(objective, rounds) : values
-  const ruling = judgeValues(judged, bound, objective.pool === 'largest' ? 'worst' : 'median')
-  const measured = ruling?.measured
+  const boundResult = checkValues(judged, bound, objective.pool === 'largest' ? 'worst' : 'median')
+  const measured = boundResult?.measured
   const isRatio = objective.over !== undefined
   const base = { row, objective, subject, wanted: wantedText(row, objective), measured, spread, isRatio }
-  if (ruling === undefined) return { ...base, verdict: 'not measured', isHeld: undefined }
+  if (boundResult === undefined) return { ...base, verdict: 'not measured', isHeld: undefined }
   const unheld = unheldRate(row, rounds)
   if (unheld !== undefined) return { ...base, verdict: `missed: only ${unheld} records/s`, isHeld: false }
-  const isHeld = ruling.verdict === 'held'
-  return { ...base, verdict: isHeld ? 'held' : `missed by ${missText(ruling, bound)}`, isHeld }
+  const isHeld = boundResult.verdict === 'held'
+  return { ...base, verdict: isHeld ? 'held' : `missed by ${missText(boundResult, bound)}`, isHeld }
 }
 
 /** The ratio is taken in each round: the machine's speed moves from one to the next. */
@@ -108,7 +108,7 @@ function boundOf({ atLeast, atMost }: Objective): Bound {
   return atLeast === undefined ? { wanted: 'at most', bound: atMost! } : { wanted: 'at least', bound: atLeast }
 }
 
-function missText({ measured, marginPercent }: Ruling, { bound }: Bound): string {
+function missText({ measured, marginPercent }: BoundResult, { bound }: Bound): string {
   const percent = -marginPercent!
   return percent > largestPercent ? `a factor of ${digits(measured / bound)}` : `${digits(percent)} %`
 }

@@ -21,8 +21,8 @@ interface Status {
 }
 
 const refreshMs = 1000
-const mostEvents = 12
-const mostMoves = 12
+const maxEvents = 12
+const maxMoves = 12
 const severities = { critical: ['Critical', 'bad'], warning: ['Warning', 'warn'], note: ['Note', 'faint'] } as const
 
 function ProblemRow({ severity, what, remedy }: ClusterProblem) {
@@ -76,7 +76,7 @@ function Moves({ moves }: ClusterDocument) {
         label="Moves"
         columns={[['What', 'words grow'], ['From brokers'], ['To'], ['Copied', 'num']]}
         rows={moves
-          .slice(0, mostMoves)
+          .slice(0, maxMoves)
           .map(({ what, from, to, progress }) => [
             what,
             from.join(', ') || none,
@@ -84,14 +84,14 @@ function Moves({ moves }: ClusterDocument) {
             <Gauge key="" share={progress} />,
           ])}
       />
-      {moves.length > mostMoves && <p class="note">And {exactText(moves.length - mostMoves)} more.</p>}
+      {moves.length > maxMoves && <p class="note">And {exactText(moves.length - maxMoves)} more.</p>}
     </>
   )
 }
 
 function Events({ events }: ClusterDocument) {
   if (events.length === 0) return <p class="note">Nothing since this broker started.</p>
-  const newestFirst = events.slice(-mostEvents).reverse()
+  const newestFirst = events.slice(-maxEvents).reverse()
   return (
     <Table
       label="What happened"

@@ -6,7 +6,7 @@ import type { ClusterDocument, SetStatus } from '#core/cluster/status/cluster-do
 import { Table } from '../parts/table.js'
 import { countOf, exactText, none, spanText } from '../words.js'
 
-const mostRows = 48
+const maxRows = 48
 const tones = { leads: 'leads', 'in sync': '', behind: 'warn', joining: '', leaving: '', down: 'gone', lost: 'gone' }
 
 function Copy({ set, brokerId }: { set: SetStatus; brokerId: number }) {
@@ -34,8 +34,8 @@ function troubleOf({ leader, copies }: SetStatus): number {
 
 export function Sets({ brokers, sets }: ClusterDocument) {
   // Rows keep their places unless some have to be left out.
-  const isCut = sets.length > mostRows
-  const shown = isCut ? [...sets].sort((a, b) => troubleOf(b) - troubleOf(a)).slice(0, mostRows) : sets
+  const isCut = sets.length > maxRows
+  const shown = isCut ? [...sets].sort((a, b) => troubleOf(b) - troubleOf(a)).slice(0, maxRows) : sets
   if (sets.length === 0) return <p class="note">No topic has more than one copy yet.</p>
   return (
     <>
@@ -55,7 +55,7 @@ export function Sets({ brokers, sets }: ClusterDocument) {
       />
       <p class="note">
         The partitions of a set share their brokers and their leader.
-        {isCut && ` These are ${mostRows} of ${exactText(sets.length)} sets, those in trouble first.`}
+        {isCut && ` These are ${maxRows} of ${exactText(sets.length)} sets, those in trouble first.`}
       </p>
     </>
   )

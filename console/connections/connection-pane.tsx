@@ -21,22 +21,22 @@ import { countOf, rateText, sizeText, spanText, timeText } from '../words.js'
 import { findConnections, nameOf, whoIs } from './found.js'
 
 const refreshMs = 2000
-const mostTopics = 5
+const maxTopics = 5
 /** More would be more than anybody reads. */
-const mostFrames = 200
+const maxFrames = 200
 const nearEndPx = 8
 
 function Follows({ topics }: { topics: readonly string[] }) {
   if (topics.length === 0) return <>nothing</>
   return (
     <>
-      {topics.slice(0, mostTopics).map((topic, index) => [
+      {topics.slice(0, maxTopics).map((topic, index) => [
         index > 0 && ', ',
         <a key={topic} href={hrefOf(['topics', topic])}>
           {topic}
         </a>,
       ])}
-      {topics.length > mostTopics && ` and ${countOf(topics.length - mostTopics, 'other')}`}
+      {topics.length > maxTopics && ` and ${countOf(topics.length - maxTopics, 'other')}`}
     </>
   )
 }
@@ -66,7 +66,7 @@ function Frames({ connectionId }: { connectionId: number }) {
     let count = 0
     const leaving = new AbortController()
     const add = (added: readonly Omit<Line, 'key'>[]) => {
-      lines.value = [...lines.peek(), ...added.map((line) => ({ ...line, key: count++ }))].slice(-mostFrames)
+      lines.value = [...lines.peek(), ...added.map((line) => ({ ...line, key: count++ }))].slice(-maxFrames)
     }
     watchFrames(
       current,
@@ -118,14 +118,14 @@ function Frames({ connectionId }: { connectionId: number }) {
   )
 }
 
-interface Looked {
+interface ConnectionSnapshot {
   readonly found: FoundConnection
   /** Only this broker's WebSocket connections have it, and only they can be watched and closed. */
   readonly details: DescribeConnectionResponse | undefined
 }
 
 /** Null: it has ended. */
-async function lookAt(current: Client, name: string, signal: AbortSignal): Promise<Looked | null> {
+async function fetchConnection(current: Client, name: string, signal: AbortSignal): Promise<ConnectionSnapshot | null> {
   const query = name.includes('@') ? name : `${name}@`
   const { items } = await findConnections(current, { query, onlySlow: false, skip: 0, limit: 100 }, signal)
   // A name without a broker means this one.
@@ -142,7 +142,7 @@ const isHere = ({ brokerId }: FoundConnection) => brokerId === client.peek()?.co
 const isNamed = ({ protocol, connection }: FoundConnection, name: string) =>
   connectionName(protocol, connection.connectionId) === name
 
-function Facts({ found: { connection, protocol, brokerId, request }, details }: Looked) {
+function Facts({ found: { connection, protocol, brokerId, request }, details }: ConnectionSnapshot) {
   const flow = (perS: number, bytesPerS: number) =>
     `${perS > 0 ? `${rateText(perS)}, ` : ''}${sizeText(Math.round(bytesPerS))}/s`
   const topics = [...new Set(details?.subscriptions.map(({ topic }) => topic))]
@@ -171,7 +171,7 @@ function Facts({ found: { connection, protocol, brokerId, request }, details }: 
   )
 }
 
-function Tools({ found: { connection, protocol, brokerId }, details }: Looked) {
+function Tools({ found: { connection, protocol, brokerId }, details }: ConnectionSnapshot) {
   if (protocol !== 'WebSocket') return null
   if (details === undefined) return <p class="faint">To watch or close it, open the console of broker {brokerId}.</p>
   const close = async () => {
@@ -191,9 +191,10 @@ function Tools({ found: { connection, protocol, brokerId }, details }: Looked) {
 }
 
 export function ConnectionPane({ name, close }: { name: string; close: () => void }) {
-  const { value, error } = useAnswer((current, signal) => lookAt(current, name, signal), name, refreshMs).answer.value
+  const { value, error } = useAnswer((current, signal) => fetchConnection(current, name, signal), name, refreshMs)
+    .answer.value
   // What was known stays when the connection ends.
-  const known = useRef<Looked>(undefined)
+  const known = useRef<ConnectionSnapshot>(undefined)
   known.current = value ?? known.current
   const looked = known.current
   return (

@@ -34,7 +34,7 @@ const columns: readonly (readonly [head: string, look?: string])[] = [
 ]
 
 /** Less is the time that records need anyway. */
-const leastBehindMs = 1000
+const minBehindMs = 1000
 
 /** In place of the one that is open; empty: none. */
 function choose(name: string): void {
@@ -66,7 +66,7 @@ function cellsOf(found: FoundConnection, isChosen: boolean): ComponentChildren[]
     one.writtenPerS > 0 ? rateText(one.writtenPerS) : none,
     `${sizeText(bytesPerS)}/s`,
     one.creditShare < 0 ? none : <Meter share={one.creditShare} />,
-    one.behindMs >= leastBehindMs ? spanText(one.behindMs) : none,
+    one.behindMs >= minBehindMs ? spanText(one.behindMs) : none,
     one.why === '' ? (
       // Whether a Kafka client keeps up is known only for its group.
       <span class="faint">{protocol === 'WebSocket' ? one.state : visibleInLine(request)}</span>

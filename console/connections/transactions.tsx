@@ -32,8 +32,8 @@ import { ConnectionTabs } from './tabs.js'
 const refreshMs = 2000
 /** The broker asks every partition, so an answer is kept for this many times as long as it took. */
 const keptForCosts = 20
-const mostNamed = 3
-const mostInPane = 50
+const maxNamed = 3
+const maxInPane = 50
 
 const columns: readonly (readonly [head: string, look?: string])[] = [
   ['Transaction'],
@@ -62,8 +62,8 @@ const timeoutOf = ({ timeoutMs }: UnfinishedTransaction) => (timeoutMs < 0 ? 'ne
 
 function heldText(one: UnfinishedTransaction): string {
   const held = heldBy(one)
-  const more = held.length > mostNamed ? ` and ${exactText(held.length - mostNamed)} more` : ''
-  return held.slice(0, mostNamed).map(placeOf).join(', ') + more
+  const more = held.length > maxNamed ? ` and ${exactText(held.length - maxNamed)} more` : ''
+  return held.slice(0, maxNamed).map(placeOf).join(', ') + more
 }
 
 function cellsOf(one: UnfinishedTransaction, isChosen: boolean) {
@@ -130,12 +130,12 @@ function Pane({ of }: { of: UnfinishedTransaction }) {
       <Remedy of={of} />
       {held.length > 0 && <h3>Readers of committed records wait at</h3>}
       <ul>
-        {held.slice(0, mostInPane).map((place) => (
+        {held.slice(0, maxInPane).map((place) => (
           <li key={placeOf(place)}>
             <a href={hrefOf(['topics', place.topic, 'partitions'])}>{placeOf(place)}</a>
           </li>
         ))}
-        {held.length > mostInPane && <li class="faint">and {exactText(held.length - mostInPane)} more</li>}
+        {held.length > maxInPane && <li class="faint">and {exactText(held.length - maxInPane)} more</li>}
       </ul>
     </aside>
   )

@@ -17,7 +17,7 @@ import { Icon, Tape } from './tape.js'
 const mark = 'M1 1.5h18v5H1zM1 7.5h11v5H1zM1 13.5h15v5H1z'
 const glass =
   'M7 2a5 5 0 1 0 3 9l3.500 3.500 1-1L11 10A5 5 0 0 0 7 2zm0 1.500a3.500 3.500 0 1 1 0 7 3.500 3.500 0 0 1 0-7z'
-const mostThumbs = 4
+const maxThumbs = 4
 
 const currentPath = () => address.value.path[0] ?? ''
 
@@ -64,10 +64,10 @@ function Top({ isIn }: { isIn: boolean }) {
 
 /** For thumbs, on phones. */
 function Thumbs() {
-  const isElsewhere = !pages.value.slice(0, mostThumbs).some(({ path }) => path === currentPath())
+  const isElsewhere = !pages.value.slice(0, maxThumbs).some(({ path }) => path === currentPath())
   return (
     <nav class="thumbs" aria-label="Pages, short">
-      <NavigationLinks count={mostThumbs} />
+      <NavigationLinks count={maxThumbs} />
       <button type="button" class={`button plain ${isElsewhere ? 'here' : ''}`} onClick={openPalette}>
         More
       </button>

@@ -23,9 +23,9 @@ interface Entry {
   run(): void
 }
 
-const mostTopics = 6
-const mostGroups = 3
-const mostEntries = 14
+const maxTopics = 6
+const maxGroups = 3
+const maxEntries = 14
 
 function actions(): Entry[] {
   const act = (name: string, run: () => void, note = ''): Entry => ({ kind: 'Do', name, note, run })
@@ -43,10 +43,10 @@ function useEntries(text: string): Entry[] {
   const { answer } = useAnswer(
     async (client, signal) => {
       if (text === '' || !seesTopics.peek()) return { topics: [], groups: [] }
-      const query = { query: text, sort: 'written', skip: 0, limit: mostTopics } as const
+      const query = { query: text, sort: 'written', skip: 0, limit: maxTopics } as const
       const { items } = await listTopics(client, query, signal)
       const { groups } = seesGroups.peek()
-        ? await listGroups(client, { prefix: text, after: '', limit: mostGroups }, signal)
+        ? await listGroups(client, { prefix: text, after: '', limit: maxGroups }, signal)
         : { groups: [] }
       return { topics: items, groups }
     },
@@ -74,7 +74,7 @@ function useEntries(text: string): Entry[] {
   const places = pages.value
     .filter(fits)
     .map(({ path, name, key }) => ({ kind: 'Page', name, note: `G ${key.toUpperCase()}`, run: () => go(`/${path}`) }))
-  return [...places, ...topics, ...groups.filter(fits), ...actions().filter(fits)].slice(0, mostEntries)
+  return [...places, ...topics, ...groups.filter(fits), ...actions().filter(fits)].slice(0, maxEntries)
 }
 
 export function Palette() {

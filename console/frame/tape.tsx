@@ -15,14 +15,14 @@ import { offlineSinceMs, openSession, session } from './session.js'
 
 const minuteMs = 60_000
 const timeStepsMs = [1, 2, 5, 10].map((count) => count * minuteMs)
-const mostTimes = 6
+const maxTimes = 6
 /** Nearer to an end than this share of the width, a time would be cut off. */
 const edgeShare = 0.03
 /** Bars stay thin: on a short tape, several show the same sample. */
 const barStepsMs = [2000, 4000, 10_000, slotMs, minuteMs]
-const mostBars = { phone: 80, wide: 180 }
+const maxBars = { phone: 80, wide: 180 }
 const holeStepsMs = [5000, 10_000, slotMs, minuteMs]
-const mostHoles = 60
+const maxHoles = 60
 /** Within this share of the width from an event, the pointer means it. */
 const nearShare = 0.02
 
@@ -38,7 +38,7 @@ function Holes() {
   const holes = new Map<number, string>()
   for (let timeMs = newestMinute; timeMs >= fromMs; timeMs -= minuteMs) holes.set(timeMs, '')
   // A short tape has room for holes between the minutes. Of several things in one place, the worst counts.
-  const stepMs = holeStepsMs.find((ms) => ms * mostHoles >= spanMs.value)!
+  const stepMs = holeStepsMs.find((ms) => ms * maxHoles >= spanMs.value)!
   const inSight = marked().filter(({ timeMs }) => timeMs >= fromMs && timeMs <= toMs)
   for (const kind of ['change', 'warn', 'bad']) {
     for (const event of inSight) {
@@ -55,12 +55,12 @@ function Holes() {
 }
 
 function Times() {
-  const timeStepMs = timeStepsMs.find((ms) => ms * mostTimes >= spanMs.value)!
+  const timeStepMs = timeStepsMs.find((ms) => ms * maxTimes >= spanMs.value)!
   const edgeMs = edgeShare * spanMs.value
   const newestTime = Math.floor(nowMs.value / timeStepMs) * timeStepMs
   return (
     <>
-      {Array.from({ length: mostTimes }, (_, index) => newestTime - index * timeStepMs)
+      {Array.from({ length: maxTimes }, (_, index) => newestTime - index * timeStepMs)
         .filter((timeMs) => nowMs.value - timeMs > edgeMs && nowMs.value - timeMs < spanMs.value - edgeMs)
         .map((timeMs) => (
           <time key={timeMs} style={{ left: placeOf(timeMs) }}>
@@ -83,7 +83,7 @@ function BarsOfHour() {
   // Drawn again with every answer, and when time goes on.
   void newestShown.value
   const range = shownRange()
-  const stepMs = barStepsMs.find((ms) => ms * mostBars[isPhone() ? 'phone' : 'wide'] >= spanMs.value)!
+  const stepMs = barStepsMs.find((ms) => ms * maxBars[isPhone() ? 'phone' : 'wide'] >= spanMs.value)!
   const [up, down] = stepMs > slotMs ? [byMinute(written), byMinute(read)] : [written, read]
   const [high = 0, low = 0] = barScale([up, down], range, stepMs)
   // One scale for both: the line between them moves.

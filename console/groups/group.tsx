@@ -5,7 +5,7 @@
 import { memberTag } from '#core/client/member-tag.js'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
-import { letterTopicsOf } from '#src/client/processing/letters.js'
+import { deadLetterTopicsOf } from '#src/client/processing/letters.js'
 import { hrefOf } from '../frame/address.js'
 import { me } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'
@@ -26,17 +26,17 @@ import { countOf, exactText, none, spanText, timeText } from '../words.js'
 import { DeleteGroup } from './delete-group.js'
 import { LagCharts } from './lag-charts.js'
 import { Lag } from './lag-text.js'
-import { Letters, mostTopics } from './letters.js'
+import { DeadLetterPanel, maxTopics } from './letters.js'
 import { Offsets } from './offsets.js'
 import { unreachableIn } from './partial-lag.js'
 import { ResetGroup } from './reset-group.js'
 import { Stopped } from './stopped.js'
-import { lookAt, trackOf } from './watch.js'
+import { fetchGroupRow, trackOf } from './watch.js'
 
 const refreshMs = 2000
 /** Of one member. */
-const mostCells = 24
-const mostLinks = 5
+const maxCells = 24
+const maxLinks = 5
 /** A partition that is further behind has a mark; far behind, a colour. */
 const someMs = 5000
 const farMs = 60_000
@@ -58,7 +58,7 @@ function progressText({ protocol = 'streambus', idleMs }: GroupMember) {
 
 /** Of very many, those that are furthest behind. */
 function Cells({ partitions }: { partitions: readonly PartitionLag[] }) {
-  const worst = new Set([...partitions].sort((one, other) => other.lagMs - one.lagMs).slice(0, mostCells))
+  const worst = new Set([...partitions].sort((one, other) => other.lagMs - one.lagMs).slice(0, maxCells))
   const shown = partitions.filter((one) => worst.has(one))
   const howOf = ({ endOffset, lagMs }: PartitionLag) =>
     endOffset < 0 ? 'no answer' : lagMs > 0 ? `${spanText(lagMs)} behind` : 'keeps up'
@@ -135,9 +135,9 @@ function Nobody({ name, state: { description, partitions } }: { name: string; st
   const { emptySinceMs } = description
   // An empty topic may be one for dead letters: only records show that.
   const filled = partitions.filter(({ logStartOffset, endOffset }) => logStartOffset < endOffset)
-  const topics = [...new Set(filled.map(({ topic }) => topic))].slice(0, mostTopics)
+  const topics = [...new Set(filled.map(({ topic }) => topic))].slice(0, maxTopics)
   const asked = useAnswer(async (client, signal) => {
-    const letters = await letterTopicsOf(client, topics, signal)
+    const letters = await deadLetterTopicsOf(client, topics, signal)
     // `consume` would take the letters that were sent back, and the group's program would never get them.
     return { letters, others: topics.filter((topic) => !letters.includes(topic)) }
   }, topics.join(' '))
@@ -162,13 +162,13 @@ function Nobody({ name, state: { description, partitions } }: { name: string; st
 export function TopicLinks({ topics }: { topics: readonly string[] }) {
   return (
     <>
-      {topics.slice(0, mostLinks).map((topic, index) => [
+      {topics.slice(0, maxLinks).map((topic, index) => [
         index > 0 && ', ',
         <a key={topic} href={hrefOf(['topics', topic])}>
           {topic}
         </a>,
       ])}
-      {topics.length > mostLinks && ` and ${countOf(topics.length - mostLinks, 'other')}`}
+      {topics.length > maxLinks && ` and ${countOf(topics.length - maxLinks, 'other')}`}
     </>
   )
 }
@@ -178,7 +178,7 @@ export function Group({ name }: { name: string }) {
     async (client, signal) => {
       const [description, partitions, stopped] = await Promise.all([
         describeGroup(client, name, signal),
-        lookAt(client, name, signal),
+        fetchGroupRow(client, name, signal),
         stoppedPartitions(client, name, signal),
       ])
       return { description, partitions: partitions ?? [], stopped }
@@ -246,7 +246,7 @@ export function Group({ name }: { name: string }) {
               partitionCount={state.partitions.length}
               last={unreachable === 0 && error === undefined ? track.last : undefined}
             />
-            <Letters group={name} topics={topics} />
+            <DeadLetterPanel group={name} topics={topics} />
             {memberCount > 0 ? <Members state={state} /> : <Nobody name={name} state={state} />}
             <Offsets partitions={state.partitions} memberNames={memberNames} />
           </>

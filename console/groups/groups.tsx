@@ -14,7 +14,7 @@ import { groupNames } from '../store/broker.js'
 import { countOf, exactText, none, timeText } from '../words.js'
 import { Group, TopicLinks } from './group.js'
 import { Lag } from './lag-text.js'
-import { type GroupRow, lookAtAll } from './watch.js'
+import { type GroupRow, fetchGroupRows } from './watch.js'
 
 const refreshMs = 2000
 const oldMs = 30_000
@@ -42,7 +42,7 @@ function rowOf({ group, memberCount, track, stopped, unreachable, topics = [] }:
 
 function AllGroups() {
   const text = address.value.query.get('q') ?? ''
-  const asked = useAnswer((client, signal) => lookAtAll(client, text.trim(), signal), text, refreshMs, true)
+  const asked = useAnswer((client, signal) => fetchGroupRows(client, text.trim(), signal), text, refreshMs, true)
   const found = asked.answer.value.value
   const count =
     found === undefined || found.rows.length === 0

@@ -5,11 +5,11 @@
 import { useSignal } from '@preact/signals'
 import type { Client } from '#src/client/browser.js'
 import {
-  holdsLetters,
-  type LetterCause,
-  LetterCauses,
+  hasDeadLetters,
+  type DeadLetterCause,
+  DeadLetterCauses,
   sendBack,
-  waitingLetters,
+  pendingDeadLetters,
 } from '#src/client/processing/letters.js'
 import { hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
@@ -23,37 +23,37 @@ import { mayProduce } from '../topic/rights.js'
 import { countOf, exactText, spanText } from '../words.js'
 
 /** Groups that read by pattern may have thousands. */
-export const mostTopics = 20
+export const maxTopics = 20
 /** More are counted by the command line. */
-const mostLetters = 10_000
-const mostCauses = 10
+const maxLetters = 10_000
+const maxCauses = 10
 
-interface LetterTopic {
+interface DeadLetterTopic {
   readonly topic: string
   readonly count: number
-  readonly causes: readonly LetterCause[]
+  readonly causes: readonly DeadLetterCause[]
 }
 
-async function lettersOf(
+async function deadLettersOf(
   current: Client,
   group: string,
   topics: readonly string[],
   signal: AbortSignal,
-): Promise<readonly LetterTopic[]> {
-  const found: LetterTopic[] = []
-  for (const topic of topics.slice(0, mostTopics)) {
-    if (!(await holdsLetters(current, topic, signal))) continue
-    const causes = new LetterCauses()
-    for await (const letter of waitingLetters(current, topic, { group, signal })) {
+): Promise<readonly DeadLetterTopic[]> {
+  const found: DeadLetterTopic[] = []
+  for (const topic of topics.slice(0, maxTopics)) {
+    if (!(await hasDeadLetters(current, topic, signal))) continue
+    const causes = new DeadLetterCauses()
+    for await (const letter of pendingDeadLetters(current, topic, { group, signal })) {
       causes.add(letter)
-      if (causes.count >= mostLetters) break
+      if (causes.count >= maxLetters) break
     }
     if (causes.count > 0) found.push({ topic, count: causes.count, causes: causes.sorted() })
   }
   return found
 }
 
-function Causes({ topic, causes }: LetterTopic) {
+function Causes({ topic, causes }: DeadLetterTopic) {
   return (
     <Table
       label={`Why letters are in ${topic}`}
@@ -63,7 +63,7 @@ function Causes({ topic, causes }: LetterTopic) {
         ['Last one', 'num'],
         ['Letters', 'num'],
       ]}
-      rows={causes.slice(0, mostCauses).map((cause) => [
+      rows={causes.slice(0, maxCauses).map((cause) => [
         <a key="" href={hrefOf(['topics', topic, 'messages'], { from: cause.place })}>
           {cause.reason}
         </a>,
@@ -75,9 +75,9 @@ function Causes({ topic, causes }: LetterTopic) {
   )
 }
 
-export function Letters({ group, topics }: { group: string; topics: readonly string[] }) {
+export function DeadLetterPanel({ group, topics }: { group: string; topics: readonly string[] }) {
   const asked = useAnswer(
-    (current, signal) => lettersOf(current, group, topics, signal),
+    (current, signal) => deadLettersOf(current, group, topics, signal),
     `${group} ${topics.join(' ')}`,
   )
   const found = asked.answer.value.value ?? []
@@ -98,7 +98,7 @@ export function Letters({ group, topics }: { group: string; topics: readonly str
       {found.map((one) => (
         <section key={one.topic} class="letters">
           <h2>
-            {one.count >= mostLetters ? 'More than ' : ''}
+            {one.count >= maxLetters ? 'More than ' : ''}
             {countOf(one.count, 'dead letter')} in {one.topic}
           </h2>
           <Causes {...one} />

@@ -9,7 +9,7 @@ import { exactText, none, spanText } from '../words.js'
 
 type Order = (one: PartitionLag, other: PartitionLag) => number
 
-const mostRowsInSight = 12
+const maxRowsInSight = 12
 
 /** What is not known comes first. */
 const weightOf = ({ endOffset }: PartitionLag, lag: number) => (endOffset < 0 ? Number.MAX_SAFE_INTEGER : lag)
@@ -64,7 +64,7 @@ export function Offsets({ partitions, memberNames }: OffsetsProps) {
   if (partitions.length === 0) return null
   const sort = Object.keys(orders).find((key) => key === address.value.query.get('sort')) ?? 'topic'
   const rows = [...partitions].sort(orders[sort])
-  const height = (Math.min(rows.length, mostRowsInSight + 0.5) + 1) * rowHeight()
+  const height = (Math.min(rows.length, maxRowsInSight + 0.5) + 1) * rowHeight()
   return (
     <section>
       <h2>Offsets</h2>

@@ -6,7 +6,7 @@ import { useSignal } from '@preact/signals'
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import type { Client } from '#src/client/browser.js'
-import { letterTopicsOf } from '#src/client/processing/letters.js'
+import { deadLetterTopicsOf } from '#src/client/processing/letters.js'
 import { client } from '../frame/session.js'
 import { Command, commandLine } from '../parts/button.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'
@@ -42,7 +42,7 @@ async function partitionsToMove(
 ): Promise<readonly PartitionLag[]> {
   const { partitions } = await groupLag(current, group, signal)
   if (only !== '') return partitions.filter(({ topic }) => topic === only)
-  const letters = await letterTopicsOf(current, [...new Set(partitions.map(({ topic }) => topic))], signal)
+  const letters = await deadLetterTopicsOf(current, [...new Set(partitions.map(({ topic }) => topic))], signal)
   return partitions.filter(({ topic }) => !letters.includes(topic))
 }
 

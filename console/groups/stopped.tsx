@@ -10,7 +10,7 @@ import type { StoppedPartition } from '../store/broker.js'
 import { countOf, exactText } from '../words.js'
 
 /** What to do is the same for the others. */
-const mostShown = 3
+const maxShown = 3
 
 interface StoppedProps {
   readonly group: string
@@ -29,7 +29,7 @@ export function Stopped({ group, stopped, partitions }: StoppedProps) {
   return (
     <section class="stopped">
       <h2 class="bad">{countOf(known.length, 'partition')} stopped: the next record fails</h2>
-      {known.slice(0, mostShown).map(({ topic, partition, offset, reason }) => {
+      {known.slice(0, maxShown).map(({ topic, partition, offset, reason }) => {
         const place = `--topic ${quoted(topic)} --partition ${partition} --to ${offset + 1}`
         return (
           <div key={`${topic} ${partition}`}>

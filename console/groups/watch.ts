@@ -20,16 +20,16 @@ export interface GroupRow {
   readonly unreachable: number
 }
 
-const mostGroups = 200
+const maxGroups = 200
 /**
  * Each of these is a question of its own, every two seconds; the others are as new as the broker's own look at them.
  */
-const mostLive = 20
-const mostTracks = 500
+const maxLive = 20
+const maxTracks = 500
 /** Of those that are furthest behind, for the overview. */
-const mostWorst = 10
+const maxWorst = 10
 
-const mostTries = 5
+const maxTries = 5
 const tryMs = 300
 
 const tracks = new Map<string, LagTrack>()
@@ -38,12 +38,12 @@ export function trackOf(group: string): LagTrack {
   const track = tracks.get(group) ?? new LagTrack()
   tracks.delete(group)
   tracks.set(group, track)
-  if (tracks.size > mostTracks) tracks.delete(tracks.keys().next().value!)
+  if (tracks.size > maxTracks) tracks.delete(tracks.keys().next().value!)
   return track
 }
 
 /** Undefined: it was deleted meanwhile. */
-export async function lookAt(
+export async function fetchGroupRow(
   client: Client,
   group: string,
   signal: AbortSignal,
@@ -59,10 +59,10 @@ export async function lookAt(
 }
 
 /** Asks the broker for the groups that are furthest behind, and remembers that. */
-async function lookAtWorst(client: Client, prefix: string, limit: number, signal: AbortSignal): Promise<string[]> {
+async function fetchWorstGroups(client: Client, prefix: string, limit: number, signal: AbortSignal): Promise<string[]> {
   let { groups, isWhole } = await groupLags(client, { prefix, limit }, signal)
   // Nobody has asked for a while, so the broker has just begun to look.
-  for (let tries = 0; !isWhole && tries < mostTries; tries++) {
+  for (let tries = 0; !isWhole && tries < maxTries; tries++) {
     await new Promise((resolve) => setTimeout(resolve, tryMs))
     ;({ groups, isWhole } = await groupLags(client, { prefix, limit }, signal))
   }
@@ -80,13 +80,13 @@ export interface GroupRows {
   readonly hasMore: boolean
 }
 
-export async function lookAtAll(client: Client, prefix: string, signal: AbortSignal): Promise<GroupRows> {
-  const { groups, next } = await listGroups(client, { prefix, after: '', limit: mostGroups }, signal)
-  if (groups.length > mostLive) await lookAtWorst(client, prefix, mostGroups, signal)
+export async function fetchGroupRows(client: Client, prefix: string, signal: AbortSignal): Promise<GroupRows> {
+  const { groups, next } = await listGroups(client, { prefix, after: '', limit: maxGroups }, signal)
+  if (groups.length > maxLive) await fetchWorstGroups(client, prefix, maxGroups, signal)
   const rows = groups.map(({ group, members }) => rowOf(group, members)).sort(inOrder)
-  const live = await Promise.all(rows.slice(0, mostLive).map((row) => withPartitions(client, row, signal)))
+  const live = await Promise.all(rows.slice(0, maxLive).map((row) => withPartitions(client, row, signal)))
   const known = live.filter((row) => row !== undefined).sort(inOrder)
-  return { rows: [...known, ...rows.slice(mostLive)], hasMore: next !== '' }
+  return { rows: [...known, ...rows.slice(maxLive)], hasMore: next !== '' }
 }
 
 function rowOf(group: string, memberCount: number): GroupRow {
@@ -95,7 +95,7 @@ function rowOf(group: string, memberCount: number): GroupRow {
 
 /** Adds what only the group's partitions show. Undefined: it was deleted meanwhile. */
 async function withPartitions(client: Client, row: GroupRow, signal: AbortSignal): Promise<GroupRow | undefined> {
-  const partitions = await lookAt(client, row.group, signal)
+  const partitions = await fetchGroupRow(client, row.group, signal)
   if (partitions === undefined) return undefined
   const behind = new Set(partitions.filter(({ lagRecords }) => lagRecords > 0).map(({ topicId }) => topicId))
   const stopped = behind.size === 0 ? [] : await stoppedPartitions(client, row.group, signal)
@@ -111,14 +111,17 @@ function inOrder(a: GroupRow, b: GroupRow): number {
 }
 
 /** Groups that have members and have stopped or are late all the same, the furthest behind first. */
-export async function lookForLate(client: Client, signal: AbortSignal): Promise<readonly GroupRow[]> {
-  const [worst, members] = await Promise.all([lookAtWorst(client, '', mostGroups, signal), membersOf(client, signal)])
+export async function fetchLateGroups(client: Client, signal: AbortSignal): Promise<readonly GroupRow[]> {
+  const [worst, members] = await Promise.all([
+    fetchWorstGroups(client, '', maxGroups, signal),
+    membersOf(client, signal),
+  ])
   const late = worst.filter((group) => trackOf(group).needsLook)
   // A partition stops long before its group counts as late.
   const read = [...new Set([...late, ...worst, ...members.keys()])].filter((group) => members.has(group))
   // The broker's own look at them knows no partitions, which tell whether a group catches up.
   const rows = await Promise.all(
-    read.slice(0, mostWorst).map((group) => withPartitions(client, rowOf(group, members.get(group)!), signal)),
+    read.slice(0, maxWorst).map((group) => withPartitions(client, rowOf(group, members.get(group)!), signal)),
   )
   return rows.filter((row) => row !== undefined).filter(({ track, stopped }) => stopped.length > 0 || track.needsLook)
 }

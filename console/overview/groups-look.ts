@@ -6,41 +6,41 @@ import { aliasOf } from '#core/base/text/name-alias.js'
 import type { Client } from '#src/client/browser.js'
 import { hrefOf } from '../frame/address.js'
 import { lagSentence } from '../groups/lag.js'
-import { type GroupRow, type GroupRows, lookAtAll, lookForLate } from '../groups/watch.js'
+import { type GroupRow, type GroupRows, fetchGroupRows, fetchLateGroups } from '../groups/watch.js'
 import type { Answer } from '../store/answer.js'
 import { groupLags } from '../store/broker.js'
 import { countOf } from '../words.js'
-import type { Concern, Doubt } from './verdict.js'
+import type { Concern, Uncertainty } from './verdict.js'
 
-export interface GroupsLook extends GroupRows {
+export interface GroupsSnapshot extends GroupRows {
   readonly late: readonly GroupRow[]
   /** False: the broker is still measuring some of them. */
   readonly isWhole: boolean
   readonly timeMs: number
 }
 
-export const lookEveryMs = 5000
+export const groupsPollMs = 5000
 /** An all-clear needs a check of the groups that is newer than this. */
-const staleMs = 10_000 + lookEveryMs
+const staleMs = 10_000 + groupsPollMs
 /** More than the time between two commits of a group that keeps up. */
 const trailingMs = 30_000
 
-export async function lookAtGroups(client: Client, signal: AbortSignal): Promise<GroupsLook> {
-  const found = await lookAtAll(client, '', signal)
+export async function fetchGroupsSnapshot(client: Client, signal: AbortSignal): Promise<GroupsSnapshot> {
+  const found = await fetchGroupRows(client, '', signal)
   if (!found.hasMore && found.rows.every(({ topics }) => topics !== undefined)) {
     const late = found.rows.filter((row) => row.memberCount > 0 && (row.stopped.length > 0 || row.track.needsLook))
     return { ...found, late, isWhole: true, timeMs: Date.now() }
   }
   const { isWhole } = await groupLags(client, { prefix: '', limit: 1 }, signal)
-  return { ...found, late: await lookForLate(client, signal), isWhole, timeMs: Date.now() }
+  return { ...found, late: await fetchLateGroups(client, signal), isWhole, timeMs: Date.now() }
 }
 
 /** `shownSinceMs`: when the page began to wait for a look. */
 export function groupConcernsOf(
-  { value, error }: Answer<GroupsLook | undefined>,
+  { value, error }: Answer<GroupsSnapshot | undefined>,
   shownSinceMs: number,
   nowMs: number,
-): readonly Concern[] | Doubt {
+): readonly Concern[] | Uncertainty {
   if (error !== undefined) return { why: 'failed', detail: error.message }
   if (nowMs - Math.max(shownSinceMs, value?.timeMs ?? 0) > staleMs) {
     return { why: 'failed', detail: 'Their coordinators don’t answer' }

@@ -12,10 +12,10 @@ import { brokerFigures, clusterDocument } from '../store/cluster.js'
 import { figures, isWholeBroker, newestShown } from '../store/live.js'
 import { NoTopics } from '../topics/no-topics.js'
 import { exactText, roughSpanText, sizeText, timeText } from '../words.js'
-import { groupConcernsOf, lookAtGroups, lookEveryMs } from './groups-look.js'
+import { groupConcernsOf, fetchGroupsSnapshot, groupsPollMs } from './groups-look.js'
 import { Inside, Traffic } from './panels.js'
 import { Brokers, Busiest, Groups, WhatHappened } from './tables.js'
-import { type BrokerState, type Concern, diskFullInMs, type Doubt, verdictOf } from './verdict.js'
+import { type BrokerState, type Concern, diskFullInMs, type Uncertainty, verdictOf } from './verdict.js'
 
 const busiestCount = 10
 const topicsMs = 2000
@@ -62,7 +62,7 @@ function Facts() {
   )
 }
 
-function VerdictOfHour({ found }: { found: readonly Concern[] | Doubt }) {
+function VerdictOfHour({ found }: { found: readonly Concern[] | Uncertainty }) {
   const { answer } = useAnswer<BrokerState | undefined>(
     // The client has no type for the fields that only the console reads.
     async (client, signal) =>
@@ -106,9 +106,9 @@ export function Overview() {
     topicsMs,
   )
   const groups = useAnswer(
-    async (client, signal) => (seesGroups.value ? await lookAtGroups(client, signal) : undefined),
+    async (client, signal) => (seesGroups.value ? await fetchGroupsSnapshot(client, signal) : undefined),
     '',
-    lookEveryMs,
+    groupsPollMs,
   )
   const look = groups.answer.value
   // Nothing is asked while the tab is hidden, and answers stand still while the page is paused.

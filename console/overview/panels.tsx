@@ -11,7 +11,7 @@ import { figures, figureShown, newestShown } from '../store/live.js'
 import { exactText, latencyText, percentText, rateText, sizeText, thin } from '../words.js'
 
 /** A share below this is no news. */
-const leastShare = 0.02
+const minShare = 0.02
 
 const of = (figure: Figure) => ({ value: figureShown(figure), series: figures.series(figure) })
 /** Round values need no more digits. */
@@ -89,7 +89,7 @@ function Shards() {
 
 export function Inside() {
   void newestShown.value
-  const shares = { words: percentText, top: roundShare, leastHigh: leastShare }
+  const shares = { words: percentText, top: roundShare, minHigh: minShare }
   return (
     <section class="inside">
       {brokerFigures.value === undefined ? (

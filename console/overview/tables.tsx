@@ -15,13 +15,13 @@ import { brokerFigures, clusterDocument, consoleOf } from '../store/cluster.js'
 import { events } from '../store/live.js'
 import { writtenShown } from '../topics/rates.js'
 import { countOf, exactText, latencyText, none, rateText, sizeText, timeText } from '../words.js'
-import type { GroupsLook } from './groups-look.js'
+import type { GroupsSnapshot } from './groups-look.js'
 
-const mostGroups = 6
-const mostBrokers = 9
-const mostEvents = 10
+const maxGroups = 6
+const maxBrokers = 9
+const maxEvents = 10
 
-export function Groups({ look, hasFailed }: { look: GroupsLook | undefined; hasFailed: boolean }) {
+export function Groups({ look, hasFailed }: { look: GroupsSnapshot | undefined; hasFailed: boolean }) {
   const { rows = [], hasMore = false } = look ?? {}
   const nothing = hasFailed ? 'They can’t be listed.' : look === undefined ? 'Looking …' : 'No groups yet.'
   return (
@@ -33,7 +33,7 @@ export function Groups({ look, hasFailed }: { look: GroupsLook | undefined; hasF
         <Table
           label="Groups"
           columns={[['Group'], ['How far behind', 'words grow'], ['Records', 'num'], ['Members', 'num low']]}
-          rows={rows.slice(0, mostGroups).map(({ group, track, memberCount, stopped, unreachable }) => [
+          rows={rows.slice(0, maxGroups).map(({ group, track, memberCount, stopped, unreachable }) => [
             <a key="" class="name" href={hrefOf(['groups', aliasOf(group)])}>
               {aliasOf(group)}
             </a>,
@@ -69,7 +69,7 @@ export function Brokers() {
     return <span class="warn">no figures: {missing}</span>
   }
   // Rows keep their places unless some have to be left out.
-  const troubleFirst = [...brokers].sort((a, b) => b.missing.length - a.missing.length).slice(0, mostBrokers)
+  const troubleFirst = [...brokers].sort((a, b) => b.missing.length - a.missing.length).slice(0, maxBrokers)
   return (
     <section>
       <h2>
@@ -78,7 +78,7 @@ export function Brokers() {
       <Table
         label="Brokers"
         columns={brokerColumns}
-        rows={(brokers.length > mostBrokers ? troubleFirst : brokers).map((broker) => [
+        rows={(brokers.length > maxBrokers ? troubleFirst : brokers).map((broker) => [
           <a key="" class="name" href={consoleOf(broker)}>
             Broker {broker.brokerId}
           </a>,
@@ -116,7 +116,7 @@ export function Busiest({ items, all }: { items: readonly TopicSummary[]; all: n
 }
 
 export function WhatHappened() {
-  const list = events.value.slice(0, mostEvents)
+  const list = events.value.slice(0, maxEvents)
   const linked = ({ topic, text }: HistoryEvent): ComponentChildren =>
     topic === '' ? text : <a href={hrefOf(['topics', topic])}>{text}</a>
   return (

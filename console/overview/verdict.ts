@@ -21,7 +21,7 @@ import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
 const minuteMs = 60_000
 const dayMs = 86_400_000
 /** A trend over less says little. */
-const leastTrendMs = 10 * minuteMs
+const minTrendMs = 10 * minuteMs
 const diskWarningMs = 7 * dayMs
 const certificateWarningMs = 30 * dayMs
 /** Clients notice a main thread that is later than this. */
@@ -30,7 +30,7 @@ const fullShare = 0.75
 /** From here on, a shard's gauge is red. */
 const busiestShare = 0.9
 /** A minute: what is over sooner needs nobody. */
-const leastSamples = 3
+const minSamples = 3
 
 /** What ClusterStatus says beyond the figures of the hour. */
 export interface BrokerState {
@@ -60,7 +60,7 @@ export interface Concern {
 }
 
 /** Why there is no all-clear, although no group is known to need a look. */
-export type Doubt =
+export type Uncertainty =
   | { readonly why: 'waiting' | 'no right' }
   | { readonly why: 'failed'; readonly detail: string }
   /** A group is behind, but not far enough to need a look. */
@@ -78,7 +78,7 @@ export interface Verdict {
 export function diskFullInMs(samples: readonly HistorySample[]): number {
   const known = samples.filter(({ diskFreeBytes }) => diskFreeBytes >= 0)
   const [first, last] = [known[0], known.at(-1)]
-  if (first === undefined || last === undefined || last.timeMs - first.timeMs < leastTrendMs) return Infinity
+  if (first === undefined || last === undefined || last.timeMs - first.timeMs < minTrendMs) return Infinity
   const filledBytes = first.diskFreeBytes - last.diskFreeBytes
   return filledBytes <= 0 ? Infinity : (last.diskFreeBytes * (last.timeMs - first.timeMs)) / filledBytes
 }
@@ -89,21 +89,21 @@ type Headline = Pick<Verdict, 'sentence' | 'tone'>
 export function verdictOf(
   samples: readonly HistorySample[],
   state: BrokerState | undefined,
-  groups: readonly Concern[] | Doubt,
+  groups: readonly Concern[] | Uncertainty,
   nowMs: number,
 ): Verdict {
   const [late, doubt] = 'why' in groups ? [[], groups] : [groups, undefined]
   const unchecked = doubt?.why === 'failed' ? [{ ...uncheckedGroups, detail: doubt.detail }] : []
   const concerns = [...stateConcerns(state, nowMs), ...late, ...unchecked, ...sampleConcerns(samples)]
   const call = concerns.length === 0 ? '' : `${numberWord(concerns.length)} ${looks(concerns.length)}`
-  const troubles = troublesOf(state, late)
+  const troubles = problemsOf(state, late)
   const worst = troubles.find(({ tone }) => tone === 'bad') ?? troubles[0]
   return { ...(worst ?? calmOf(samples, doubt)), call, concerns }
 }
 
 const uncheckedGroups = { name: 'Groups', href: '/groups', fact: 'Their lag is not known', sinceMs: 0 }
 
-function troublesOf(state: BrokerState | undefined, groups: readonly Concern[]): Headline[] {
+function problemsOf(state: BrokerState | undefined, groups: readonly Concern[]): Headline[] {
   const found: Headline[] = []
   const cluster = state?.cluster && clusterVerdictOf(state.cluster)
   if (cluster?.trouble) found.push({ sentence: cluster.trouble, tone: cluster.tone })
@@ -122,7 +122,7 @@ function troublesOf(state: BrokerState | undefined, groups: readonly Concern[]):
 }
 
 /** An all-clear needs a look at the groups. */
-function calmOf(samples: readonly HistorySample[], doubt: Doubt | undefined): Headline {
+function calmOf(samples: readonly HistorySample[], doubt: Uncertainty | undefined): Headline {
   if (doubt?.why === 'waiting') return { sentence: 'Looking at the groups …', tone: 'faint' }
   if (doubt?.why === 'failed') return { sentence: 'The groups can’t be checked.', tone: 'warn' }
   if (doubt?.why === 'trailing') {
@@ -189,7 +189,7 @@ function sampleConcerns(samples: readonly HistorySample[]): Concern[] {
   const add = (name: string, fact: string, detail: string, isSo: (sample: HistorySample) => boolean) => {
     let begin = samples.length
     while (begin > 0 && isSo(samples[begin - 1]!)) begin--
-    if (samples.length - begin < leastSamples) return
+    if (samples.length - begin < minSamples) return
     concerns.push({ name, href: '', fact, detail, sinceMs: samples[begin]!.timeMs })
   }
   add('Main thread', `${latencyText(last.lateP99Ms)} late`, 'All clients wait so much longer', isLate)

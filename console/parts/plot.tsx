@@ -109,13 +109,13 @@ export interface PanelProps {
   readonly area?: Series
   readonly tone?: 'written' | 'read'
   /** The scale reaches at least so far: less is no news. */
-  readonly leastHigh?: number
+  readonly minHigh?: number
 }
 
 /** A small chart: what it shows and how much that is now, right above its line. */
-export function Panel({ label, metric, value, series, words, top, note, area, tone, leastHigh = 0 }: PanelProps) {
+export function Panel({ label, metric, value, series, words, top, note, area, tone, minHigh = 0 }: PanelProps) {
   const range = shownRange()
-  const scale = { low: 0, high: roundScale(Math.max(leastHigh, extentOf(series, range, slotMs)?.high ?? 0)) }
+  const scale = { low: 0, high: roundScale(Math.max(minHigh, extentOf(series, range, slotMs)?.high ?? 0)) }
   return (
     <div class="panel">
       <h2 title={metric} class={tone}>

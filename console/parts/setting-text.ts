@@ -17,13 +17,13 @@ export function settingText(value: string, row: ConfigRow): string {
   return /\d$/.test(text) ? `${text} ${row.unit === 'ms' ? 'ms' : 'B'}` : text
 }
 
-const mostInt32 = 2_147_483_647
+const maxInt32 = 2_147_483_647
 
 /** For a table: 1 ms to 1 d. */
 export function acceptedText(row: ConfigRow): string {
   if (row.type !== 'integer') return expectationOf(row)
   // The largest number of 32 bits is a byte less than 2 GiB, which nobody needs to know.
-  const [least, most] = [String(row.min), String(row.max === mostInt32 ? row.max + 1 : row.max)]
+  const [least, most] = [String(row.min), String(row.max === maxInt32 ? row.max + 1 : row.max)]
   if (row.max === Number.MAX_SAFE_INTEGER) {
     const example = row.unit === 'ms' ? 'such as 7 d' : row.unit === 'bytes' ? 'such as 1 GiB' : 'a number'
     return row.min! < 0 ? `${example}, or no limit` : `${settingText(least, row)} or more`

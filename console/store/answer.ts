@@ -7,7 +7,7 @@ import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { type Client, StreamBusError } from '#src/client/browser.js'
 import { isStill } from '../frame/clock.js'
 import { client } from '../frame/session.js'
-import { Rest } from './rest.js'
+import { PollDelay } from './rest.js'
 
 export type Ask<Value> = (client: Client, signal: AbortSignal) => Promise<Value>
 
@@ -28,7 +28,7 @@ export interface Asked<Value> {
 
 const nothing: Answer<never> = { value: undefined, error: undefined, retryAtMs: 0 }
 const firstRetryMs = 1000
-const mostRetryMs = 30_000
+const maxRetryMs = 30_000
 
 /**
  * Asks the broker now, when `key` changes, and every `everyMs` (0: once), but not while the tab is hidden. While the
@@ -46,11 +46,11 @@ export function useAnswer<Value>(ask: Ask<Value>, key: string, everyMs = 0, isSe
     asked.current = current
     return run.start(current, ask, everyMs)
   }, [current, key, everyMs])
-  return { answer, again: () => run.rest.wake() }
+  return { answer, again: () => run.pollDelay.wake() }
 }
 
 class Asking<Value> {
-  readonly rest = new Rest()
+  readonly pollDelay = new PollDelay()
   private readonly answer: Signal<Answer<Value>>
 
   constructor(answer: Signal<Answer<Value>>) {
@@ -81,14 +81,14 @@ class Asking<Value> {
           if (signal.aborted) return
           const error = StreamBusError.from(thrown)
           waitMs = retryMs
-          retryMs = Math.min(2 * retryMs, mostRetryMs)
+          retryMs = Math.min(2 * retryMs, maxRetryMs)
           // A lost connection has a line of its own.
           if (error.name !== 'NETWORK_EXCEPTION') {
             this.answer.value = { value: this.answer.peek().value, error, retryAtMs: Date.now() + waitMs }
           }
         }
       }
-      await this.rest.take(waitMs || undefined, signal)
+      await this.pollDelay.take(waitMs || undefined, signal)
     }
   }
 }

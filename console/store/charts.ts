@@ -68,7 +68,7 @@ export function linePath(series: Series, range: TimeRange, stepMs: number, scale
 }
 
 /** A burst may be so much higher than the usual, and still sets the scale. */
-const mostTimesUsual = 2
+const maxTimesUsual = 2
 /** Of the time, rates are below the usual one. */
 const usualShare = 0.95
 
@@ -84,7 +84,7 @@ export function barScale(series: readonly Series[], range: TimeRange, stepMs: nu
       .sort((a, b) => a - b),
   )
   const usual = Math.max(...sorted.map((values) => values[Math.floor(values.length * usualShare)] ?? 0))
-  const most = usual > 0 ? usual * mostTimesUsual : Infinity
+  const most = usual > 0 ? usual * maxTimesUsual : Infinity
   return sorted.map((values) => Math.min(values.at(-1) ?? 0, most))
 }
 
@@ -97,7 +97,7 @@ export interface Bars {
 }
 
 /** What is small beside the rest is still there. */
-const leastBar = 1.5
+const minBar = 1.5
 /** Of a bar that is cut: where its lower part ends, and its tip begins. */
 const cut = [0.8, 0.88] as const
 
@@ -118,7 +118,7 @@ export function barsPath(series: Series, { fromMs, toMs }: TimeRange, { stepMs, 
     if (value > high) {
       box(0, cut[0])
       box(cut[1], 1)
-    } else box(0, Math.max(value / high, leastBar / Math.abs(height)))
+    } else box(0, Math.max(value / high, minBar / Math.abs(height)))
   }
   return path
 }

@@ -15,8 +15,8 @@ const askMs = 1000
 /** After an answer that did not come. */
 const retryMs = 3000
 /** The clocks of broker and browser are taken as they were until they differ by so much more. */
-const mostDriftMs = 2000
-const mostEvents = 200
+const maxDriftMs = 2000
+const maxEvents = 200
 /** Of so many questions, one asks for the whole hour. */
 const wholeEvery = 60
 
@@ -53,7 +53,7 @@ let sinceMs = 0
 
 function take({ isWhole, now, samples, events: happened }: GetHistoryResponse): void {
   const difference = Date.now() - now.timeMs
-  if (skewMs === undefined || Math.abs(difference - skewMs) > mostDriftMs) skewMs = difference
+  if (skewMs === undefined || Math.abs(difference - skewMs) > maxDriftMs) skewMs = difference
   const skew = skewMs
   const here = <Timed extends { readonly timeMs: number }>(one: Timed) => ({ ...one, timeMs: one.timeMs + skew })
   for (const sample of samples) {
@@ -72,7 +72,7 @@ function addEvents(happened: readonly HistoryEvent[]): void {
   const known = new Set(events.peek().map(({ timeMs, text }) => `${timeMs} ${text}`))
   const added = happened.filter(({ timeMs, text }) => !known.has(`${timeMs} ${text}`))
   if (added.length === 0) return
-  events.value = [...added, ...events.peek()].sort((a, b) => b.timeMs - a.timeMs).slice(0, mostEvents)
+  events.value = [...added, ...events.peek()].sort((a, b) => b.timeMs - a.timeMs).slice(0, maxEvents)
 }
 
 function forget(): void {

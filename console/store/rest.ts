@@ -3,7 +3,7 @@
  * leaves the page.
  * Runs on: browsers. Touches: a timer.
  */
-export class Rest {
+export class PollDelay {
   private end = () => {}
 
   /** Without a time: until `wake`. */

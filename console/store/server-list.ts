@@ -7,7 +7,7 @@ import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { type Client, StreamBusError } from '#src/client/browser.js'
 import { isStill } from '../frame/clock.js'
 import { client } from '../frame/session.js'
-import { Rest } from './rest.js'
+import { PollDelay } from './rest.js'
 
 export interface ListPart<Item> {
   /** Of the whole list. */
@@ -20,7 +20,7 @@ export type AskPart<Part> = (client: Client, skip: number, limit: number, signal
 export const partLength = 100
 const refreshMs = 2000
 /** Parts that nobody has looked at for long are asked for again when they come into sight. */
-const mostParts = 20
+const maxParts = 20
 
 export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
   /** The newest answer; undefined: there is none yet. */
@@ -29,7 +29,7 @@ export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
   private readonly ask: AskPart<Part>
   private readonly parts = new Map<number, readonly Item[]>()
   private sight = { first: 0, last: 0 }
-  private readonly rest = new Rest()
+  private readonly pollDelay = new PollDelay()
 
   constructor(ask: AskPart<Part>) {
     this.ask = ask
@@ -44,7 +44,7 @@ export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
   look(first: number, end: number): void {
     const sight = { first: Math.floor(first / partLength), last: Math.floor(Math.max(first, end - 1) / partLength) }
     this.sight = sight
-    if (!this.parts.has(sight.first) || !this.parts.has(sight.last)) this.rest.wake()
+    if (!this.parts.has(sight.first) || !this.parts.has(sight.last)) this.pollDelay.wake()
   }
 
   /** Until the signal ends it. */
@@ -56,7 +56,7 @@ export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
         if (isOld) refreshedMs = Date.now()
         await this.askFor(isOld ? this.partsInSight() : this.missingParts(), current, signal)
       }
-      if (document.hidden || this.missingParts().length === 0) await this.rest.take(refreshMs, signal)
+      if (document.hidden || this.missingParts().length === 0) await this.pollDelay.take(refreshMs, signal)
     }
   }
 
@@ -77,14 +77,14 @@ export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
         if (signal.aborted) return
         this.parts.delete(part)
         this.parts.set(part, answer.items)
-        if (this.parts.size > mostParts) this.parts.delete(this.parts.keys().next().value!)
+        if (this.parts.size > maxParts) this.parts.delete(this.parts.keys().next().value!)
         this.newest.value = answer
         this.error.value = undefined
       } catch (thrown) {
         if (signal.aborted) return
         const error = StreamBusError.from(thrown)
         if (error.name !== 'NETWORK_EXCEPTION') this.error.value = error
-        await this.rest.take(refreshMs, signal)
+        await this.pollDelay.take(refreshMs, signal)
       }
     }
   }

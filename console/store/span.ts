@@ -5,11 +5,11 @@
 import { signal } from '@preact/signals'
 
 export const hourMs = 3_600_000
-const leastSpanMs = 300_000
+const minSpanMs = 300_000
 
 /** Where the history begins. Infinite: not known yet. */
 export const historyFromMs = signal(Infinity)
 
 export function spanAt(nowMs: number): number {
-  return Math.min(hourMs, Math.max(leastSpanMs, nowMs - historyFromMs.value))
+  return Math.min(hourMs, Math.max(minSpanMs, nowMs - historyFromMs.value))
 }

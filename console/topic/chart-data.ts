@@ -15,8 +15,8 @@ export interface Dot {
 }
 
 /** A chart of up to so many records has all of them, unless they are large. */
-const mostWhole = 50_000
-const mostWholeBytes = 32 * 1024 * 1024
+const maxWhole = 50_000
+const maxWholeBytes = 32 * 1024 * 1024
 /** Read at a time, so that the page can draw meanwhile. */
 const partLength = 5000
 /** Of more records, some of each part of the time are read. */
@@ -25,8 +25,8 @@ const slotRecords = 40
 const slotPartitions = 8
 const slotsAtOnce = 8
 /** Of those that came since the last time. */
-const leastNew = 10
-const mostNew = 5000
+const minNew = 10
+const maxNew = 5000
 /** What is left of the dots when there are too many. */
 const thinnedTo = 1 / 8
 
@@ -149,8 +149,8 @@ export class ChartData {
       read += lines.length
     }
     const recordBytes = partitions.reduce((sum, one) => sum + one.sizeBytes, 0) / Math.max(1, lengthOf(whole))
-    const mostRead = isFirst ? mostWhole : this.recordsPerDot > 1 ? leastNew : mostNew
-    const isWhole = records <= leastNew || (records <= mostRead && records * recordBytes <= mostWholeBytes)
+    const maxRead = isFirst ? maxWhole : this.recordsPerDot > 1 ? minNew : maxNew
+    const isWhole = records <= minNew || (records <= maxRead && records * recordBytes <= maxWholeBytes)
     if (isWhole) await readAll(client, spans, signal, take)
     else await this.readSome(spans, isFirst ? startMs : this.readMs, untilMs, signal, take)
     this.ends = new Map(whole.map((span) => [placeKey(span), span.endOffset]))
@@ -160,7 +160,7 @@ export class ChartData {
       (share) => share.records > 0 && share.untilMs > startMs,
     )
     this.dots = [...this.dots, ...dots].filter((dot) => dot.timeMs >= startMs)
-    if (this.dots.length > mostWhole) this.thin()
+    if (this.dots.length > maxWhole) this.thin()
   }
 
   /** The same number of records for each part of the time, so that the chart has no holes where the topic has none. */
@@ -168,7 +168,7 @@ export class ChartData {
     const slotMs = this.spanMs / slotCount
     const count = Math.min(slotCount, Math.max(1, Math.round((toMs - fromMs) / slotMs)))
     const stepMs = (toMs - fromMs) / count
-    const each = Math.max(leastNew, Math.ceil((slotRecords * stepMs) / slotMs))
+    const each = Math.max(minNew, Math.ceil((slotRecords * stepMs) / slotMs))
     const timesMs = Array.from({ length: count - 1 }, (_, index) => Math.round(fromMs + (index + 1) * stepMs))
     const parts = (await slotsOf(this.client, spans, timesMs, signal))
       .map((slot, index) => someOf(slot, each, index))

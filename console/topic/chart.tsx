@@ -52,12 +52,12 @@ function axisText(value: number): string {
 }
 
 /** With more dots, those that would lie on others are left out. */
-const mostDrawn = 6000
+const maxDrawn = 6000
 const cells = { across: 300, up: 60 }
 
 /** Cells are places in time and value, so that the same dots stay while the chart moves. */
 function drawnOf(values: readonly Value[], { low, high }: ChartScale, spanMs: number): readonly Value[] {
-  if (values.length <= mostDrawn) return values
+  if (values.length <= maxDrawn) return values
   const taken = new Set<number>()
   return values.filter(({ timeMs, value }) => {
     const height = Math.min(cells.up, Math.max(-1, Math.floor(((value - low) / (high - low)) * cells.up)))

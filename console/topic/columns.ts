@@ -20,10 +20,10 @@ export interface Column {
 
 /** More of a value is not looked at for a row. */
 const rowBytes = 4096
-const mostCharacters = 28
+const maxCharacters = 28
 /** A list or an object needs this much, and takes more only where it displaces no column. */
 const nestedCharacters = 12
-const mostColumns = 12
+const maxColumns = 12
 /** After so many records, the columns are known. */
 const enoughRecords = 60
 /** Records without any of them, one after the other: the topic has changed. */
@@ -93,7 +93,7 @@ export class Columns {
     const records = shown.filter((line) => line.kind === 'record').slice(-enoughRecords)
     for (const record of records) {
       const width = record.key === null ? 0 : lineOf(record.key).reduce((sum, { text }) => sum + text.length, 0)
-      this.keyWidth = Math.min(mostCharacters, Math.max(this.keyWidth, width))
+      this.keyWidth = Math.min(maxCharacters, Math.max(this.keyWidth, width))
       this.seeFields(fieldsOf(record))
     }
     if (records.length > 0) this.choose()
@@ -128,10 +128,10 @@ export class Columns {
 
   private choose(): void {
     const shared = Array.from(this.fields.values()).filter(({ count }) => 2 * count >= this.seenCount)
-    this.list = shared.slice(0, mostColumns).map(({ name, count, numberCount, width, places, isNested }) => ({
+    this.list = shared.slice(0, maxColumns).map(({ name, count, numberCount, width, places, isNested }) => ({
       name,
       isNumber: 2 * numberCount > count,
-      width: Math.min(isNested ? Math.max(nestedCharacters, name.length) : mostCharacters, mostCharacters, width),
+      width: Math.min(isNested ? Math.max(nestedCharacters, name.length) : maxCharacters, maxCharacters, width),
       fullWidth: width,
       places,
     }))

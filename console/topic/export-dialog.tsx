@@ -9,7 +9,7 @@ import { Command } from '../parts/button.js'
 import { closeDialog, Dialog } from '../parts/dialog.js'
 import { Problem } from '../parts/notice.js'
 import { countOf, exactText } from '../words.js'
-import { exportLines, mostRecords, type Saved } from './export-lines.js'
+import { exportLines, maxRecords, type Saved } from './export-lines.js'
 import type { Reader } from './reader.js'
 import { lengthOf, type Span } from './records.js'
 
@@ -61,10 +61,10 @@ export function ExportDialog({ reader, topics, filter, from, command }: ExportDi
     isBusy.value = false
   }
   const total = lengthOf(spans.value ?? [])
-  const isLarge = total > mostRecords
+  const isLarge = total > maxRecords
   const since = from === '' || from === 'latest' ? '' : ` from ${from} on`
   const all = `${countOf(total, 'record')}${since}`
-  const label = filter === '' ? `Save ${countOf(Math.min(total, mostRecords), 'record')}` : 'Save what matches'
+  const label = filter === '' ? `Save ${countOf(Math.min(total, maxRecords), 'record')}` : 'Save what matches'
   return (
     <Dialog
       title={`Export ${topics.join(' + ')}`}
@@ -78,7 +78,7 @@ export function ExportDialog({ reader, topics, filter, from, command }: ExportDi
       {spans.value !== undefined && (
         <p>
           {filter === '' ? `All ${all}` : `Those of ${all} that match ${filter}`}, as lines of JSON.
-          {isLarge && ` A file has up to ${exactText(mostRecords)}, the newest. This command prints all:`}
+          {isLarge && ` A file has up to ${exactText(maxRecords)}, the newest. This command prints all:`}
         </p>
       )}
       {isLarge && <Command text={command} />}

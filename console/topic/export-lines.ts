@@ -43,8 +43,8 @@ async function jsonOf(client: Client, record: ShownRecord): Promise<string> {
 }
 
 /** A file has the newest records up to one of these. */
-export const mostRecords = 100_000
-const mostCharacters = 128 * 1024 * 1024
+export const maxRecords = 100_000
+const maxCharacters = 128 * 1024 * 1024
 /** Of a topic; a filter leaves fewer. */
 const partLength = 1000
 
@@ -75,7 +75,7 @@ export async function exportLines(
   let records = 0
   let characters = 0
   let unreadable = 0
-  const isFull = () => records >= mostRecords || characters >= mostCharacters
+  const isFull = () => records >= maxRecords || characters >= maxCharacters
   let rest = spans
   let isCut = false
   while (rest.length > 0 && !isFull()) {

@@ -98,7 +98,7 @@ export interface JsonField {
   readonly text: string
 }
 
-const mostFields = 100
+const maxFields = 100
 export const maxFieldCharacters = 200
 
 /** The fields of an object, whose parts these are, and of the objects in it. */
@@ -112,7 +112,7 @@ export function jsonFields(parts: readonly Part[]): JsonField[] {
     fields.push({ name: outer + name, kind: 'mark', text: joined(parts.slice(start, end + 1), maxFieldCharacters) })
     return end
   }
-  for (let index = 0; index < parts.length && fields.length < mostFields; index++) {
+  for (let index = 0; index < parts.length && fields.length < maxFields; index++) {
     const { text, kind } = parts[index]!
     if (kind === 'name') name = withoutQuotes(text)
     else if (text === '[') {

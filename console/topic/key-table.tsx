@@ -4,7 +4,7 @@
  */
 import { useSignal } from '@preact/signals'
 import type { ListPlace } from '#core/frontend/keys/topic-keys.js'
-import { essenceOf, isJsonType, type StreamState } from '#core/coordinators/streams/stream-state.js'
+import { mediaTypeOf, isJsonType, type StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { TopicDescription } from '#src/client/exports.js'
 import { go, hrefOf } from '../frame/address.js'
 import { isStill, nowMs } from '../frame/clock.js'
@@ -32,7 +32,7 @@ function cellsOf({ record, stream }: KeyRow) {
       {key?.sizeBytes === 0 ? <i class="name">empty</i> : <PartText parts={lineOf(key)} />}
     </button>,
     stream ? (
-      `${stream.isClosed ? 'closed' : 'open'}, ${essenceOf(stream.contentType)}`
+      `${stream.isClosed ? 'closed' : 'open'}, ${mediaTypeOf(stream.contentType)}`
     ) : (
       <PartText parts={lineOf(value)} />
     ),

@@ -15,7 +15,7 @@ import { quoted } from '../parts/quoted.js'
 import { countOf, countText, exactText, rateText, roughSpanText, timeText, utc } from '../words.js'
 import { withCondition } from './condition.js'
 import { ExportDialog } from './export-dialog.js'
-import { PaperList } from './paper-list.js'
+import { RecordList } from './paper-list.js'
 import { consumeOptions, startPlaceOf } from './place.js'
 import { Reader } from './reader.js'
 import { RecordPane } from './record-pane.js'
@@ -26,7 +26,7 @@ import { Waiting } from './waiting.js'
 
 /** A search begins when nobody has typed for this long. */
 const typingMs = 600
-const mostTopics = 8
+const maxTopics = 8
 
 /** Searches no records, so that the broker starts its thread for filters while somebody types: that takes 0.1 s. */
 async function prepareSearch(topic: string): Promise<void> {
@@ -79,7 +79,7 @@ function MoreTopics({ topics, problem }: { topics: readonly string[]; problem: S
     try {
       const found = await client.value!.admin().listTopics({ names: [name] })
       if (found.length === 0) problem.value = `There is no topic “${name}” that you may read.`
-      else if (topics.length >= mostTopics) problem.value = `${mostTopics} topics at a time are the most.`
+      else if (topics.length >= maxTopics) problem.value = `${maxTopics} topics at a time are the most.`
       else go(hrefOf(['topics', [...topics, name].join('+'), 'messages'], Object.fromEntries(address.peek().query)))
     } catch (error) {
       problem.value = errorTexts(error).message
@@ -299,7 +299,7 @@ export function Messages({ topics, leaderless }: { topics: readonly string[]; le
         )
       ) : (
         <div class={`split ${chosen.value === undefined ? '' : 'open'}`}>
-          <PaperList
+          <RecordList
             key={`${names} ${filter} ${from} ${restart}`}
             reader={reader}
             hasTopics={topics.length > 1}

@@ -115,7 +115,7 @@ function GapCell({ gap, read }: { gap: Gap; read: (() => Promise<void>) | undefi
   )
 }
 
-interface PaperListProps {
+interface RecordListProps {
   readonly reader: Reader
   readonly hasTopics: boolean
   readonly chosen: Signal<ShownRecord | undefined>
@@ -125,7 +125,7 @@ interface PaperListProps {
   readonly toEnd: Signal<number>
 }
 
-export function PaperList({ reader, hasTopics, chosen, isAway, toEnd }: PaperListProps) {
+export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordListProps) {
   const body = useRef<HTMLDivElement>(null)
   const sight = useSignal({ top: 0, height: 800, width: 1400 })
   // The line that the list begins with has number 0.

@@ -8,7 +8,7 @@ interface Edge extends Place {
   offset: number
 }
 
-export class Paper {
+export class RecordWindow {
   lines: Line[] = []
   /** Lines are numbered, so that the list stays in place when older ones are added. This is the first number. */
   firstNumber = 0
@@ -84,13 +84,13 @@ export class Paper {
     for (const line of lines) this.memoryBytes += sign * memoryOf(line)
   }
 
-  isFull(mostLines: number, mostBytes: number): boolean {
-    return this.lines.length >= mostLines || this.memoryBytes >= mostBytes
+  isFull(maxLines: number, maxBytes: number): boolean {
+    return this.lines.length >= maxLines || this.memoryBytes >= maxBytes
   }
 
   /** Forgets the first lines; they can be read again. */
-  trimStart(mostLines: number, mostBytes: number): void {
-    const removed = this.remove(mostLines, mostBytes, 'start')
+  trimStart(maxLines: number, maxBytes: number): void {
+    const removed = this.remove(maxLines, maxBytes, 'start')
     this.firstNumber += removed.length
     for (const span of removed.flatMap(spansOf)) {
       const start = this.starts.get(placeKey(span))
@@ -99,8 +99,8 @@ export class Paper {
   }
 
   /** Forgets the last lines; they can be read again. Returns whether there were any. */
-  trimEnd(mostLines: number, mostBytes: number): boolean {
-    const removed = this.remove(mostLines, mostBytes, 'end')
+  trimEnd(maxLines: number, maxBytes: number): boolean {
+    const removed = this.remove(maxLines, maxBytes, 'end')
     for (const span of removed.flatMap(spansOf)) {
       const end = this.ends.get(placeKey(span))
       if (end !== undefined) end.offset = Math.min(end.offset, span.startOffset)
@@ -108,12 +108,12 @@ export class Paper {
     return removed.length > 0
   }
 
-  private remove(mostLines: number, mostBytes: number, side: 'start' | 'end'): Line[] {
+  private remove(maxLines: number, maxBytes: number, side: 'start' | 'end'): Line[] {
     const { lines } = this
-    let count = Math.max(0, lines.length - mostLines)
+    let count = Math.max(0, lines.length - maxLines)
     let bytes = this.memoryBytes
     const at = (index: number) => lines[side === 'start' ? index : lines.length - 1 - index]!
-    for (let index = 0; index < lines.length - 1 && (index < count || bytes > mostBytes); index++) {
+    for (let index = 0; index < lines.length - 1 && (index < count || bytes > maxBytes); index++) {
       bytes -= memoryOf(at(index))
       count = Math.max(count, index + 1)
     }

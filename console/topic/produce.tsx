@@ -22,10 +22,10 @@ import type { ShownRecord, Span } from './records.js'
 import { wholeTopics } from './start-offsets.js'
 import { TopicError } from './topic-error.js'
 
-const mostPartitions = 1000
-const mostSent = 20
+const maxPartitions = 1000
+const maxSent = 20
 /** A longer value is read from a file in the command. */
-const mostCommandCharacters = 300
+const maxCommandCharacters = 300
 
 interface Start {
   readonly partitionCount: number
@@ -144,7 +144,7 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
         partition: partition.value === '' ? undefined : Number(partition.value),
       })
       const one = { ...stored, timeMs: Date.now(), tookMs: performance.now() - startMs }
-      sent.value = [one, ...sent.value].slice(0, mostSent)
+      sent.value = [one, ...sent.value].slice(0, maxSent)
     } catch (thrown) {
       error.value = thrown
     }
@@ -157,7 +157,7 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
   ].join(' ')
   const parts = partsOf(value.value)
   const short = parts === undefined ? value.value : parts.map(({ text }) => text).join('')
-  const isShort = short.length <= mostCommandCharacters && !short.includes('\n')
+  const isShort = short.length <= maxCommandCharacters && !short.includes('\n')
   const command = isShort
     ? `echo ${quoted(short)} | ${commandLine(`produce ${topic} ${options}`)}`
     : commandLine(`produce ${topic} ${options} --raw value.json`)
@@ -225,7 +225,7 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
           }}
         >
           <option value="">by the key</option>
-          {Array.from({ length: Math.min(partitionCount, mostPartitions) }, (_, index) => (
+          {Array.from({ length: Math.min(partitionCount, maxPartitions) }, (_, index) => (
             <option key={index} value={index}>
               {index}
             </option>

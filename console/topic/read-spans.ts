@@ -23,23 +23,23 @@ export interface ReadLines {
 }
 
 const checkMs = 50
-const leastBytes = 16 * 1024
-const mostBytes = 1024 * 1024
+const minBytes = 16 * 1024
+const maxBytes = 1024 * 1024
 /** Records are rarely larger; if they are, the broker is asked for more. */
 const recordBytes = 512
 
 /** What the broker may send of each partition in advance: what comes beyond the spans is read in vain. */
 function creditOf(spans: readonly Span[], isFiltered: boolean): number {
-  const share = Math.floor(mostBytes / spans.length)
+  const share = Math.floor(maxBytes / spans.length)
   const wanted = isFiltered ? share : Math.min(share, Math.ceil(lengthOf(spans) / spans.length) * recordBytes)
-  return Math.max(leastBytes, wanted)
+  return Math.max(minBytes, wanted)
 }
 
 interface ReadOptions {
   readonly filter?: string | undefined
   readonly signal: AbortSignal
   /** A span is given up once it has more lines. */
-  readonly mostLines?: number
+  readonly maxLines?: number
   /** How many offsets are behind us, from time to time. */
   progress?(passed: number): void
 }
@@ -111,7 +111,7 @@ async function linesBySpan(client: Client, spans: readonly Span[], options: Read
       readTopic(client, ofTopic, options, (batch, span) => {
         const startOffset = Math.max(batch.baseOffset, span.startOffset)
         const lines = linesOf(batch, startOffset, Math.min(batch.nextOffset, span.endOffset))
-        return lists.get(placeKey(span))!.push(...lines) <= (options.mostLines ?? Number.POSITIVE_INFINITY)
+        return lists.get(placeKey(span))!.push(...lines) <= (options.maxLines ?? Number.POSITIVE_INFINITY)
       }),
     ),
   )
@@ -174,13 +174,13 @@ async function readEdges(
 ) {
   const lists = new Map<string, Line[]>(spans.map((span) => [placeKey(span), []]))
   const edges = spans.map((span) => ({ span, depth: 0, width: count, growth: 8, found: 0 }))
-  const mostLines = 4 * count
+  const maxLines = 4 * count
   for (let open = edges; open.length > 0; ) {
     const windows = open.map(({ span, depth, width }) => partOf(span, depth, depth + width, isNewest))
-    const read = await linesBySpan(client, windows, { signal, mostLines })
+    const read = await linesBySpan(client, windows, { signal, maxLines })
     for (const edge of open) {
       const lines = read.get(placeKey(edge.span))!
-      if (lines.length > mostLines) edge.growth = 0.5
+      if (lines.length > maxLines) edge.growth = 0.5
       else {
         lists.get(placeKey(edge.span))![isNewest ? 'unshift' : 'push'](...lines)
         edge.depth += edge.width

@@ -10,7 +10,7 @@
 import { signal } from '@preact/signals'
 import { type Client, type Consumer, StreamBusError } from '#src/client/browser.js'
 import { Columns } from './columns.js'
-import { Paper } from './paper.js'
+import { RecordWindow } from './paper.js'
 import { type StartPlace, startPlaceOf } from './place.js'
 import { readMatches, readSpans } from './read-spans.js'
 import { type Gap, lengthOf, type Line, placeKey, type ShownRecord, type Span } from './records.js'
@@ -29,9 +29,9 @@ export interface ReaderOptions {
 
 const pageLength = 200
 /** While the list follows. Somebody who scrolls back may have more. */
-const mostFollowed = 2000
-const mostLines = 10_000
-const mostBytes = 48 * 1024 * 1024
+const maxFollowed = 2000
+const maxLines = 10_000
+const maxBytes = 48 * 1024 * 1024
 /** When more than this many came since the last time, the page shows some of them twice a second. */
 const manyRecords = 50
 const fastMs = 500
@@ -70,7 +70,7 @@ export class Reader {
   private following = new AbortController()
   private searching = new AbortController()
   private readonly pace = new SearchPace()
-  private paper = new Paper([])
+  private recordWindow = new RecordWindow([])
   /** What older lines may come from. */
   private whole: readonly Span[] = []
   /** Where each partition begins for `from`. */
@@ -95,11 +95,11 @@ export class Reader {
   }
 
   get lines(): readonly Line[] {
-    return this.paper.lines
+    return this.recordWindow.lines
   }
 
   get firstNumber(): number {
-    return this.paper.firstNumber
+    return this.recordWindow.firstNumber
   }
 
   close(): void {
@@ -142,14 +142,14 @@ export class Reader {
       // The search goes back from the newest records to that place.
       const isAll = options.from === '' || this.misplaced.value !== undefined
       this.whole = isAll ? whole : whole.map((span) => ({ ...span, startOffset: startOf(span) }))
-      this.paper = new Paper(whole.map((span) => ({ ...span, offset: span.endOffset })))
+      this.recordWindow = new RecordWindow(whole.map((span) => ({ ...span, offset: span.endOffset })))
       this.goLive()
       await this.searchOn()
       return
     }
     this.whole = whole
-    this.paper = new Paper(whole.map((span) => ({ ...span, offset: startOf(span) })))
-    if (this.paper.after(whole).length === 0) this.goLive()
+    this.recordWindow = new RecordWindow(whole.map((span) => ({ ...span, offset: startOf(span) })))
+    if (this.recordWindow.after(whole).length === 0) this.goLive()
     else await this.readNewer()
     if (this.place.kind === 'record') this.wanted = this.recordAt(this.place.partition, this.place.offset)
     await this.readOlder()
@@ -188,12 +188,12 @@ export class Reader {
   // The newest.
 
   private goLive(): void {
-    const { client, options, paper } = this
+    const { client, options, recordWindow } = this
     this.following = new AbortController()
     const { signal: ended } = this.following
     this.isLive.value = true
     for (const topic of options.topics) {
-      const from = { offsets: paper.nextOffsets(topic) }
+      const from = { offsets: recordWindow.nextOffsets(topic) }
       const filter = this.isFiltered ? options.filter : undefined
       const more = { creditBytes: 256 * 1024, whenOutOfRange: 'earliest', signal: ended } as const
       this.follow(client.consumer({ topic, from, filter, ...more })).catch((error: unknown) => {
@@ -244,8 +244,8 @@ export class Reader {
     this.wasStill = false
     this.waitingCount.value = 0
     this.foundCount += newCount
-    this.paper.append(lines)
-    this.paper.trimStart(this.isFiltered ? mostLines : mostFollowed, mostBytes)
+    this.recordWindow.append(lines)
+    this.recordWindow.trimStart(this.isFiltered ? maxLines : maxFollowed, maxBytes)
     if (this.isFiltered) this.showSearch({})
     this.changed(lines)
   }
@@ -253,19 +253,19 @@ export class Reader {
   // By page.
 
   get hasOlder(): boolean {
-    return this.paper.before(this.whole).length > 0
+    return this.recordWindow.before(this.whole).length > 0
   }
 
   /** More lines before the first. */
   async readOlder(): Promise<void> {
     if (this.isFiltered) return
     await this.read(async (ended) => {
-      const { paper } = this
-      const spans = paper.before(this.whole)
+      const { recordWindow } = this
+      const spans = recordWindow.before(this.whole)
       if (spans.length === 0) return
       const { lines, rest } = await readSpans(this.client, spans, pageLength, 'newest', ended)
-      paper.addBefore(lines, spans, rest)
-      if (paper.trimEnd(mostLines, mostBytes)) this.leaveEnd()
+      recordWindow.addBefore(lines, spans, rest)
+      if (recordWindow.trimEnd(maxLines, maxBytes)) this.leaveEnd()
       this.changed(lines)
     })
   }
@@ -274,13 +274,13 @@ export class Reader {
   async readNewer(): Promise<void> {
     if (this.isLive.value) return
     await this.read(async (ended) => {
-      const { paper } = this
+      const { recordWindow } = this
       const whole = await wholeTopics(this.client, this.options.topics, ended)
-      const spans = paper.after(whole)
+      const spans = recordWindow.after(whole)
       if (spans.length > 0) {
         const { lines, rest } = await readSpans(this.client, spans, pageLength, 'oldest', ended)
-        paper.addAfter(lines, spans, rest)
-        paper.trimStart(mostLines, mostBytes)
+        recordWindow.addAfter(lines, spans, rest)
+        recordWindow.trimStart(maxLines, maxBytes)
         this.changed(lines)
         if (rest.length > 0) return
       }
@@ -301,7 +301,7 @@ export class Reader {
     await this.read(async (ended) => {
       const { lines, rest } = await readSpans(this.client, gap.spans, pageLength, 'oldest', ended)
       const left: Line[] = rest.length === 0 ? [] : [{ ...gap, spans: rest, count: lengthOf(rest) }]
-      this.paper.replace(gap, [...lines, ...left])
+      this.recordWindow.replace(gap, [...lines, ...left])
       this.changed(lines)
     })
   }
@@ -322,7 +322,7 @@ export class Reader {
 
   /** There is more to look through, and room for what it finds. */
   canSearchOn(): boolean {
-    return this.hasOlder && !this.paper.isFull(mostLines, mostBytes)
+    return this.hasOlder && !this.recordWindow.isFull(maxLines, maxBytes)
   }
 
   stopSearch(): void {
@@ -339,8 +339,8 @@ export class Reader {
     this.showSearch({ isRunning: true })
     try {
       for (;;) {
-        const before = this.paper.before(this.whole)
-        if (before.length === 0 || this.paper.isFull(mostLines, mostBytes)) break
+        const before = this.recordWindow.before(this.whole)
+        if (before.length === 0 || this.recordWindow.isFull(maxLines, maxBytes)) break
         const spans = this.pace.next(before)
         const partStartMs = performance.now()
         const progress = (passed: number) => {
@@ -352,7 +352,7 @@ export class Reader {
         const lines = await readMatches(this.client, spans, { filter: this.options.filter, signal: ended, progress })
         this.pace.took(performance.now() - partStartMs, lines.length)
         this.foundCount += lines.length
-        this.paper.addBefore(lines, spans, [])
+        this.recordWindow.addBefore(lines, spans, [])
         this.showSearch({ scanned: this.scannedCount() })
         if (lines.length > 0) this.isReady.value = true
         this.changed(lines)
@@ -365,7 +365,7 @@ export class Reader {
   }
 
   private scannedCount(): number {
-    return lengthOf(this.whole) - lengthOf(this.paper.before(this.whole))
+    return lengthOf(this.whole) - lengthOf(this.recordWindow.before(this.whole))
   }
 
   private showSearch(changes: Partial<SearchState>): void {

@@ -15,7 +15,7 @@ export interface SearchState {
 }
 
 const firstLength = 5000
-const mostLength = 2_000_000
+const maxLength = 2_000_000
 /** A part takes about this long. */
 const partMs = 700
 /** More hits at once would be more than anybody sees. */
@@ -39,6 +39,6 @@ export class SearchPace {
 
   took(ms: number, hits: number): void {
     const growth = Math.min(8, partMs / Math.max(1, ms), partHits / Math.max(1, hits))
-    this.length = Math.round(Math.min(mostLength, Math.max(100, this.length * growth)))
+    this.length = Math.round(Math.min(maxLength, Math.max(100, this.length * growth)))
   }
 }

@@ -8,7 +8,7 @@ import { listTopics } from '../store/broker.js'
 
 const pageLength = 100
 /** Beyond that, too many names hold this one: the page does without its figures. */
-const mostPages = 5
+const maxPages = 5
 
 /** Where each was found last: names before it rarely come and go. */
 const places = new Map<string, number>()
@@ -30,7 +30,7 @@ async function summaryOf(client: Client, topic: string, signal: AbortSignal): Pr
     if (items[0]?.name === topic) return items[0]
     places.delete(topic)
   }
-  for (let page = 0; page < mostPages; page++) {
+  for (let page = 0; page < maxPages; page++) {
     const skip = page * pageLength
     const { total, items } = await listTopics(client, { ...query, skip, limit: pageLength }, signal)
     const index = items.findIndex(({ name }) => name === topic)

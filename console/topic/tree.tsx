@@ -10,8 +10,8 @@ import { Button } from '../parts/button.js'
 import { exactText } from '../words.js'
 import { endOf, entriesOf, type Part, withoutQuotes } from './json-text.js'
 
-const mostEntries = 200
-const mostCharacters = 2000
+const maxEntries = 200
+const maxCharacters = 2000
 /** Words that the filter's language keeps for itself. */
 const reserved = new Set([
   ...'as break const continue else false for function if import in'.split(' '),
@@ -50,8 +50,8 @@ function Leaf({ part, path, add }: { part: Part; path: string | undefined; add: 
   const isOffered = path !== undefined && part.text.length <= 200
   return (
     <>
-      <span class={part.kind === 'word' ? 'boolean' : part.kind}>{visible(part.text.slice(0, mostCharacters))}</span>
-      {part.text.length > mostCharacters && <span class="faint"> and more: see Text</span>}
+      <span class={part.kind === 'word' ? 'boolean' : part.kind}>{visible(part.text.slice(0, maxCharacters))}</span>
+      {part.text.length > maxCharacters && <span class="faint"> and more: see Text</span>}
       {isOffered && <Offers path={path} part={part} add={add} />}
     </>
   )
@@ -64,7 +64,7 @@ function Branch({ parts, start, path, add }: BranchProps) {
     return <p class="faint">{isObject ? 'An object without fields' : 'A list without entries'}</p>
   return (
     <ul class="tree">
-      {entries.slice(0, mostEntries).map((entry, index) => {
+      {entries.slice(0, maxEntries).map((entry, index) => {
         const name = isObject ? parts[entry]!.text : String(index)
         // A name, a colon, the value.
         const at = isObject ? entry + 2 : entry
@@ -84,8 +84,8 @@ function Branch({ parts, start, path, add }: BranchProps) {
           </li>
         )
       })}
-      {entries.length > mostEntries && (
-        <li class="faint">and {exactText(entries.length - mostEntries)} more: see Text</li>
+      {entries.length > maxEntries && (
+        <li class="faint">and {exactText(entries.length - maxEntries)} more: see Text</li>
       )}
     </ul>
   )

@@ -6,13 +6,13 @@ import type { ComponentChildren } from 'preact'
 import type { Part } from './json-text.js'
 
 /** More elements than this would take long to lay out: what follows has one colour. */
-const mostElements = 2000
+const maxElements = 2000
 
 export function PartText({ parts }: { parts: readonly Part[] }) {
   const nodes: ComponentChildren[] = []
   let plain = ''
   for (const { text, kind } of parts) {
-    if (kind === 'mark' || kind === 'string' || nodes.length >= mostElements) {
+    if (kind === 'mark' || kind === 'string' || nodes.length >= maxElements) {
       plain += text
       continue
     }

@@ -15,17 +15,17 @@ export interface GroupCounts {
   readonly isWhole: boolean
 }
 
-const mostGroups = 200
+const maxGroups = 200
 /** The broker's work grows with the partitions that the groups read, so counting stops after this many. */
-const mostPartitions = 10_000
+const maxPartitions = 10_000
 const groupsAtOnce = 4
 
 export async function countGroups(client: Client, signal: AbortSignal): Promise<GroupCounts> {
-  const { groups, next } = await listGroups(client, { prefix: '', after: '', limit: mostGroups }, signal)
+  const { groups, next } = await listGroups(client, { prefix: '', after: '', limit: maxGroups }, signal)
   const byTopic = new Map<string, number>()
   let partitionCount = 0
   for (let start = 0; start < groups.length; start += groupsAtOnce) {
-    if (partitionCount >= mostPartitions) return { byTopic, isWhole: false }
+    if (partitionCount >= maxPartitions) return { byTopic, isWhole: false }
     const asked = groups.slice(start, start + groupsAtOnce).map(({ group }) => partitionsOf(client, group, signal))
     for (const partitions of await Promise.all(asked)) {
       partitionCount += partitions.length

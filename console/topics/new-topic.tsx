@@ -16,7 +16,7 @@ const keptChoices = [
   ['-1', 'forever'],
 ] as const
 
-const mostNameCharacters = 249
+const maxNameCharacters = 249
 
 export function NewTopic() {
   const name = useSignal('')
@@ -61,7 +61,7 @@ export function NewTopic() {
           placeholder="orders.uk"
           autocomplete="off"
           spellcheck={false}
-          maxLength={mostNameCharacters}
+          maxLength={maxNameCharacters}
           value={name.value}
           onInput={(event) => {
             name.value = event.currentTarget.value

@@ -5,7 +5,7 @@ import type { Place } from './flights-feed.js'
 
 const bounds = { west: -125, east: -66, south: 24, north: 50 } as const
 const flightMs = 2500
-const mostFlights = 60
+const maxFlights = 60
 
 interface Flying {
   readonly from: Place
@@ -26,8 +26,8 @@ export class FlightMap {
   add(origin: string, destination: string, nowMs: number): void {
     const [from, to] = [this.airports.get(origin), this.airports.get(destination)]
     if (from === undefined || to === undefined) return
-    if (nowMs < this.nextMs || this.flying.length >= mostFlights) return
-    this.nextMs = nowMs + flightMs / mostFlights
+    if (nowMs < this.nextMs || this.flying.length >= maxFlights) return
+    this.nextMs = nowMs + flightMs / maxFlights
     this.flying.push({ from, to, startMs: nowMs })
   }
 

@@ -6,7 +6,7 @@
 const roles = ['killed', 'down', 'starting', 'follows', 'leads'] as const
 export type Role = (typeof roles)[number]
 
-const mostCells = 500
+const maxCells = 500
 
 export class Lanes {
   private readonly cellMs: number
@@ -25,7 +25,7 @@ export class Lanes {
     const cell = this.cells.get(this.lastCell) ?? []
     if (roles.indexOf(role) <= roles.indexOf(cell[brokerId] ?? role)) cell[brokerId] = role
     this.cells.set(this.lastCell, cell)
-    if (this.cells.size > mostCells) this.cells.delete(this.cells.keys().next().value!)
+    if (this.cells.size > maxCells) this.cells.delete(this.cells.keys().next().value!)
   }
 
   /** Grows from the left, and scrolls once it has filled the columns. Undefined: nothing is known of that moment. */

@@ -37,7 +37,7 @@ export function fitnessOf(broker: KnownBroker, known: readonly KnownBroker[]): n
   return broker.isInSync ? Fitness.fit : Fitness.behind
 }
 
-export interface Situation<Broker extends KnownBroker> {
+export interface ChoiceInputs<Broker extends KnownBroker> {
   /** Undefined: the client is not connected to its home. */
   readonly home: Broker | undefined
   /** The other brokers that it is connected to. */
@@ -72,7 +72,7 @@ export class BrokerChoice {
   private sinceMs: number | undefined
 
   /** Call it about ten times a second, and when a ping is answered. */
-  step<Broker extends KnownBroker>(nowMs: number, situation: Situation<Broker>): Choice<Broker> {
+  step<Broker extends KnownBroker>(nowMs: number, situation: ChoiceInputs<Broker>): Choice<Broker> {
     const { home, spares, aliveAtMs } = situation
     const known = home === undefined ? spares : [home, ...spares]
     const own = this.ownFitness(situation, known)
@@ -93,7 +93,7 @@ export class BrokerChoice {
     return { kind: 'move', to, reason: reasonToLeave(home, own) }
   }
 
-  private ownFitness<Broker extends KnownBroker>(situation: Situation<Broker>, known: readonly Broker[]): number {
+  private ownFitness<Broker extends KnownBroker>(situation: ChoiceInputs<Broker>, known: readonly Broker[]): number {
     const { home, spares, needsRecords, hasUnsafeBatches } = situation
     if (home === undefined) {
       const target = spares.find(({ brokerId }) => brokerId === this.targetId)

@@ -116,7 +116,7 @@ export class ClientSession {
   private nextCorrelationId = 1
   private attemptCount = 0
   private lastSentAtMs = 0
-  private lastHeardAtMs = 0
+  private lastReceivedAtMs = 0
   private hasHeard = false
   private isPinging = false
   private produceBytesInFlight = 0
@@ -141,7 +141,7 @@ export class ClientSession {
    */
   opened(nowMs: number, token?: string): void {
     this.state = 'greeting'
-    this.lastHeardAtMs = nowMs
+    this.lastReceivedAtMs = nowMs
     this.isPinging = false
     this.hasToken = token !== undefined
     this.farewell = undefined
@@ -180,7 +180,7 @@ export class ClientSession {
     const { codecs } = this.options
     if (codecs === undefined || version < 2) return
     const ignored = { succeeded: () => {}, failed: () => {} }
-    writeAcceptCodecsRequest(this.begin(Api.AcceptCodecs, ignored, this.lastHeardAtMs), { codecs })
+    writeAcceptCodecsRequest(this.begin(Api.AcceptCodecs, ignored, this.lastReceivedAtMs), { codecs })
     this.end()
   }
 
@@ -310,7 +310,7 @@ export class ClientSession {
    */
   tick(nowMs: number): StreamBusError | undefined {
     if (this.state !== 'greeting' && this.state !== 'ready') return undefined
-    if (this.hasHeard) this.lastHeardAtMs = nowMs
+    if (this.hasHeard) this.lastReceivedAtMs = nowMs
     this.hasHeard = false
     const [oldest] = this.pending.all()
     if (oldest !== undefined && nowMs - oldest.sentAtMs > this.options.requestTimeoutMs) {
@@ -324,7 +324,7 @@ export class ClientSession {
   private isPingDue(nowMs: number): boolean {
     if (this.isPinging) return false
     const intervalMs = Math.min(this.hello!.idleTimeoutMs / 3, this.options.requestTimeoutMs / 2)
-    return nowMs - Math.min(this.lastSentAtMs, this.lastHeardAtMs) >= intervalMs
+    return nowMs - Math.min(this.lastSentAtMs, this.lastReceivedAtMs) >= intervalMs
   }
 
   private ping(nowMs: number): void {

@@ -48,13 +48,13 @@ const keepsUpMs = 1000
 const farMs = 10_000
 /** A trend is seen over this time; at first over less. */
 const slopeMs = 20_000
-const leastSpanMs = 2000
+const minSpanMs = 2000
 const minuteMs = 60_000
 /** So far behind that it needs no history to say so. */
 const lateMs = 2 * minuteMs
 const keptMs = 15 * minuteMs
 /** Of milliseconds a millisecond; slower changes are none. */
-const leastSlope = 0.02
+const minSlope = 0.02
 /** Positions are committed ten times a second, so that every reading is off by so much. */
 const jitterMs = 200
 
@@ -99,9 +99,9 @@ export class LagTrack {
     const [oldest] = this.readings
     const before = this.before(last.timeMs, slopeMs) ?? oldest!
     const spanMs = last.timeMs - before.timeMs
-    if (spanMs < leastSpanMs) return undefined
+    if (spanMs < minSpanMs) return undefined
     const slope = slopeBetween(before, last)
-    const least = Math.max(leastSlope, jitterMs / spanMs)
+    const least = Math.max(minSlope, jitterMs / spanMs)
     if (Math.abs(slope) <= least) return { direction: 'steady', caughtUpInMs: undefined, slope }
     // Records that were produced all at once are of one age, which grows until the last of them is read: there the
     // number of records tells when it ends.
@@ -115,7 +115,7 @@ export class LagTrack {
     if (last === undefined || last.behindMs <= farMs || trend?.direction !== 'growing') return false
     return [minuteMs, 2 * minuteMs].every((ms) => {
       const before = this.before(last.timeMs, ms)
-      return before !== undefined && slopeBetween(before, last) > leastSlope
+      return before !== undefined && slopeBetween(before, last) > minSlope
     })
   }
 
@@ -149,7 +149,7 @@ function untilRead(before: LagReading, last: LagReading): number | undefined {
     if (readCount <= 0) return undefined
     longestMs = Math.max(longestMs, (one.lagRecords * spanMs) / readCount)
   }
-  return last.behindMs / longestMs > leastSlope ? longestMs : undefined
+  return last.behindMs / longestMs > minSlope ? longestMs : undefined
 }
 
 export function lagSentence(

@@ -12,11 +12,11 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 export class BuilderPool {
   private readonly free: RecordBatchBuilder[] = []
   private freeBytes = 0
-  private readonly mostFreeBytes: number
+  private readonly maxFreeBytes: number
 
   /** By bytes, not by count: a producer to a thousand partitions has thousands of small batches. */
-  constructor(mostFreeBytes = 16 * 1024 * 1024) {
-    this.mostFreeBytes = mostFreeBytes
+  constructor(maxFreeBytes = 16 * 1024 * 1024) {
+    this.maxFreeBytes = maxFreeBytes
   }
 
   take(): RecordBatchBuilder {
@@ -28,7 +28,7 @@ export class BuilderPool {
 
   give(builder: RecordBatchBuilder): void {
     const { memoryBytes } = builder
-    if (this.freeBytes + memoryBytes > this.mostFreeBytes) return
+    if (this.freeBytes + memoryBytes > this.maxFreeBytes) return
     this.freeBytes += memoryBytes
     this.free.push(builder.reset())
   }

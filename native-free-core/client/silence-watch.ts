@@ -16,7 +16,7 @@
 export type Expectation = 'nothing' | 'an answer' | 'records' | 'rare records'
 
 /** What the client knows about the broker at one step. */
-export interface SignsOfLife {
+export interface LivenessSignals {
   /** Something has come from it since the last step. */
   readonly hasHeard: boolean
   readonly expects: Expectation
@@ -61,7 +61,7 @@ export class SilenceWatch {
    * Call it about ten times a second. `ping`: send one on the connections that exist. `probe`: open a new one, call
    * `probeBegan` when it starts and `probeSucceeded` when it is ready, and close it when `isProbing` ends.
    */
-  step(nowMs: number, { hasHeard, expects, isAccused }: SignsOfLife): 'ping' | 'probe' | undefined {
+  step(nowMs: number, { hasHeard, expects, isAccused }: LivenessSignals): 'ping' | 'probe' | undefined {
     const isNewlyAccused = isAccused && !this.wasAccused
     this.wasAccused = isAccused
     this.isRefuted = isAccused && (hasHeard || this.isRefuted)

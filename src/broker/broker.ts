@@ -31,12 +31,12 @@ import type { ClusterManagement } from '#core/cluster/status/management.js'
 import type { ClusterMember } from './cluster/cluster-member.js'
 import type { Gateway } from './gateway/gateway.js'
 import { advertisedUrlOf } from './config/advertised-names.js'
-import { CaseTwins } from './case-twins.js'
+import { CaseCollisionCheck } from './case-twins.js'
 import { CompactionJobs } from './jobs/compaction-jobs.js'
 import { consolePages } from './console-pages.js'
 import type { FaultInjector } from './fault-injector.js'
 import { startFilterWorker } from './threads/filter-worker.js'
-import { forgetAfterMs, Forgetting } from './jobs/forgetting.js'
+import { purgeAfterMs, DeletedTopicPurger } from './jobs/forgetting.js'
 import { KeysProxy } from './threads/keys-proxy.js'
 import type { KafkaProxy } from './threads/kafka-proxy.js'
 import { LiveConfig } from './config/live-config.js'
@@ -48,12 +48,12 @@ import { openFileLimit, PartitionLimit } from './partition-limit.js'
 import { ReloadList } from './config/reload-list.js'
 import { ProducerIds, type ProducerIdBlock } from './producer-ids.js'
 import { Scrubber } from './jobs/scrubber.js'
-import type { Secured, Security } from './security/security.js'
+import type { SecurityListener, Security } from './security/security.js'
 import { checkStart } from './start-checks.js'
 import { coresForShards, defaultShardCount } from './config/shard-count.js'
 import type { TemporaryFolder } from './process/temporary-folder.js'
-import { Timekeeper } from './jobs/timekeeper.js'
-import { type Seams, type StartWorker, workersIn } from './surroundings.js'
+import { ClockService } from './jobs/timekeeper.js'
+import { type TestHooks, type StartWorker, workersIn } from './surroundings.js'
 import { type FleetStart, WorkerFleet, type WorkerProbe } from './threads/worker-fleet.js'
 import type { BrokerFacts } from './broker-facts.js'
 
@@ -63,18 +63,18 @@ const producerIdsPerBlock = 1000
 const endedIncarnations = new Set<string>()
 
 /** For a broker that waits for its cluster. */
-export interface Waiting {
+export interface ClusterWaitOptions {
   readonly signal?: AbortSignal | undefined
   /** Called at least twice a minute, with what it waits for. */
   readonly onWaiting?: ((text: string) => void) | undefined
 }
 
-interface Surroundings extends Waiting {
+interface BrokerDependencies extends ClusterWaitOptions {
   readonly temporaryFolder: TemporaryFolder | undefined
   readonly log: Log
   readonly workerFolder: string
   readonly diskModule: string | undefined
-  readonly seams: Seams | undefined
+  readonly testHooks: TestHooks | undefined
   readonly onFatal: (error: StreamBusError) => void
   readonly metadataThread: MetadataHandle | undefined
   readonly meanwhile: () => void
@@ -100,7 +100,7 @@ export class Broker implements ClusterAccess {
    */
   faults: FaultInjector | undefined
   private readonly live: LiveConfig
-  private readonly around: Surroundings
+  private readonly around: BrokerDependencies
   private readonly mainDoorbell = createDoorbell()
   private readonly producerIds = new ProducerIds(() => this.allocateProducerIds())
   private readonly incarnation = randomBytes(8).toString('hex')
@@ -113,9 +113,9 @@ export class Broker implements ClusterAccess {
   private partitionLimit: PartitionLimit | undefined
   private scrubber: Scrubber | undefined
   private readonly compactions: CompactionJobs
-  private readonly forgetting: Forgetting
-  private readonly caseTwins: CaseTwins
-  private readonly timekeeper: Timekeeper
+  private readonly purger: DeletedTopicPurger
+  private readonly caseCollisions: CaseCollisionCheck
+  private readonly clockService: ClockService
   private security: Security | undefined
   private known: BrokerFacts | undefined
   private closing: Promise<void> | undefined
@@ -123,15 +123,15 @@ export class Broker implements ClusterAccess {
   private failed = false
   private haveShardsStarted = false
 
-  constructor(loaded: LoadedConfig, around: Surroundings) {
+  constructor(loaded: LoadedConfig, around: BrokerDependencies) {
     this.live = new LiveConfig(loaded, around.log)
     this.config = this.live.config
     this.dataFolder = resolve(this.config.dataFolder)
     this.around = around
-    this.timekeeper = new Timekeeper(this.config)
-    this.caseTwins = new CaseTwins(this.dataFolder, () => this.image())
+    this.clockService = new ClockService(this.config)
+    this.caseCollisions = new CaseCollisionCheck(this.dataFolder, () => this.image())
     this.compactions = new CompactionJobs(around.workerFolder, around.diskModule, this.config.compactionBytesPerSecond)
-    this.forgetting = new Forgetting({
+    this.purger = new DeletedTopicPurger({
       intervalMs: this.clearAfterMs,
       image: () => this.image(),
       propose: (imageVersion) => this.forgetDeletedTopics(imageVersion),
@@ -143,7 +143,7 @@ export class Broker implements ClusterAccess {
     this.gateway?.reconfigure()
     this.fleet?.reconfigure(config)
     this.kafka?.post({ kind: 'config', config })
-    this.timekeeper.clock.limitHold(config.maxExpiryHoldMs)
+    this.clockService.clock.limitHold(config.maxExpiryHoldMs)
     this.scrubber?.schedule(config.scrubIntervalMs)
     this.compactions.throttle(config.compactionBytesPerSecond)
   }
@@ -211,7 +211,7 @@ export class Broker implements ClusterAccess {
         this.gateway?.health.becomeUnready(error, shard)
       },
       onCompaction: (shard, message, reply) => this.compactions.receive(shard, message, reply),
-      onCleared: (version) => (member ?? this.forgetting).cleared(version),
+      onCleared: (version) => (member ?? this.purger).cleared(version),
       // Main knows of a deletion before any shard moves the files.
       onReadFailed: (partitionId, message) => {
         if (this.image().partitionById(partitionId) !== undefined) log.error(`a read failed: ${message}`)
@@ -240,14 +240,14 @@ export class Broker implements ClusterAccess {
       localKeys: this.keys,
       startForwarding: (guard) => member?.startForwarding(guard),
       consoleFiles: consolePages(),
-      makeTransport: this.around.seams?.makeTransport,
-      historyIntervalMs: this.around.seams?.historyIntervalMs,
+      makeTransport: this.around.testHooks?.makeTransport,
+      historyIntervalMs: this.around.testHooks?.historyIntervalMs,
     })
     for (const [shard, error] of this.offline) this.gateway.health.becomeUnready(error, shard)
     security.start(this.securedWith(this.gateway))
     if (member === undefined) await this.register(metadata)
     else this.gateway.health.catchingUp = () => member.notReady()
-    this.gateway.health.clusterSamples = () => [...this.timekeeper.samples(), ...(member?.samples() ?? [])]
+    this.gateway.health.clusterSamples = () => [...this.clockService.samples(), ...(member?.samples() ?? [])]
     const { gateway } = this
     if (this.config.kafkaPort >= 0) await this.startKafka(fleet, gateway, security)
     this.scrubber = new Scrubber(this.config, this.dataFolder, workerFolder, log, (count) => {
@@ -276,12 +276,12 @@ export class Broker implements ClusterAccess {
     }
     this.gateway.health.becomeReady()
     this.gateway.noteStart(fleetStart.recovery.commits > 0)
-    if (member === undefined) return this.forgetting.start()
+    if (member === undefined) return this.purger.start()
     member.serve(this.clearAfterMs)
     this.producerIds.keepSpare()
   }
 
-  private securedWith(gateway: Gateway): Secured {
+  private securedWith(gateway: Gateway): SecurityListener {
     return {
       replaceTokens: (table) => {
         gateway.replaceTokens(table)
@@ -304,7 +304,7 @@ export class Broker implements ClusterAccess {
       control: this.member?.control,
       describeQuorum: () => (this.member ?? this.running()).describeQuorum(),
       log: this.around.log,
-      every: this.around.seams?.everyKafkaCheck,
+      every: this.around.testHooks?.everyKafkaCheck,
       onFatal: (error) => this.fatal(error),
     })
     await this.kafka.start()
@@ -325,13 +325,13 @@ export class Broker implements ClusterAccess {
       startWorker: this.startWorker(),
       address: () => this.address(),
       endOf: async (partitionId) => this.gateway!.endOf(partitionId),
-      checkRoom: (topics, factor) => this.partitionLimit!.checkMoreCopies(topics, factor),
+      checkCapacity: (topics, factor) => this.partitionLimit!.checkMoreCopies(topics, factor),
       startMetadata: () => this.startMetadata(thread),
       onFatal: (error) => this.fatal(error),
     })
     this.metadata = await this.member.enter()
-    this.timekeeper.compare(this.member, () => this.image(), log)
-    this.member.control.describeClocks = (document) => this.timekeeper.describe(document)
+    this.clockService.compare(this.member, () => this.image(), log)
+    this.member.control.describeClocks = (document) => this.clockService.describe(document)
   }
 
   /** Recovery and the shards begin with the same image, whatever other brokers change meanwhile. */
@@ -357,7 +357,7 @@ export class Broker implements ClusterAccess {
   }
 
   private get clearAfterMs(): number {
-    return this.around.seams?.forgetAfterMs ?? forgetAfterMs
+    return this.around.testHooks?.purgeAfterMs ?? purgeAfterMs
   }
 
   private async allowFaults(): Promise<void> {
@@ -372,7 +372,7 @@ export class Broker implements ClusterAccess {
   }
 
   private startWorker(): StartWorker {
-    const start = this.timekeeper.around(this.around.seams?.startWorker ?? workersIn(this.around.workerFolder))
+    const start = this.clockService.around(this.around.testHooks?.startWorker ?? workersIn(this.around.workerFolder))
     return this.faults?.around(start) ?? start
   }
 
@@ -386,7 +386,7 @@ export class Broker implements ClusterAccess {
         clusterId: uuidFromRandom(randomBytes(16)),
         diskModule,
         faults: this.faults?.memory,
-        clock: this.timekeeper.clock.memory,
+        clock: this.clockService.clock.memory,
         lockToken: this.incarnation,
         endedLockTokens: [...endedIncarnations],
         ...(this.member === undefined ? {} : { cluster: { electionTimeoutMs: this.config.electionTimeoutMs } }),
@@ -477,7 +477,7 @@ export class Broker implements ClusterAccess {
   private async shutDown(): Promise<void> {
     this.faults?.stop()
     this.scrubber?.stop()
-    this.forgetting.stop()
+    this.purger.stop()
     this.security?.stop()
     if (this.member !== undefined) await this.member.leave()
     if (this.kafka !== undefined) await this.kafka.stop()
@@ -488,7 +488,7 @@ export class Broker implements ClusterAccess {
     await Promise.all([this.compactions.stop(), this.fleet?.stop()])
     await this.gateway?.close()
     await (this.member ?? this.metadata)?.stop()
-    this.timekeeper.stop()
+    this.clockService.stop()
     await this.around.temporaryFolder?.remove()
   }
 
@@ -501,13 +501,13 @@ export class Broker implements ClusterAccess {
     this.kafka?.abandon()
     this.faults?.stop()
     this.scrubber?.stop()
-    this.forgetting.stop()
+    this.purger.stop()
     this.security?.stop()
     await this.gateway?.close()
     this.keys?.stop()
     await Promise.all([this.compactions.stop(), this.fleet?.terminate()])
     await (this.member ?? this.metadata)?.stop()
-    this.timekeeper.stop()
+    this.clockService.stop()
     endedIncarnations.add(this.incarnation)
     await this.around.temporaryFolder?.remove()
   }
@@ -550,14 +550,14 @@ export class Broker implements ClusterAccess {
     const { partitionLimit } = this
     partitionLimit?.checkAssignments(command)
     // The broker's own topics are few and small, and no group could work without them: they are never refused.
-    const needsRoom = command.type === 'createTopic' || command.type === 'addPartitions'
-    if (!needsRoom || partitionLimit === undefined) return this.propose(command)
+    const needsCapacity = command.type === 'createTopic' || command.type === 'addPartitions'
+    if (!needsCapacity || partitionLimit === undefined) return this.propose(command)
     const placed = this.member === undefined ? command : { ...command, downBrokers: this.member.control.unfitBrokers() }
     if (command.type === 'addPartitions') {
       const { partitions, replicationFactor } = growthOf(this.image(), command)
       return partitionLimit.admitMore(command.name, partitions, () => this.propose(placed), replicationFactor)
     }
-    const create = () => this.caseTwins.admit(command.name, () => this.propose(placed))
+    const create = () => this.caseCollisions.admit(command.name, () => this.propose(placed))
     return partitionLimit.admit(command.name, command.partitions, create, command.replicationFactor)
   }
 
@@ -633,7 +633,7 @@ export class Broker implements ClusterAccess {
       topics: ofUsers.length,
       partitions: ofUsers.reduce((sum, topic) => sum + topic.partitions.length, 0),
       residentBytes: process.memoryUsage.rss(),
-      clockProblems: this.timekeeper.problems(),
+      clockProblems: this.clockService.problems(),
       cluster: this.member?.control.document(),
     }
   }

@@ -8,7 +8,7 @@ import { brokerMetaName } from '#core/base/config/broker-meta.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
-export class CaseTwins {
+export class CaseCollisionCheck {
   private readonly dataFolder: string
   private readonly image: () => MetadataImage
   private ignoresCase: boolean | undefined

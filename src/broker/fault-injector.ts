@@ -13,7 +13,7 @@ import {
 } from '#core/base/chaos/fault-table.js'
 import { keepTrueTime } from '#core/base/chaos/true-time.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Disturbance } from '#core/threads/mailbox/peer-messages.js'
+import type { NetworkFault } from '#core/threads/mailbox/peer-messages.js'
 import type { InjectFaultRequest } from '#core/wire/protocol/codecs.generated.js'
 import type { Log } from './process/log-sink.js'
 import type { StartWorker } from './surroundings.js'
@@ -24,7 +24,7 @@ export interface FaultHost {
   /** Of the whole cluster. */
   brokerIds(): readonly number[]
   /** Replaces all earlier ones. */
-  disturb(disturbances: readonly Disturbance[]): void
+  disturb(disturbances: readonly NetworkFault[]): void
   fatal(error: StreamBusError): void
 }
 
@@ -39,7 +39,7 @@ export class FaultInjector {
   private readonly host: FaultHost
   /** One fault of each kind: a newer one replaces the older. */
   private readonly timers = new Map<FaultKind, NodeJS.Timeout>()
-  private readonly disturbances = new Map<FaultKind, Disturbance>()
+  private readonly disturbances = new Map<FaultKind, NetworkFault>()
   private isStopped = false
 
   constructor(host: FaultHost) {

@@ -55,7 +55,7 @@ export class PartitionLimit {
   /** Adds partitions to a topic. Rejects if the broker has no room. */
   async admitMore<Result>(topic: string, partitions: number, create: () => Promise<Result>, factor: number) {
     const count = this.shareOfCopies(partitions * Math.max(1, Math.min(factor, this.image().brokers.length)))
-    this.checkRoom(`topic ${topic}`, count)
+    this.checkCapacity(`topic ${topic}`, count)
     this.pendingPartitions += count
     try {
       return await create()
@@ -86,7 +86,7 @@ export class PartitionLimit {
     checkAssignmentLimits(image, asked, this.most)
   }
 
-  private checkRoom(subject: string, count: number): void {
+  private checkCapacity(subject: string, count: number): void {
     const present = Math.max(...this.heldByBroker()) + this.pendingPartitions
     if (present + count <= this.most) return
     const what = `${subject}: the broker has ${present} partitions and room for ${this.most}`

@@ -6,7 +6,7 @@ import { constants } from 'node:os'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { durationText, startScreen } from './process/start-screen.js'
-import { type LoadedConfig, readSurroundings } from './config/config-layers.js'
+import { type LoadedConfig, readConfigWithoutFile } from './config/config-layers.js'
 import { createLog, formatFor, type LateLog } from './process/log.js'
 import type { Log } from './process/log-sink.js'
 import type { MetadataHandle } from './threads/metadata-handle.js'
@@ -49,7 +49,7 @@ export async function runBroker(options: RunOptions): Promise<number> {
     metadataThread,
     onFatal: (error) => ended.fail(error),
     meanwhile: () => log.load(),
-    onWaiting: (text) => systemd?.tell({ STATUS: text, EXTEND_TIMEOUT_USEC: startSlackMs * 1000 }),
+    onWaiting: (text) => systemd?.sendNotice({ STATUS: text, EXTEND_TIMEOUT_USEC: startSlackMs * 1000 }),
   })
   const broker = await Promise.race([starting, stopped]).catch((error) => explained(error, loaded, options))
   if (typeof broker === 'string') return endDuringStart(broker, log)
@@ -60,19 +60,19 @@ export async function runBroker(options: RunOptions): Promise<number> {
   broker.onReload.add('configuration', () => broker.reloadConfig(read()))
   broker.onReload.add('certificates and tokens', () => broker.reload('SIGHUP'))
   const readyStatus = `ready on ${broker.url}, ${broker.facts.shardCount} shards`
-  systemd?.tell({ READY: 1, STATUS: readyStatus })
+  systemd?.sendNotice({ READY: 1, STATUS: readyStatus })
   const watchdog = watch(broker, systemd, log)
   reloads.begin(() => void reload(broker, log, systemd, readyStatus))
   const outcome = await Promise.race([ended.promise, stopped])
   reloads.end()
   if (typeof outcome !== 'string') {
     log.error(`the broker ends: ${outcome.message} ${outcome.remedy}`)
-    systemd?.tell({ STOPPING: 1, STATUS: `ends: ${outcome.message}` })
+    systemd?.sendNotice({ STOPPING: 1, STATUS: `ends: ${outcome.message}` })
     await broker.abandon()
     return fatalExitCode
   }
   const { shutdownTimeoutMs } = broker.config
-  systemd?.tell({
+  systemd?.sendNotice({
     STOPPING: 1,
     STATUS: `${outcome}: finishing what was acknowledged`,
     EXTEND_TIMEOUT_USEC: (shutdownTimeoutMs + stopSlackMs) * 1000,
@@ -110,13 +110,13 @@ const stopSlackMs = 10_000
 function watch(broker: Broker, systemd: SystemdNotifier | undefined, log: Log): Watchdog | undefined {
   const intervalMs = watchdogIntervalMs(process.env)
   if (systemd === undefined || intervalMs === undefined) return undefined
-  const tellAlive = (): void => systemd.tell({ WATCHDOG: 1 })
-  return new Watchdog({ intervalMs, probe: () => broker.probe(), tellAlive, log })
+  const notifyAlive = (): void => systemd.sendNotice({ WATCHDOG: 1 })
+  return new Watchdog({ intervalMs, probe: () => broker.probe(), notifyAlive, log })
 }
 
 /** YAML is loaded for a file alone: it takes 7 ms. */
 async function configReader({ configFile, overrides }: RunOptions): Promise<() => LoadedConfig> {
-  if (configFile === undefined) return () => readSurroundings(process.env, overrides)
+  if (configFile === undefined) return () => readConfigWithoutFile(process.env, overrides)
   const { readConfig } = await import('./config/load-config.js')
   return () => readConfig(configFile, process.env, overrides)
 }
@@ -167,10 +167,13 @@ async function reload(
   readyStatus: string,
 ): Promise<void> {
   log.info('SIGHUP: reloading')
-  systemd?.tell({ RELOADING: 1, MONOTONIC_USEC: monotonicMicroseconds() })
+  systemd?.sendNotice({ RELOADING: 1, MONOTONIC_USEC: monotonicMicroseconds() })
   const isWell = await broker.onReload.run(log)
   if (isWell) log.info('SIGHUP: reloaded')
-  systemd?.tell({ READY: 1, STATUS: isWell ? readyStatus : `${readyStatus}; the last reload failed: see the log` })
+  systemd?.sendNotice({
+    READY: 1,
+    STATUS: isWell ? readyStatus : `${readyStatus}; the last reload failed: see the log`,
+  })
 }
 
 /** There is nothing to settle yet; a recovery that was under way starts over. */

@@ -8,9 +8,9 @@ import { type LoadedConfig, readOptions } from './config/config-layers.js'
 import { type Log, silentLog } from './process/log-sink.js'
 import type { MetadataHandle } from './threads/metadata-handle.js'
 import { TemporaryFolder } from './process/temporary-folder.js'
-import type { Seams } from './surroundings.js'
+import type { TestHooks } from './surroundings.js'
 import { findWorkers } from './worker-files.js'
-import { Broker, type Waiting } from './broker.js'
+import { Broker, type ClusterWaitOptions } from './broker.js'
 
 export type { Broker }
 export type { BrokerFacts } from './broker-facts.js'
@@ -34,7 +34,7 @@ export interface BrokerOptions extends Partial<BrokerConfig> {
    * Stand in for threads and sockets; tests only.
    * @internal
    */
-  readonly seams?: Seams
+  readonly testHooks?: TestHooks
   /** Cancels the start of a broker that waits for the other brokers of a cluster. */
   readonly signal?: AbortSignal
   /** Called when the broker can't continue. Acknowledged records are safe; end the process. */
@@ -43,26 +43,36 @@ export interface BrokerOptions extends Partial<BrokerConfig> {
 
 /** Starts a broker in this process. Resolves when it accepts connections. */
 export async function startBroker(options: BrokerOptions = {}): Promise<Broker> {
-  const { log, workerFolder, diskModule, seams, onFatal, signal, temporary = false, ...given } = options
-  const around = { log, workerFolder, diskModule, seams, onFatal, signal }
+  const { log, workerFolder, diskModule, testHooks, onFatal, signal, temporary = false, ...given } = options
+  const dependencies = { log, workerFolder, diskModule, testHooks, onFatal, signal }
   refuseUnnamedFolder(temporary, given.dataFolder)
   const loaded = readOptions(given)
-  if (!temporary) return startLoaded(loaded, around)
+  if (!temporary) return startLoaded(loaded, dependencies)
   const temporaryFolder = TemporaryFolder.make()
   const config = { ...loaded.config, dataFolder: temporaryFolder.path }
-  return startLoaded({ ...loaded, config }, { ...around, temporaryFolder })
+  return startLoaded({ ...loaded, config }, { ...dependencies, temporaryFolder })
 }
 
 /** The same with a configuration that is read already: it knows where each value came from. */
 export async function startLoaded(
   loaded: LoadedConfig,
-  { log, workerFolder, diskModule, seams, onFatal, metadataThread, meanwhile, temporaryFolder, ...waiting }: Around,
+  {
+    log,
+    workerFolder,
+    diskModule,
+    testHooks,
+    onFatal,
+    metadataThread,
+    meanwhile,
+    temporaryFolder,
+    ...waiting
+  }: StartDependencies,
 ): Promise<Broker> {
   const broker = new Broker(loaded, {
     log: log ?? silentLog,
     workerFolder: workerFolder ?? findWorkers(),
     diskModule,
-    seams,
+    testHooks,
     onFatal: onFatal ?? (() => undefined),
     metadataThread,
     meanwhile: meanwhile ?? (() => undefined),
@@ -78,11 +88,11 @@ export async function startLoaded(
   }
 }
 
-interface Around extends Waiting {
+interface StartDependencies extends ClusterWaitOptions {
   readonly log?: Log | undefined
   readonly workerFolder?: string | undefined
   readonly diskModule?: string | undefined
-  readonly seams?: Seams | undefined
+  readonly testHooks?: TestHooks | undefined
   readonly onFatal?: ((error: StreamBusError) => void) | undefined
   /** One that was started ahead. */
   readonly metadataThread?: MetadataHandle | undefined

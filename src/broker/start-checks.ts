@@ -38,7 +38,7 @@ const rules: readonly (readonly [check: string, rule: (config: BrokerConfig) => 
 ]
 
 /** Warnings go to `log`. */
-export async function judgeStart(config: BrokerConfig, log: Log): Promise<StartVerdict> {
+export async function evaluateStartChecks(config: BrokerConfig, log: Log): Promise<StartVerdict> {
   const refusals: Refusal[] = []
   const refuse = (check: string, thrown: unknown): undefined => {
     const error = StreamBusError.from(thrown)
@@ -65,7 +65,7 @@ export async function judgeStart(config: BrokerConfig, log: Log): Promise<StartV
 
 /** Throws the first refusal. Resolves with the certificates and tokens. */
 export async function checkStart(config: BrokerConfig, log: Log): Promise<Security> {
-  const { refusals, security } = await judgeStart(config, log)
+  const { refusals, security } = await evaluateStartChecks(config, log)
   if (refusals.length > 0) throw refusals[0]!.error
   return security!
 }

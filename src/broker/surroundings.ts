@@ -13,13 +13,13 @@ export type WorkerThread = Pick<Worker, 'threadId' | 'on' | 'once' | 'off' | 'po
 /** `name` is that of the worker's file, without its ending. */
 export type StartWorker = (name: string, options: WorkerOptions) => WorkerThread
 
-export interface Seams {
+export interface TestHooks {
   readonly startWorker?: StartWorker
   readonly makeTransport?: (options: TransportOptions) => Transport
   /** In place of the timer that checks the Kafka thread. */
   readonly everyKafkaCheck?: EventLoop['every']
-  /** In place of `forgetAfterMs`. */
-  readonly forgetAfterMs?: number
+  /** In place of `purgeAfterMs`. */
+  readonly purgeAfterMs?: number
   /** Between two samples of the history, which is kept on disk from the first on. */
   readonly historyIntervalMs?: number
 }

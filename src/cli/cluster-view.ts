@@ -15,7 +15,7 @@ import { spanInWords } from '#core/base/text/quantities-in-words.js'
 type Document = Readonly<Record<string, unknown>>
 
 /** Something that somebody has to do, and how. */
-interface Trouble {
+interface Problem {
   readonly isBad: boolean
   readonly what: string
   readonly remedy: string
@@ -33,7 +33,7 @@ export function clusterLines(document: Document, server: string, colours: Colour
   if (cluster !== undefined) {
     return [...wholeClusterLines(cluster, numberAt(document, 'brokerId'), colours), ...slowTable(document, colours)]
   }
-  const troubles = troublesOf(document)
+  const troubles = problemsOf(document)
   return [
     `StreamBus ${textAt(document, 'version')} at ${printable(server)} ${verdict(troubles, colours)}`,
     ...troubles.flatMap(({ isBad, what, remedy }) => [
@@ -52,7 +52,7 @@ export function clusterLines(document: Document, server: string, colours: Colour
 /** Whether the broker does not work as it should. */
 export function isBroken(document: Document): boolean {
   const isCritical = clusterIn(document)?.problems.some(({ severity }) => severity === 'critical')
-  return isCritical ?? troublesOf(document).some(({ isBad }) => isBad)
+  return isCritical ?? problemsOf(document).some(({ isBad }) => isBad)
 }
 
 /** With the troubles that only the answering broker knows of. The cluster's problems explain the rest. */
@@ -60,7 +60,7 @@ function clusterIn(document: Document): ClusterDocument | undefined {
   const cluster = document['cluster'] as ClusterDocument | undefined
   if (cluster === undefined) return undefined
   const isExplained = ['STARTING', 'NO_MAJORITY'].includes(textAt(objectAt(document, 'problem'), 'name'))
-  const own = troublesOf(isExplained ? { ...document, problem: {} } : document).map(
+  const own = problemsOf(isExplained ? { ...document, problem: {} } : document).map(
     ({ isBad, what, remedy }): ClusterProblem => ({
       severity: isBad ? 'critical' : 'warning',
       what: `Broker ${numberAt(document, 'brokerId')}: ${what}`,
@@ -71,12 +71,12 @@ function clusterIn(document: Document): ClusterDocument | undefined {
   return { ...cluster, problems: [...cluster.problems, ...own].sort((a, b) => rank(a) - rank(b)) }
 }
 
-function verdict(troubles: readonly Trouble[], { bold, green, red, yellow }: Colours): string {
+function verdict(troubles: readonly Problem[], { bold, green, red, yellow }: Colours): string {
   if (troubles.length === 0) return bold(green('is healthy'))
   return bold(troubles.some(({ isBad }) => isBad) ? red('does not work as it should') : yellow('needs attention'))
 }
 
-function troublesOf(document: Document): Trouble[] {
+function problemsOf(document: Document): Problem[] {
   const number = (key: string) => numberAt(document, key)
   const problem = objectAt(document, 'problem')
   const [free, reserve] = [number('diskFreeBytes'), number('diskReserveBytes')]

@@ -18,7 +18,7 @@ import {
   translated,
 } from './habit-values.js'
 
-interface Habit {
+interface ForeignArgument {
   /** A command, or a command with an option; `*` is any command. */
   readonly typed: string
   /** It means this. Empty: the option's value is the command's first argument. */
@@ -39,7 +39,7 @@ const backup = [
 ] as const
 const partitions = ['give the new total of partitions instead', 'PROGRAM topic alter TOPIC --partitions 12'] as const
 
-export const habits: readonly Habit[] = [
+export const foreignArguments: readonly ForeignArgument[] = [
   { typed: 'version', ours: '--version' },
   { typed: 'status', ours: 'cluster status' },
   { typed: 'cluster info', ours: 'cluster status' },
@@ -129,15 +129,19 @@ export const habits: readonly Habit[] = [
   { typed: 'consume --property', instead: ['keys have an option of their own', "PROGRAM consume TOPIC -k ': '"] },
 ]
 
-const byTyped = new Map(habits.map((habit) => [habit.typed, habit]))
+const byTyped = new Map(foreignArguments.map((foreignArgument) => [foreignArgument.typed, foreignArgument]))
 
 /**
  * The arguments as our commands have them; what we know stays as it is. Throws USAGE with what to do instead.
  * `called`: what to type for this program.
  */
-export function withoutHabits(program: Command, argv: readonly string[], called: string): readonly string[] {
-  const again = (changed: readonly string[]) => withoutHabits(program, changed, called)
-  const asCommand = ({ ours = '', options = {} }: Habit, places: readonly number[]) =>
+export function translateForeignArguments(
+  program: Command,
+  argv: readonly string[],
+  called: string,
+): readonly string[] {
+  const again = (changed: readonly string[]) => translateForeignArguments(program, changed, called)
+  const asCommand = ({ ours = '', options = {} }: ForeignArgument, places: readonly number[]) =>
     again([
       ...ours.split(' '),
       ...translated(
@@ -158,10 +162,11 @@ export function withoutHabits(program: Command, argv: readonly string[], called:
       // Kafka's tools take their action, such as --describe, anywhere among the options.
       const actionAt = command.commands.length > 0 ? argv.findIndex((one) => isAction([...path, one])) : -1
       if (actionAt >= 0) return asCommand(byTyped.get([...path, argv[actionAt]].join(' '))!, [...places, actionAt])
-      const habit = habitOf([...path, flag].join(' '), called) ?? habitOf(`* ${flag}`, called)
-      if (habit?.isDefault) return again(argv.filter((_, index) => index !== at))
-      if (habit?.ours === undefined) continue
-      const { ours, value: translate = (text) => text } = habit
+      const foreignArgument =
+        findForeignArgument([...path, flag].join(' '), called) ?? findForeignArgument(`* ${flag}`, called)
+      if (foreignArgument?.isDefault) return again(argv.filter((_, index) => index !== at))
+      if (foreignArgument?.ours === undefined) continue
+      const { ours, value: translate = (text) => text } = foreignArgument
       if (isTarget(flag)) refuseSeveralTargets(argv)
       const before = [...argv.slice(0, at), ...(isPreview(flag, argv) ? ['--dry-run'] : [])]
       const after = argv.slice(at + 1)
@@ -176,8 +181,8 @@ export function withoutHabits(program: Command, argv: readonly string[], called:
     places.push(at)
     const known = command.commands.find((one) => one.name() === word)
     if (known === undefined) {
-      const habit = habitOf(path.join(' '), called)
-      return habit?.ours === undefined ? argv : asCommand(habit, places)
+      const foreignArgument = findForeignArgument(path.join(' '), called)
+      return foreignArgument?.ours === undefined ? argv : asCommand(foreignArgument, places)
     }
     command = known
   }
@@ -204,10 +209,10 @@ function isPreview(flag: string, argv: readonly string[]): boolean {
   return isTarget(flag) && !argv.some((word) => ['--execute', '--yes', '-y', '--dry-run'].includes(word))
 }
 
-function habitOf(typed: string, called: string): Habit | undefined {
-  const habit = byTyped.get(typed)
-  if (habit?.instead === undefined) return habit
-  const [message, remedy] = habit.instead
+function findForeignArgument(typed: string, called: string): ForeignArgument | undefined {
+  const foreignArgument = byTyped.get(typed)
+  if (foreignArgument?.instead === undefined) return foreignArgument
+  const [message, remedy] = foreignArgument.instead
   throw new StreamBusError('USAGE', message, { remedy: remedy.replaceAll('PROGRAM', called) })
 }
 

@@ -6,21 +6,21 @@
 import type { Client, ConsumerOptions, StartPoint } from '#src/client/index.js'
 
 /** With more, a few that are missing don't matter, and reading twice does. */
-const mostCounted = 1000
-const mostOffsets = 100_000
+const maxCounted = 1000
+const maxOffsets = 100_000
 
 export async function startOfLast(
   client: Client,
   source: Pick<ConsumerOptions, 'topic' | 'partitions'>,
   count: number,
 ): Promise<StartPoint> {
-  if (count > mostCounted) return { last: count }
+  if (count > maxCounted) return { last: count }
   for (let last = count; ; last *= 8) {
     const consumer = client.consumer({ ...source, from: { last }, untilEnd: true, onError: () => 'skip' })
     const found: { partition: number; offset: number; timestampMs: number }[] = []
     for await (const { partition, offset, timestampMs } of consumer.records())
       found.push({ partition, offset, timestampMs })
-    if (found.length < count && last * 8 <= mostOffsets) continue
+    if (found.length < count && last * 8 <= maxOffsets) continue
     if (last === count || found.length === 0) return { last: count }
     const offsets = { ...consumer.positions() }
     for (const { partition, offset } of found.sort((a, b) => a.timestampMs - b.timestampMs).slice(-count)) {

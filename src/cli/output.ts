@@ -12,19 +12,19 @@ import { countText } from '#src/terminal/quantities.js'
 import { padEnd, widthOf } from '#src/terminal/text-width.js'
 
 /** One line for people; never on stdout. It may name what others wrote. */
-export function tell(line: string): void {
+export function printStderr(line: string): void {
   hideProgress()
   process.stderr.write(`${visible(line)}\n`)
 }
 
 /** What happens on the way: a line, or with --json an object with `notice`. */
 export function notice({ isJson }: Pick<Invocation, 'isJson'>, message: string): void {
-  tell(isJson ? jsonText({ notice: { message } }) : message)
+  printStderr(isJson ? jsonText({ notice: { message } }) : message)
 }
 
 /** What came of it: a line, or with --json an object with `summary`. */
 export function summary({ isJson }: Invocation, text: string, facts: Readonly<Record<string, unknown>>): void {
-  tell(isJson ? jsonText({ summary: facts }) : text)
+  printStderr(isJson ? jsonText({ summary: facts }) : text)
 }
 
 let isGuarded = false

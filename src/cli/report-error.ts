@@ -13,7 +13,7 @@ import { writeError } from './write-error.js'
 export function reportError(error: unknown, isJson: boolean, typed: string): number {
   if (isClosedPipe(error)) return ExitCode.done
   const reported = StreamBusError.from(error)
-  const { exitCode, terminalText } = reported as StreamBusError & Told
+  const { exitCode, terminalText } = reported as StreamBusError & ErrorOverrides
   if (isJson) reportJson(reported, typed)
   else if (terminalText !== undefined && process.stderr.isTTY) {
     process.stderr.write(terminalText.call(reported, hasColours(process.env)))
@@ -25,7 +25,7 @@ export function reportError(error: unknown, isJson: boolean, typed: string): num
 const usageErrors: readonly string[] = ['USAGE', 'INSECURE_LISTENER', 'INVALID_CERTIFICATE'] satisfies ErrorName[]
 
 /** What an error may know better than the rule: its exit code, and how it looks on a terminal. */
-interface Told {
+interface ErrorOverrides {
   readonly exitCode?: number
   readonly terminalText?: (isColoured: boolean) => string
 }

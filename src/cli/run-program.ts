@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CalledBy } from './called-by.js'
 import { typedFor } from './environment.js'
 import { ExitCode } from './exit-code.js'
-import { withoutHabits } from './habits.js'
+import { translateForeignArguments } from './habits.js'
 import { buildProgram } from './program.js'
 import { asksForJson } from './program/global-options.js'
 import { reportError, reportJson } from './report-error.js'
@@ -24,7 +24,7 @@ export async function runProgram(argv: readonly string[], called: CalledBy): Pro
   let running = program
   program.hook('preAction', (_program, command) => void (running = command))
   try {
-    await program.parseAsync(withoutHabits(program, argv, called.typed), { from: 'user' })
+    await program.parseAsync(translateForeignArguments(program, argv, called.typed), { from: 'user' })
     return exitCode
   } catch (error) {
     if (error instanceof CommanderError) return reportUsage(error, isJson, called.typed)

@@ -8,7 +8,7 @@ import type { UnfinishedTransaction } from '#src/client/index.js'
 import { quoted } from './command-line.js'
 import { printable } from '#src/terminal/text-width.js'
 
-const mostNamed = 3
+const maxNamed = 3
 
 export function nameOf({ transactionalId, producerId }: UnfinishedTransaction): string {
   return transactionalId === null ? `producer ${producerId}` : `"${printable(aliasOf(transactionalId))}"`
@@ -20,9 +20,9 @@ export const ageOf = ({ ageMs }: UnfinishedTransaction): string => spanInWords(a
 export function heldText({ partitions }: UnfinishedTransaction): string {
   const held = partitions.filter(({ firstOffset }) => firstOffset >= 0)
   const named = held
-    .slice(0, mostNamed)
+    .slice(0, maxNamed)
     .map(({ topic, partition, firstOffset }) => `${topic}-${partition} at ${firstOffset}`)
-  return named.join(', ') + (held.length > mostNamed ? ` and ${held.length - mostNamed} more` : '')
+  return named.join(', ') + (held.length > maxNamed ? ` and ${held.length - maxNamed} more` : '')
 }
 
 /** What follows the program's name. */

@@ -38,7 +38,7 @@ async function withOptions<Result>(
     ...connectOptionsOf(invocation.target()),
     ...options,
     clientName: invocation.environment.name,
-    onStateChange: stateTeller(invocation, () => client.server, whenRefused),
+    onStateChange: stateReporter(invocation, () => client.server, whenRefused),
   })
   try {
     return await body(client)
@@ -47,7 +47,7 @@ async function withOptions<Result>(
   }
 }
 
-function stateTeller(
+function stateReporter(
   invocation: Invocation,
   server: () => string,
   whenRefused: (error: StreamBusError) => void,

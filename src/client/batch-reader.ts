@@ -50,7 +50,7 @@ export class BatchReader extends RecordReader {
     onError: OnUnreadable | undefined,
   ) {
     super()
-    this.mostHeaders = maxRecordHeaders
+    this.maxHeaders = maxRecordHeaders
     this.topic = topic
     this.partition = partition
     this.firstOffset = delivered.firstOffset

@@ -380,7 +380,7 @@ export class Connection {
     if (!error.retriable) return this.failWaiters(error)
     if (this.hasReportedWaiting) return
     this.hasReportedWaiting = true
-    this.tellState('lost', error)
+    this.reportState('lost', error)
   }
 
   private ready(_hello: HelloResponse, isOtherCluster: boolean): void {
@@ -390,18 +390,18 @@ export class Connection {
     const waiters = [...this.waiters]
     this.waiters.clear()
     for (const waiter of waiters) waiter.resolve()
-    this.tellState('connected')
+    this.reportState('connected')
     for (const user of this.users) user.ready(isOtherCluster)
     this.scheduleFlush()
   }
 
   private lost(error: StreamBusError): void {
     for (const user of this.users) user.lost(error)
-    this.tellState('lost', error)
+    this.reportState('lost', error)
   }
 
   /** What the program's own code throws there is no fault of the connection: it comes up as an uncaught error. */
-  private tellState(state: ConnectionState, error?: StreamBusError): void {
+  private reportState(state: ConnectionState, error?: StreamBusError): void {
     try {
       this.#options.onStateChange?.(state, error)
     } catch (thrown) {
@@ -417,7 +417,7 @@ export class Connection {
     clearInterval(this.timer)
     this.failWaiters(error)
     for (const user of this.users) user.refused(error)
-    this.tellState('refused', error)
+    this.reportState('refused', error)
   }
 
   /** Lets producers and consumers try again. The timer calls it, and the cluster when a leader changes. */

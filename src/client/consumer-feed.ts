@@ -415,7 +415,7 @@ export class ConsumerFeed {
     this.grant(subscription, subscription.creditDue())
     this.passLeftOut(part)
     this.finishAtEnd(part)
-    this.line(part)
+    this.enqueuePartition(part)
     this.wake()
   }
 
@@ -518,7 +518,7 @@ export class ConsumerFeed {
   // Taking.
 
   /** The partition's turn comes if it has something to give. */
-  private line(part: FeedPart): void {
+  private enqueuePartition(part: FeedPart): void {
     if (part.isInTurn || part.isPaused || part.isTaken || part.queue.length === 0) return
     part.isInTurn = true
     this.turn.push(part)
@@ -663,7 +663,7 @@ export class ConsumerFeed {
       this.grant(subscription, subscription.consumed(batch.sizeBytes))
       this.passLeftOut(part)
     }
-    this.line(part)
+    this.enqueuePartition(part)
     this.freeIfDone(part)
     this.wake()
   }
@@ -675,7 +675,7 @@ export class ConsumerFeed {
     if (!isLeft || this.isOver || part.freed !== undefined) return this.finish(taken)
     part.isTaken = false
     part.queue.unshift(part.position > batch.baseOffset ? batch.from(part.position) : batch)
-    this.line(part)
+    this.enqueuePartition(part)
     this.wake()
   }
 
@@ -695,7 +695,7 @@ export class ConsumerFeed {
   resume(part: FeedPart): void {
     part.isPaused = false
     part.stopReason = undefined
-    this.line(part)
+    this.enqueuePartition(part)
     this.wake()
   }
 

@@ -193,7 +193,7 @@ export class Producer {
     const { signal } = options
     const group = new SendGroup()
     for (const record of records) {
-      if (!this.isRoomy()) await this.ready({ signal })
+      if (!this.hasBufferSpace()) await this.ready({ signal })
       try {
         const isNew = this.isNew(record)
         const traced = this.checkedAndTraced(record)
@@ -245,14 +245,14 @@ export class Producer {
   /** Resolves when there is room for more records. */
   ready(options?: CallOptions): Promise<void> {
     checkCallOptions(options, this.isStrict)
-    if (this.isRoomy()) return Promise.resolve()
+    if (this.hasBufferSpace()) return Promise.resolve()
     return abortable((waiter) => {
       this.readyWaiters.add(waiter)
       return () => this.readyWaiters.delete(waiter)
     }, options?.signal)
   }
 
-  private isRoomy(): boolean {
+  private hasBufferSpace(): boolean {
     if (this.isClosed) return true
     if (this.bufferedBytes >= this.bufferBytes) return false
     for (const topic of this.topics.values()) if (topic.held.length > 0) return false
@@ -450,7 +450,7 @@ export class Producer {
   }
 
   private wakeReady(): void {
-    if (this.readyWaiters.size === 0 || !this.isRoomy()) return
+    if (this.readyWaiters.size === 0 || !this.hasBufferSpace()) return
     for (const waiter of this.readyWaiters) waiter.resolve()
   }
 

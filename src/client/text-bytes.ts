@@ -36,9 +36,9 @@ let poolPosition = 0
  * to four times slower than this in Node.js, where this is as fast as `Buffer.from`.
  */
 export function textToBytes(text: string): Uint8Array {
-  const mostBytes = text.length * maxBytesPerUnit
-  if (mostBytes > maxPooledBytes) return encodeUtf8(text)
-  if (poolPosition + mostBytes > poolBytes) {
+  const maxBytes = text.length * maxBytesPerUnit
+  if (maxBytes > maxPooledBytes) return encodeUtf8(text)
+  if (poolPosition + maxBytes > poolBytes) {
     pool = new Uint8Array(poolBytes)
     poolPosition = 0
   }

@@ -15,7 +15,7 @@ import { Workload, type WorkloadFigures } from './workload.js'
 export interface RoundsOptions {
   readonly rounds: number
   /** After so long no round is begun any more. */
-  readonly mostMs?: number
+  readonly maxMs?: number
   readonly random: Random
   /** After each kill, what no sync covered is undone in part. */
   readonly cutsPower: boolean
@@ -98,7 +98,7 @@ class Rounds {
 
   async run(): Promise<RoundsFigures> {
     const { rounds, random, lifeMs = 1200, deleteEvery = Number.POSITIVE_INFINITY } = this.options
-    const endMs = performance.now() + (this.options.mostMs ?? Number.POSITIVE_INFINITY)
+    const endMs = performance.now() + (this.options.maxMs ?? Number.POSITIVE_INFINITY)
     await this.start()
     await this.workload.open()
     while (this.round < rounds && performance.now() < endMs) {

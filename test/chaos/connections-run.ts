@@ -19,7 +19,7 @@ import { Ledger } from '../support/ledger.js'
 import { type ProcessFacts, processFacts } from '../support/process-facts.js'
 import { BrokerProcess } from './broker-process.js'
 import { inFolder } from './in-folder.js'
-import { mostResidentBytes } from './memory-bound.js'
+import { maxResidentBytes } from './memory-bound.js'
 
 export interface ConnectionsOptions {
   readonly idle: number
@@ -125,7 +125,7 @@ class ConnectionsRun {
 
   private judgeMemory(phase: string, connections: number): string {
     const { residentBytes } = this.facts()
-    const bound = mostResidentBytes(this.config, connections)
+    const bound = maxResidentBytes(this.config, connections)
     if (residentBytes > bound) throw new Error(`${phase}: ${residentBytes} bytes of memory; the bound is ${bound}`)
     return `${Math.round(residentBytes / MiB)} MiB of at most ${Math.round(bound / MiB)}`
   }

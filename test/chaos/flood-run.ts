@@ -22,7 +22,7 @@ import { type Latencies, latenciesOf, Ledger } from '../support/ledger.js'
 import { processFacts } from '../support/process-facts.js'
 import { BrokerProcess } from './broker-process.js'
 import { inFolder } from './in-folder.js'
-import { mostResidentBytes } from './memory-bound.js'
+import { maxResidentBytes } from './memory-bound.js'
 
 export interface FloodOptions {
   readonly seconds: number
@@ -51,7 +51,7 @@ const others = 20
 /** Some turns. */
 const othersEveryMs = 400
 /** A P99 of fewer would be the longest of a few. */
-const leastSamples = 50
+const minSamples = 50
 const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
 const hello = framed(Api.Hello, 0, 1, Buffer.from('\x00\x01\x00\x05flood', 'latin1'))
 
@@ -159,11 +159,11 @@ class FloodRun {
     let kept = 0
     for (const ledger of this.ledgers) kept += await ledger.verify(server)
     await this.broker.stopCleanly()
-    const { offered, accepted, seconds, mostBytes } = flooded
+    const { offered, accepted, seconds, maxBytes } = flooded
     this.options.say?.(
       `flood: ${Math.round(capacity)} batches/s are its capacity, ${Math.round(offered / seconds)} were offered and ` +
         `answered (${(offered / seconds / capacity).toFixed(1)} times), ${Math.round(accepted / seconds)} accepted; ` +
-        `at most ${Math.round(mostBytes / MiB)} MiB; ${seen}; ${kept} records kept`,
+        `at most ${Math.round(maxBytes / MiB)} MiB; ${seen}; ${kept} records kept`,
     )
   }
 
@@ -203,14 +203,14 @@ class FloodRun {
     const startedMs = performance.now()
     const fillEndMs = startedMs + fillLimitMs
     let sent = 0
-    let mostBytes = 0
+    let maxBytes = 0
     const sendWhatIsDue = async (): Promise<void> => {
       await pass(tickMs)
       const due = ((performance.now() - startedMs) / 1000) * wanted
       const each = Math.max(0, Math.ceil((due - sent) / connections))
       for (const flooder of this.flooders) flooder.send(each)
       sent += each * connections
-      mostBytes = Math.max(mostBytes, processFacts(this.broker.pid).residentBytes)
+      maxBytes = Math.max(maxBytes, processFacts(this.broker.pid).residentBytes)
     }
     while (this.sum((flooder) => flooder.throttled) === 0) {
       if (performance.now() > fillEndMs) throw new Error(`flood: nothing was refused in ${fillLimitMs} ms`)
@@ -222,10 +222,10 @@ class FloodRun {
     const seconds = (performance.now() - fromMs) / 1000
     const offered = this.sum(({ answered }) => answered) - before.answered
     const accepted = this.sum((flooder) => flooder.accepted) - before.accepted
-    return { fromMs, seconds, offered, accepted, mostBytes }
+    return { fromMs, seconds, offered, accepted, maxBytes }
   }
 
-  private judge(capacity: number, { seconds, offered, accepted, mostBytes }: Flooded): void {
+  private judge(capacity: number, { seconds, offered, accepted, maxBytes }: Flooded): void {
     if (this.broker.hasEnded) throw new Error(`the broker has ended: ${this.broker.complaint.slice(-2000)}`)
     const other = this.sum((flooder) => flooder.other)
     if (other > 0) throw new Error(`flood: ${other} answers were neither good nor "slow down"`)
@@ -238,8 +238,8 @@ class FloodRun {
     if (accepted / seconds < capacity / 2) {
       throw new Error(`flood: ${Math.round(accepted / seconds)} batches/s were accepted of ${Math.round(capacity)}`)
     }
-    const bound = mostResidentBytes(this.config, connections + others + 1)
-    if (mostBytes > bound) throw new Error(`flood: ${mostBytes} bytes of memory; the bound is ${bound}`)
+    const bound = maxResidentBytes(this.config, connections + others + 1)
+    if (maxBytes > bound) throw new Error(`flood: ${maxBytes} bytes of memory; the bound is ${bound}`)
   }
 
   /** Of all records that were due during the flood, also of those that are answered after it. */
@@ -250,7 +250,7 @@ class FloodRun {
     const { count, p50, p99, max } = latenciesOf(this.ledgers, fromMs)
     const during = `P50 ${p50.toFixed(0)} ms, P99 ${p99.toFixed(0)}, longest ${max.toFixed(0)} of ${count} records`
     const seen = `others: ${during}; alone P99 ${alone.p99.toFixed(0)}`
-    if (count < leastSamples) throw new Error(`flood: ${seen}; expected ${leastSamples}: ask for more --flood-seconds`)
+    if (count < minSamples) throw new Error(`flood: ${seen}; expected ${minSamples}: ask for more --flood-seconds`)
     if (p99 > othersLimitMs) throw new Error(`flood: ${seen}; at most ${othersLimitMs}`)
     return seen
   }
@@ -263,7 +263,7 @@ interface Flooded {
   /** Batches that were read and answered, however. */
   readonly offered: number
   readonly accepted: number
-  readonly mostBytes: number
+  readonly maxBytes: number
 }
 
 function batchOf(records: number): Uint8Array {

@@ -8,6 +8,6 @@ import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-co
 const aroundBytes = 250 * 2 ** 20
 
 /** Resident bytes of a broker with one shard: what docs/operating/operations.md says, and what is around it. */
-export function mostResidentBytes(config: BrokerConfig, connectionCount: number): number {
+export function maxResidentBytes(config: BrokerConfig, connectionCount: number): number {
   return memoryBoundBytes(config, 1, connectionCount) + aroundBytes
 }

@@ -29,7 +29,7 @@ export async function runChaos(name: string, options: Pick<RoundsOptions, 'cutsP
   const rounds = numberOption('--rounds', 20)
   const partitions = numberOption('--partitions', defaultPartitions)
   const lifeMs = numberOption('--life-ms', 1200)
-  const mostMs = 1000 * numberOption('--most-seconds', Number.POSITIVE_INFINITY)
+  const maxMs = 1000 * numberOption('--most-seconds', Number.POSITIVE_INFINITY)
   const isLong = rounds > longRounds
   const startMs = performance.now()
   let told = 0
@@ -44,7 +44,7 @@ export async function runChaos(name: string, options: Pick<RoundsOptions, 'cutsP
     const figures = await runRounds({
       ...options,
       rounds,
-      mostMs,
+      maxMs,
       random: new Random(seed),
       partitions,
       lifeMs,

@@ -45,10 +45,10 @@ export function judgeFlat(samples: readonly Sample[], isTight: boolean): string 
     lines.push(line)
     if (after > bounds[name](before)) broken.push(`${line}; at most ${bounds[name](before).toFixed(1)}`)
   }
-  const mostRead = Math.max(...samples.map(({ segmentsRead }) => segmentsRead))
-  const line = `segmentsRead: ${mostRead} at most`
+  const maxRead = Math.max(...samples.map(({ segmentsRead }) => segmentsRead))
+  const line = `segmentsRead: ${maxRead} at most`
   lines.push(line)
-  if (mostRead > segmentsReadLimit) broken.push(`${line}; ${segmentsReadLimit} are allowed`)
+  if (maxRead > segmentsReadLimit) broken.push(`${line}; ${segmentsReadLimit} are allowed`)
   if (broken.length > 0) throw new Error(`not flat: ${broken.join('; ')}`)
   return lines.join('\n')
 }

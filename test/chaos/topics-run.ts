@@ -24,7 +24,7 @@ export interface TopicsOptions {
 }
 
 const MiB = 2 ** 20
-const mostRecords = 30
+const maxRecords = 30
 /** How long folders of deleted topics may take to go: shards free four a second. */
 const goneLimitMs = 120_000
 const residentGrowthMiB = 80
@@ -144,7 +144,7 @@ class TopicsRun {
     const configs = { flush, 'segment.bytes': '65536' }
     await admin.createTopic({ name, partitions: this.random.between(1, 5), configs })
     const producer = client.producer({ lingerMs: 0 })
-    const count = this.random.between(1, mostRecords)
+    const count = this.random.between(1, maxRecords)
     const value = Buffer.alloc(this.random.pick([20, 20_000]), life & 0xff)
     value.writeUInt32BE(life, 0)
     await Promise.all(Array.from({ length: count }, () => producer.send({ topic: name, value })))
@@ -209,11 +209,11 @@ class TopicsRun {
   }
 
   /** Retention and the read thread close files a moment after they are done with them; a leak stays. */
-  private async settledFacts(mostFiles: number): Promise<ProcessFacts> {
+  private async settledFacts(maxFiles: number): Promise<ProcessFacts> {
     const endMs = performance.now() + goneLimitMs
     for (;;) {
       const facts = this.facts()
-      if (facts.openFiles <= mostFiles || performance.now() > endMs) return facts
+      if (facts.openFiles <= maxFiles || performance.now() > endMs) return facts
       await pass(200)
     }
   }

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import type { ChaosReport } from '#src/tools/chaos/chaos-report.js'
-import { troubleAfter } from '#src/tools/chaos/cluster-health.js'
+import { waitUntilHealthy } from '#src/tools/chaos/cluster-health.js'
 import { Testbed } from '#src/tools/chaos/testbed.js'
 import { Workload } from '#src/tools/chaos/workload.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
@@ -35,19 +35,19 @@ describe('chaos on three broker processes', () => {
   })
 
   async function survives(kind: 'full-disk' | 'failing-disk' | 'hanging-disk'): Promise<void> {
-    const running = new Workload(testbed.client, testbed.lines, await testbed.createTopic(1), load)
+    const running = new Workload(testbed.client, testbed.brokerConnections, await testbed.createTopic(1), load)
     workload = running
     await until('nothing is acknowledged', () => running.acknowledged > 0)
-    const line = testbed.line((await testbed.layout()).own.leader)
-    const broker = cluster.brokers[line.brokerId]!
+    const brokerConnection = testbed.brokerConnection((await testbed.layout()).own.leader)
+    const broker = cluster.brokers[brokerConnection.brokerId]!
     const { pid } = broker
-    await line.inject({ kind, durationMs: 120_000, amountMs: 0 })
+    await brokerConnection.inject({ kind, durationMs: 120_000, amountMs: 0 })
     const sinceMs = running.nowMs
     await until('writes have not resumed', () => running.answeredUntilMs > sinceMs + 200)
     // After a failed write the broker ends, perhaps before it answers.
-    await line.heal().catch(() => undefined)
+    await brokerConnection.heal().catch(() => undefined)
     if (kind !== 'hanging-disk') await until('the broker has not ended', () => broker.pid !== pid)
-    expect(await troubleAfter(testbed.lines, 60_000)).to.equal(undefined)
+    expect(await waitUntilHealthy(testbed.brokerConnections, 60_000)).to.equal(undefined)
     await running.stop(30_000)
     expect(running.firstFailure).to.equal(undefined)
     expect(await running.verify()).to.deep.equal({ lost: 0, duplicated: 0, reordered: 0, differing: 0 })

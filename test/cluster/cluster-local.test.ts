@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { freePorts } from '#src/tools/bench/free-port.js'
 import { connect } from '#src/client/index.js'
-import { tether } from '#src/tools/local-cluster/tether.js'
+import { killWithParent } from '#src/tools/local-cluster/tether.js'
 import { until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 
@@ -37,7 +37,7 @@ describe('npm run cluster', function () {
       env,
       stdio: ['ignore', 'pipe', 'inherit'],
     })
-    tether(child)
+    killWithParent(child)
     child.stdout!.on('data', (bytes) => (output += bytes))
     await until('the start screen', () => output.includes('Ctrl-C'))
   })

@@ -22,7 +22,7 @@ describe('the pages of the console in a cluster', () => {
   const groups = Array.from({ length: 12 }, (_, index) => `group-${index}`)
 
   before(async () => {
-    cluster = await TestCluster.start({ kafka: true, config: { seams: { historyIntervalMs: 500 } } })
+    cluster = await TestCluster.start({ kafka: true, config: { testHooks: { historyIntervalMs: 500 } } })
     client = await connect({ server: cluster.url(0) })
     await client.admin().createTopic({ name: 'safe', partitions: 3 })
     await client.admin().createTopic({ name: 'single', partitions: 3, replicationFactor: 1 })

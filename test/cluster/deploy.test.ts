@@ -14,7 +14,7 @@ import { expect } from 'chai'
 import { parse } from 'yaml'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { connect, type ConnectOptions } from '#src/client/index.js'
-import { tether } from '#src/tools/local-cluster/tether.js'
+import { killWithParent } from '#src/tools/local-cluster/tether.js'
 import { until } from '../support/cluster-fixture.js'
 import { readText } from '../tidy/source-tree.js'
 
@@ -59,7 +59,7 @@ describe('the deployment files, as processes', function () {
     env['STREAMBUS_PEER_PORT'] = String(peerPorts[id])
     const child = spawn(process.execPath, [program, 'broker'], { env, stdio: ['ignore', 'ignore', 'pipe'] })
     child.stderr.on('data', (bytes) => (logs += `${id}: ${bytes}`))
-    tether(child)
+    killWithParent(child)
     children.push({ child, ended: once(child, 'exit') })
   }
 

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { type Seams, workersIn } from '#src/broker/surroundings.js'
+import { type TestHooks, workersIn } from '#src/broker/surroundings.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { until } from '../support/cluster-fixture.js'
 import { byName, fetchRequest, type KafkaClient, produceRequest, requestFrame } from '../support/kafka-client.js'
@@ -24,7 +24,7 @@ describe('the Kafka listener', () => {
   let client: KafkaClient
   let thread: Worker
   let check: () => void
-  const seams: Seams = {
+  const testHooks: TestHooks = {
     startWorker: (name, options) =>
       name === 'kafka'
         ? (thread = new Worker(obedient, { ...options, eval: true, stdin: true }))
@@ -40,7 +40,7 @@ describe('the Kafka listener', () => {
 
   before(async () => {
     const limits = { maxKafkaBufferBytes: 16 * MiB, maxInFlightBytes: MiB, requestRingBytes: MiB, maxConnections: 300 }
-    fixture = await KafkaFixture.start({ ...limits, maxKafkaRequestBytes: 4 * MiB, seams })
+    fixture = await KafkaFixture.start({ ...limits, maxKafkaRequestBytes: 4 * MiB, testHooks })
     client = await fixture.connect()
   })
   after(() => fixture.broker.close())

@@ -387,7 +387,7 @@ describe('links between brokers', () => {
 
     it('closes the oldest of too many strangers, and still admits a broker', async () => {
       const [one, two] = await Promise.all([start(1), start(2)])
-      const strangers = Array.from({ length: peerLimits.newcomersPerAddress + 1 }, () => stranger(one))
+      const strangers = Array.from({ length: peerLimits.pendingConnectionsPerAddress + 1 }, () => stranger(one))
       await strangers[0]!.closed
       await link(two, one)
       expect(strangers.at(-1)!.socket.closed).to.equal(false)

@@ -25,7 +25,7 @@ describe('the totals of a cluster', () => {
     (await historyOn(id)).events.some(({ text }) => pattern.test(text))
 
   before(async () => {
-    cluster = await TestCluster.start({ config: { seams: { historyIntervalMs: 500 } } })
+    cluster = await TestCluster.start({ config: { testHooks: { historyIntervalMs: 500 } } })
     const admin = (await clientOf(0)).admin()
     await admin.createTopic({ name: 'copied', partitions: 3 })
     await admin.createTopic({ name: 'single', partitions: 3, replicationFactor: 1 })
@@ -100,7 +100,7 @@ describe('the totals of a cluster', () => {
 
 describe('the size of what a broker stores', () => {
   it('is known before the first sample of the history', async () => {
-    const cluster = await TestCluster.start({ config: { seams: { historyIntervalMs: 3_600_000 } } })
+    const cluster = await TestCluster.start({ config: { testHooks: { historyIntervalMs: 3_600_000 } } })
     const client = await connect({ server: cluster.url(0), discover: false })
     try {
       await client.admin().createTopic({ name: 'sized', partitions: 1 })

@@ -11,7 +11,7 @@ import type { ReadSettings, RingPair, ShardChannel, ShardSettings } from '#core/
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { createRing } from '#core/threads/ring/ring.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
-import { type Seams, workersIn } from '#src/broker/surroundings.js'
+import { type TestHooks, workersIn } from '#src/broker/surroundings.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { type Client, connect } from '#src/client/index.js'
 import type { FrontEndReport, FrontEndRun } from './front-end-worker.js'
@@ -30,7 +30,7 @@ describe('a second front end', () => {
   const newPair = (): RingPair => ({ requests: createRing(ringBytes), replies: createRing(ringBytes), doorbell })
 
   /** Gives each worker a second pair of rings. */
-  const startWorker: Seams['startWorker'] = (name, options) => {
+  const startWorker: TestHooks['startWorker'] = (name, options) => {
     const start = workersIn(findWorkers())
     if (name !== 'shard' && name !== 'read') return start(name, options)
     const settings = options.workerData as ShardSettings | ReadSettings
@@ -43,7 +43,7 @@ describe('a second front end', () => {
 
   async function start(): Promise<void> {
     const memory = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, pinShards: false }
-    broker = await startBroker({ dataFolder, port: 0, shards: 2, ...memory, seams: { startWorker } as Seams })
+    broker = await startBroker({ dataFolder, port: 0, shards: 2, ...memory, testHooks: { startWorker } as TestHooks })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
   }
 

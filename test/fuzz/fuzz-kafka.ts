@@ -84,7 +84,7 @@ async function fuzz(fixture: KafkaFixture, random: Random): Promise<void> {
 }
 
 await endWith(async () => {
-  const options = { shards: 2, maxFetchWaitMs: 10, maxConnections: idleCount + 1000, seams: { startWorker } }
+  const options = { shards: 2, maxFetchWaitMs: 10, maxConnections: idleCount + 1000, testHooks: { startWorker } }
   const fixture = await KafkaFixture.start(options)
   const beforeBytes = process.memoryUsage.rss()
   const idle = openIdle(fixture.broker.kafkaAddress)

@@ -394,7 +394,7 @@ class FuzzRun {
   }
 
   private async rawHttp(random: Random): Promise<void> {
-    const { name, bytes, mostAnswers } = httpShape(random)
+    const { name, bytes, maxAnswers } = httpShape(random)
     this.figures.frames++
     this.figures.connections++
     const socket = connectTcp({ host: '127.0.0.1', port: this.broker!.port })
@@ -410,8 +410,8 @@ class FuzzRun {
       socket.destroy()
     }
     const answers = received.match(/HTTP\/1\.1 \d/g)?.length ?? 0
-    if (answers > mostAnswers || (mostAnswers === 1 && received.includes('nothing at /smuggled'))) {
-      this.fail(`http ${name}: ${answers} answers to ${mostAnswers}: "${received.slice(0, 600)}"`)
+    if (answers > maxAnswers || (maxAnswers === 1 && received.includes('nothing at /smuggled'))) {
+      this.fail(`http ${name}: ${answers} answers to ${maxAnswers}: "${received.slice(0, 600)}"`)
     }
     this.count(answers > 0 ? `http ${/HTTP\/1\.1 (\d+)/.exec(received)![1]}` : 'http closed')
   }

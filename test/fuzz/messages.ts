@@ -41,7 +41,7 @@ const byNumber = new Set(['CloseConnection', 'DeleteRecords', 'Produce'])
 const inTransactions = ['Produce', 'Produce', 'Produce', 'CommitInTransaction', 'ListTransactions', 'Fetch']
 const outOfTurn = ['InitTransactions', 'EndTransaction', 'AbortTransaction']
 const harmlessKeys = ['scrubIntervalMs', 'maxFetchWaitMs', 'port', 'nothing', '__proto__', 'allowedHosts'] as const
-const mostPartitions = 4
+const maxPartitions = 4
 const builder = new RecordBatchBuilder()
 
 export class MessageMaker {
@@ -105,7 +105,7 @@ export class MessageMaker {
     try {
       const { partitions } = readCreateTopicRequest(new ByteReader(message).window(12, message.length))
       const at = 14 + view.getUint16(12)
-      if (partitions > mostPartitions && partitions <= 10_000) view.setInt32(at, 10_001)
+      if (partitions > maxPartitions && partitions <= 10_000) view.setInt32(at, 10_001)
     } catch {
       // No request: the broker says so too.
     }
@@ -153,7 +153,7 @@ export class MessageMaker {
       case 'i16':
         return writer.i16(random.pick([-1, 0, 1, 1, 2, -32_768, 32_767]))
       case 'i32':
-        return writer.i32(random.pick([1, 1, 2, 3, mostPartitions, 0, -1, 10_001, 2 ** 31 - 1, -(2 ** 31)]))
+        return writer.i32(random.pick([1, 1, 2, 3, maxPartitions, 0, -1, 10_001, 2 ** 31 - 1, -(2 ** 31)]))
       case 'u32':
         return writer.u32(this.number32(name))
       case 'i64':
@@ -264,7 +264,7 @@ export class MessageMaker {
       // From entries: an assignment to __proto__ would not be sent.
       request = Object.fromEntries([...Object.entries(request), [field, oddValue(random)]])
     }
-    if (isAdmin && typeof request['partitions'] === 'number' && request['partitions'] > mostPartitions) {
+    if (isAdmin && typeof request['partitions'] === 'number' && request['partitions'] > maxPartitions) {
       request['partitions'] = 10_001
     }
     const text = JSON.stringify(request)
@@ -320,7 +320,7 @@ export class MessageMaker {
       () => ({ op: 'alterBrokerConfig', configs: { [random.pick(harmlessKeys)]: String(number()) } }),
     ]
     const forAdmin: readonly (() => Record<string, unknown>)[] = [
-      () => ({ op: 'createTopic', topic, partitions: random.between(1, mostPartitions), configs: this.configs() }),
+      () => ({ op: 'createTopic', topic, partitions: random.between(1, maxPartitions), configs: this.configs() }),
       () => ({ op: 'deleteTopic', topic: `${topicPrefix}made-${random.below(12)}` }),
       () => ({ op: 'alterTopicConfig', topic, configs: this.configs() }),
       () => ({ op: 'deleteRecords', ...place, beforeOffset: random.pick([-1, 0, number()]) }),

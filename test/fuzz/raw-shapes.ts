@@ -82,10 +82,10 @@ export interface HttpShape {
   readonly name: string
   readonly bytes: Buffer
   /** How many requests there are, for whoever reads them one way; more answers than this: something was smuggled. */
-  readonly mostAnswers: number
+  readonly maxAnswers: number
 }
 
-const httpShapes: readonly (readonly [name: string, text: string, mostAnswers: number])[] = [
+const httpShapes: readonly (readonly [name: string, text: string, maxAnswers: number])[] = [
   ['plain', `GET /health/live HTTP/1.1\r\n${host}\r\n\r\n`, 1],
   ['two', `GET /health/live HTTP/1.1\r\n${host}\r\n\r\nGET /health/ready HTTP/1.1\r\n${host}\r\n\r\n`, 2],
   [
@@ -140,8 +140,8 @@ const httpShapes: readonly (readonly [name: string, text: string, mostAnswers: n
 
 /** One of the shapes, as it is or damaged. */
 export function httpShape(random: Random): HttpShape {
-  const [name, text, mostAnswers] = random.pick(httpShapes)
+  const [name, text, maxAnswers] = random.pick(httpShapes)
   const bytes = Buffer.from(text, 'latin1')
-  if (random.chance(0.7)) return { name, bytes, mostAnswers }
-  return { name: `${name} damaged`, bytes: Buffer.from(mutated(random, bytes)), mostAnswers: 50 }
+  if (random.chance(0.7)) return { name, bytes, maxAnswers }
+  return { name: `${name} damaged`, bytes: Buffer.from(mutated(random, bytes)), maxAnswers: 50 }
 }

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LinkFault } from '#core/cluster/reports/peers.js'
-import { troubleIn } from '#src/tools/chaos/cluster-health.js'
+import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import type { HostedCluster } from './hosted-cluster.js'
 import type { Cut, Host } from './network.js'
 import { waitFor } from './wait-for.js'
@@ -122,7 +122,7 @@ export const faults = {
   'cut-from-clients': {
     inflict: ({ cluster, victim }) => cluster.network.cut(between([victim], ['clients'])),
     misreport: async (scene) =>
-      troubleIn(await scene.cluster.statusAt(scene.others[0])) ?? notReady(scene, scene.others),
+      firstProblemIn(await scene.cluster.statusAt(scene.others[0])) ?? notReady(scene, scene.others),
     stopsKafka: true,
   },
   deaf: {

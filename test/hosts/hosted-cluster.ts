@@ -12,8 +12,8 @@ import { fileURLToPath } from 'node:url'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { withoutOwnVariables } from '#src/broker/process/own-program.js'
-import { BrokerLine } from '#src/tools/chaos/broker-line.js'
-import { troubleIn } from '#src/tools/chaos/cluster-health.js'
+import { BrokerConnection } from '#src/tools/chaos/broker-line.js'
+import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { Authority } from '../support/certificates.js'
 import { brokerIds, type Network, nameOf } from './network.js'
@@ -114,8 +114,8 @@ export class HostedCluster {
   }
 
   /** Uses a new connection, to this broker only. */
-  async at<Result>(brokerId: number, use: (line: BrokerLine) => Promise<Result>): Promise<Result> {
-    const line = await BrokerLine.open(brokerId, serverOf(brokerId), this.access)
+  async at<Result>(brokerId: number, use: (line: BrokerConnection) => Promise<Result>): Promise<Result> {
+    const line = await BrokerConnection.open(brokerId, serverOf(brokerId), this.access)
     try {
       return await use(line)
     } finally {
@@ -133,7 +133,7 @@ export class HostedCluster {
         const readiness = await this.readinessOf(brokerId)
         if (readiness !== 200) return `/health/ready: ${readiness}`
         const status = await this.statusAt(brokerId)
-        return (status.brokenLinks ?? []).length > 0 ? 'a link is broken' : troubleIn(status)
+        return (status.brokenLinks ?? []).length > 0 ? 'a link is broken' : firstProblemIn(status)
       })
     }
   }

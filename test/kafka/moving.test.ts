@@ -197,7 +197,7 @@ describe('moving from Kafka and back (long)', function () {
     const open = await clusterAt('Kafka', kafka.bootstrap)
     await createTopic(open, 'orders')
     const place = { topic: 'orders', partition: 0 }
-    await open.patiently(async () => {
+    await open.withRetries(async () => {
       await new Groups(open).commit('billing', [{ ...place, offset: 1, metadata: '' }])
     })
     await produce(open, [{ ...place, bytes: batchOf(['a', 'b']) }], 'control')

@@ -20,7 +20,7 @@ const MiB = 2 ** 20
 const shardCount = 2
 const valueBytes = 20_000
 /** Three times what a shard's journal of 2 MiB holds: it is settled, and its head moves, several times. */
-const mostRecords = 300
+const maxRecords = 300
 const writes = ['pwrite64', 'pwritev', 'write']
 
 interface Case {
@@ -155,7 +155,7 @@ describe('a disk that fails under a broker', () => {
   /** Numbers that were acknowledged, up to the first that is refused, which is with KAFKA_STORAGE_ERROR. */
   async function produceUntilRefused(partition: number, from: number): Promise<number[]> {
     const acknowledged: number[] = []
-    for (let number = from; number < mostRecords; number++) {
+    for (let number = from; number < maxRecords; number++) {
       const error = await produce(partition, number)
       if (error === undefined) {
         acknowledged.push(number)

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { WebSocket } from 'ws'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
-import { type Seams, workersIn } from '#src/broker/surroundings.js'
+import { type TestHooks, workersIn } from '#src/broker/surroundings.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { type Client, connect, type ConsumerOptions, StreamBusError } from '#src/client/index.js'
 import { TcpProxy } from '../support/tcp-proxy.js'
@@ -22,7 +22,7 @@ describe('a consumer with a filter', () => {
   let client: Client
   const filterWorkers: Worker[] = []
 
-  const startWorker: Seams['startWorker'] = (name, options) => {
+  const startWorker: TestHooks['startWorker'] = (name, options) => {
     const worker = workersIn(findWorkers())(name, options)
     if (name === 'filter') filterWorkers.push(worker as Worker)
     return worker
@@ -30,7 +30,7 @@ describe('a consumer with a filter', () => {
 
   async function start(): Promise<void> {
     const memory = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, pinShards: false }
-    broker = await startBroker({ dataFolder, port: 0, shards: 2, ...memory, seams: { startWorker } as Seams })
+    broker = await startBroker({ dataFolder, port: 0, shards: 2, ...memory, testHooks: { startWorker } as TestHooks })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
   }
 

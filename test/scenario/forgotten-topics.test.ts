@@ -8,7 +8,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
-import type { Seams } from '#src/broker/surroundings.js'
+import type { TestHooks } from '#src/broker/surroundings.js'
 import { type Client, connect } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
@@ -27,14 +27,14 @@ describe('deleted topics', () => {
     rmSync(dataFolder, { recursive: true, force: true })
   })
 
-  function options(forgetAfterMs: number): BrokerOptions {
+  function options(purgeAfterMs: number): BrokerOptions {
     const memory = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, pinShards: false }
     // Threads and sockets are real.
-    return { dataFolder, port: 0, shards: 2, ...memory, seams: { forgetAfterMs } as Seams }
+    return { dataFolder, port: 0, shards: 2, ...memory, testHooks: { purgeAfterMs } as TestHooks }
   }
 
-  async function start(forgetAfterMs: number): Promise<Broker> {
-    running = await startBroker(options(forgetAfterMs))
+  async function start(purgeAfterMs: number): Promise<Broker> {
+    running = await startBroker(options(purgeAfterMs))
     return running
   }
 

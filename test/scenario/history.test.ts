@@ -26,7 +26,7 @@ describe('the history on disk', () => {
   afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
   async function start(): Promise<void> {
-    broker = await startBroker({ ...small, dataFolder: folder, port: 0, seams: { historyIntervalMs: 100 } })
+    broker = await startBroker({ ...small, dataFolder: folder, port: 0, testHooks: { historyIntervalMs: 100 } })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
   }
 

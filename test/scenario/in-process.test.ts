@@ -10,7 +10,7 @@ import { join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
-import { type Seams, workersIn } from '#src/broker/surroundings.js'
+import { type TestHooks, workersIn } from '#src/broker/surroundings.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { connect } from '#src/client/index.js'
 import { canWriteDirectly } from '../support/direct-writes.js'
@@ -143,9 +143,9 @@ describe('a broker in this process', () => {
   })
 
   it('reports that a thread ran out of memory at its start, and what to change', async () => {
-    const startWorker: Seams['startWorker'] = (name, options) =>
+    const startWorker: TestHooks['startWorker'] = (name, options) =>
       workersIn(findWorkers())(name, name === 'shard' ? { ...options, resourceLimits: tinyHeap } : options)
-    const error = await start(undefined, { seams: { startWorker } as Seams }).catch((thrown: unknown) => thrown)
+    const error = await start(undefined, { testHooks: { startWorker } as TestHooks }).catch((thrown: unknown) => thrown)
     expect(error).to.deep.include({
       name: 'OUT_OF_MEMORY',
       message: 'the shard thread ran out of memory: shardHeapBytes is 512 MiB',
@@ -155,13 +155,13 @@ describe('a broker in this process', () => {
 
   it('starts the sync worker with the first record', async () => {
     const spawned: string[] = []
-    const startWorker: Seams['startWorker'] = (name, options) => {
+    const startWorker: TestHooks['startWorker'] = (name, options) => {
       spawned.push(name)
       return workersIn(findWorkers())(name, options)
     }
     // The sockets are real.
-    const seams = { startWorker } as Seams
-    const broker = await start(undefined, { seams, journalMemoryBytes: 32 << 20 })
+    const testHooks = { startWorker } as TestHooks
+    const broker = await start(undefined, { testHooks, journalMemoryBytes: 32 << 20 })
     // A shard that answers has had a turn, and asked for what it needs before.
     await Promise.all(broker.probe().map(({ answered }) => answered))
     expect(spawned).to.deep.equal(['metadata', 'shard'])

@@ -33,7 +33,7 @@ describe('a topic by key', () => {
   before(async () => {
     const log = { ...silentLog, warn: (message: string) => void warnings.push(message) }
     const small = { shards: 1, journalMemoryBytes: 4 << 20, pinShards: false, compactionCheckIntervalMs: 20 }
-    broker = await startBroker({ temporary: true, port: 0, ...small, log, seams: { startWorker } })
+    broker = await startBroker({ temporary: true, port: 0, ...small, log, testHooks: { startWorker } })
     client = await connect(broker.url)
     http = new HttpClient(broker.port)
   })

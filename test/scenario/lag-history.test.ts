@@ -14,7 +14,7 @@ describe('the lag of the last hour', () => {
 
   before(async () => {
     const small = { port: 0, shards: 1, journalMemoryBytes: 4 << 20, temporary: true } as const
-    broker = await startBroker({ ...small, seams: { historyIntervalMs: 500 } })
+    broker = await startBroker({ ...small, testHooks: { historyIntervalMs: 500 } })
     client = await connect({ server: `127.0.0.1:${broker.port}` })
   })
   after(async () => {

@@ -96,7 +96,7 @@ describe('storage on a disk that loses power', function () {
   })
 
   it('refuses a journal whose topics were forgotten while it names them', () => {
-    const takeOut = patchGetter(Journal.prototype, 'forgottenPosition', function (this: Journal) {
+    const takeOut = patchGetter(Journal.prototype, 'reclaimedPosition', function (this: Journal) {
       return this.committedPosition
     })
     try {

@@ -20,7 +20,7 @@ import { type ClientOptions, SimClient } from './sim-client.js'
 
 export interface TopicPlan {
   readonly names: readonly string[]
-  readonly mostPartitions: number
+  readonly maxPartitions: number
   configs(): Record<string, string>
   /** Of 100 acts, how many make or delete a topic. */
   readonly churn: number
@@ -118,7 +118,7 @@ export class AdminClient extends SimClient {
   private make(name: string): void {
     const asked = this.unanswered.get(name) ?? {
       configs: this.plan.configs(),
-      partitions: this.random.between(1, this.plan.mostPartitions),
+      partitions: this.random.between(1, this.plan.maxPartitions),
     }
     const { configs, partitions } = asked
     this.unanswered.set(name, asked)

@@ -117,8 +117,14 @@ export const canaries: readonly Canary[] = [
     apply: () =>
       patch(Partition.prototype, 'repeat', () => {
         return function (this: Partition, ...args: unknown[]): void {
-          const [, baseOffset, , completion, ticket] = args as [number, number, number, Completion | undefined, number]
-          completion?.agreed(ticket, this.replica, baseOffset)
+          const [, baseOffset, , completion, requestId] = args as [
+            number,
+            number,
+            number,
+            Completion | undefined,
+            number,
+          ]
+          completion?.agreed(requestId, this.replica, baseOffset)
         }
       }),
     hints: { with: ['crashes', 'power'], crashesInCommits: true, batchesPerProducer: 200, consumers: 3 },
@@ -212,7 +218,7 @@ export const canaries: readonly Canary[] = [
     name: 'forgotten-too-early',
     about: 'the metadata forgets a deleted topic that the journal still names',
     apply: () =>
-      patchGetter(Journal.prototype, 'forgottenPosition', function (this: Journal) {
+      patchGetter(Journal.prototype, 'reclaimedPosition', function (this: Journal) {
         return this.committedPosition
       }),
     hints: { with: ['crashes', 'churn'], steps: 1000, settleStartPercent: 40, journalBytesPerShard: 256 * 1024 },

@@ -31,7 +31,7 @@ interface Committed {
 }
 
 const groupCount = 5
-const mostUnanswered = 8
+const maxUnanswered = 8
 
 export class CommittingClient extends SimClient {
   /** By group, then by partition id. */
@@ -57,7 +57,7 @@ export class CommittingClient extends SimClient {
   protected ready(): void {}
 
   protected act(): void {
-    if (this.unansweredCount >= mostUnanswered) return
+    if (this.unansweredCount >= maxUnanswered) return
     if (this.isEnding) {
       for (const group of this.unchecked) this.read(group)
       return

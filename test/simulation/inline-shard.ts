@@ -44,7 +44,7 @@ import type { MachineMakers } from '#workers/shard/coordinators.js'
 import type { Completion } from '#core/storage/replica/completions.js'
 import { IncomingBatch } from '#workers/shard/incoming-batch.js'
 import { type OpenedShard, openShard } from '#workers/shard/open-shard.js'
-import { noRoom, Origin } from '#workers/shard/partition.js'
+import { noJournalSpace, Origin } from '#workers/shard/partition.js'
 import type { Replication } from '#workers/shard/sets/set-context.js'
 import { recoverDataFolder } from '#workers/shared/recovery.js'
 import { SyncLoop } from '#workers/sync/sync-loop.js'
@@ -54,7 +54,7 @@ import type { RouterOptions } from '#core/frontend/shards/router.js'
 
 const defaultRingBytes = 256 * 1024
 /** For some hundred files. The MiB of a real one takes longer to allocate than the rest of such a broker. */
-const mostSyncRingBytes = 64 * 1024
+const maxSyncRingBytes = 64 * 1024
 
 export interface InlineOptions {
   readonly disk: MemoryDisk
@@ -65,9 +65,9 @@ export interface InlineOptions {
   /** Of a shard's requests, and of its replies. */
   readonly ringBytes?: number
   /** As of `openShard`. */
-  readonly mostReplayBytes?: number
+  readonly maxReplayBytes?: number
   /** See `openShard`. */
-  readonly mostOpenedAtOnce?: number
+  readonly maxOpenedAtOnce?: number
   /** As of ShardSettings; a minute if left out. */
   readonly clearAfterMs?: number
   /** From the configuration; decides how many producers a shard remembers. */
@@ -170,13 +170,13 @@ export class InlineBroker {
   }
 
   private openShard(settings: ShardSettings): void {
-    const { disk, random, image, journalBytes, mostReplayBytes, machines, log, replication } = this.options
-    const { mostOpenedAtOnce } = this.options
+    const { disk, random, image, journalBytes, maxReplayBytes, machines, log, replication } = this.options
+    const { maxOpenedAtOnce } = this.options
     const bounds = {
       replication,
       journalBytes,
-      ...(mostReplayBytes === undefined ? {} : { mostReplayBytes }),
-      ...(mostOpenedAtOnce === undefined ? {} : { mostOpenedAtOnce }),
+      ...(maxReplayBytes === undefined ? {} : { maxReplayBytes }),
+      ...(maxOpenedAtOnce === undefined ? {} : { maxOpenedAtOnce }),
       ...(machines === undefined ? {} : { machines }),
       ...(log === undefined ? {} : { log }),
     }
@@ -196,8 +196,8 @@ export class InlineBroker {
   apply(image: MetadataImage): void {
     // New partitions are opened when every shard has heard of the image.
     for (let round = 0; round < 3; round++) {
-      for (const { placement, shard, clearing } of this.shards) {
-        if (placement.apply(image, shard)) clearing.applied(image)
+      for (const { placement, shard, purgeTracker } of this.shards) {
+        if (placement.apply(image, shard)) purgeTracker.applied(image)
       }
     }
   }
@@ -235,7 +235,7 @@ export class InlineBroker {
     const opened = this.shards[which]
     if (opened !== undefined) {
       opened.shard.turn(this.nowMs)
-      this.cleared[which] = opened.clearing.step(this.nowMs) ?? this.cleared[which]!
+      this.cleared[which] = opened.purgeTracker.step(this.nowMs) ?? this.cleared[which]!
     } else if (which === this.shards.length) this.sync.step()
     else this.read.step()
   }
@@ -303,8 +303,9 @@ export class InlineBroker {
     }
     const view = new DataView(batch.buffer, batch.byteOffset)
     const incoming = new IncomingBatch().set(batch, view, 0, batch.length)
-    const code = shard.partitions.get(partitionId)?.append(incoming, Origin.coordinator, completion, 0) ?? noRoom
-    if (code === noRoom) return false
+    const code =
+      shard.partitions.get(partitionId)?.append(incoming, Origin.coordinator, completion, 0) ?? noJournalSpace
+    if (code === noJournalSpace) return false
     if (code === 0) shard.turn(this.nowMs)
     else done({ code, offset: -1 })
     return true
@@ -346,7 +347,7 @@ export class InlineBroker {
     const { at: to } = this.send(pending.partitionId, RequestType.takeAnswer, TakeAnswerRequest.sizeBytes, next)
     lane.requests.view.setUint32(to + TakeAnswerRequest.answerIdAt, answerId, true)
     lane.requests.view.setUint32(to + TakeAnswerRequest.fromAt, answer.length, true)
-    lane.requests.view.setUint32(to + TakeAnswerRequest.mostBytesAt, answerPartBytes, true)
+    lane.requests.view.setUint32(to + TakeAnswerRequest.maxBytesAt, answerPartBytes, true)
     lane.requests.publish()
   }
 
@@ -495,7 +496,7 @@ export function settingsOf(
   }: InlineOptions,
   shard: number,
 ): Omit<ShardSettings, 'appendCounter'> {
-  const syncRingBytes = Math.min(ringBytes, mostSyncRingBytes)
+  const syncRingBytes = Math.min(ringBytes, maxSyncRingBytes)
   return {
     kind: 'shard',
     storageId: holder?.storageId,
@@ -510,7 +511,7 @@ export function settingsOf(
     clusterId: image.clusterId,
     diskModule: undefined,
     // Every second shard closes files all the time.
-    ...(shard % 2 === 0 ? { mostOpenFiles: 3 } : {}),
+    ...(shard % 2 === 0 ? { maxOpenFiles: 3 } : {}),
     shard,
     shardCount,
     frontEnds: [pairOf(ringBytes)],

@@ -90,9 +90,9 @@ export class PartitionModel {
   judge(logStartOffset: number, highWatermark: number, found: readonly FoundBatch[], powerWasCut: boolean): void {
     if (powerWasCut) this.giveUpLost(highWatermark)
     this.judgeRetention(logStartOffset, found, powerWasCut)
-    const mostStart = Math.max(this.logStartOffset, this.mayStartAt, this.agedStart)
-    if (logStartOffset < this.logStartOffset || logStartOffset > mostStart) {
-      this.fail(`starts at ${logStartOffset}; expected ${this.logStartOffset} to ${mostStart}`)
+    const maxStart = Math.max(this.logStartOffset, this.mayStartAt, this.agedStart)
+    if (logStartOffset < this.logStartOffset || logStartOffset > maxStart) {
+      this.fail(`starts at ${logStartOffset}; expected ${this.logStartOffset} to ${maxStart}`)
     }
     this.logStartOffset = logStartOffset
     this.judgeOffsets(highWatermark, found)

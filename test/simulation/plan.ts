@@ -33,7 +33,7 @@ export interface Plan {
   readonly producers: number
   readonly batchesPerProducer: number
   readonly consumers: number
-  readonly mostPartitions: number
+  readonly maxPartitions: number
   /** Crashes come in writes to journals, after others had time to go on: what was said too early is known by then. */
   readonly crashesInCommits: boolean
   /** How often others go on while a thread waits for the disk, and for how many steps at most. */
@@ -96,7 +96,7 @@ export function planOf(random: Random, without: ReadonlySet<FaultKind>, hints?: 
     producers: random.between(1, 2),
     batchesPerProducer: random.pick([10, 40, 100, 200]),
     consumers: random.between(1, 3),
-    mostPartitions: random.between(1, 3),
+    maxPartitions: random.between(1, 3),
     crashesInCommits: random.chance(0.5),
     waitChance: random.pick([0, 0.1, 0.5]),
     waitSteps: random.pick([5, 20, 60]),

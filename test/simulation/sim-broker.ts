@@ -32,7 +32,7 @@ import type { Broker } from '#src/broker/start-broker.js'
 import { startLoaded } from '#src/broker/start-broker.js'
 import type { LoadedConfig } from '#src/broker/config/config-layers.js'
 import { type Log } from '#src/broker/process/log-sink.js'
-import type { Seams, WorkerThread } from '#src/broker/surroundings.js'
+import type { TestHooks, WorkerThread } from '#src/broker/surroundings.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { ReadThread } from '#workers/read/read-thread.js'
 import { ShardThread } from '#workers/shard/shard-thread.js'
@@ -88,7 +88,7 @@ export class BrokerLife {
     const config = brokerConfigOf({ dataFolder: '/data', frontEnd: 'ws', scrubIntervalMs: 0, ...this.options.config })
     const loaded: LoadedConfig = { config, origins: {} as LoadedConfig['origins'], file: undefined }
     const { onFatal } = this.options
-    const around = { log: this.log(), workerFolder: '', seams: this.seams(), onFatal }
+    const around = { log: this.log(), workerFolder: '', testHooks: this.testHooks(), onFatal }
     startLoaded(loaded, around).then(
       (broker) => {
         if (this.process.isDead) return
@@ -129,13 +129,13 @@ export class BrokerLife {
     })
   }
 
-  private seams(): Seams {
+  private testHooks(): TestHooks {
     const { network } = this.options
     return {
       makeTransport: (options) => network.makeTransport(options),
       startWorker: (name, options) => this.startWorker(name, options),
       // A whole history is shorter than a second.
-      forgetAfterMs: 20,
+      purgeAfterMs: 20,
     }
   }
 

@@ -17,7 +17,7 @@ checkOptions(`npm run simulate:groups -- [options]: the coordinator of consumer 
   --canaries      finds for each mistake that is put in the first seed that shows it`)
 
 const seedCount = numberOption('--seeds', 1000)
-const mostFailures = numberOption('--most', 5)
+const maxFailures = numberOption('--most', 5)
 const startMs = performance.now()
 
 function play(): number {
@@ -25,7 +25,7 @@ function play(): number {
   const sum = { steps: 0, crashes: 0, checkpoints: 0, replays: 0 }
   let failures = 0
   let slowestMs = 0
-  for (let seed = firstSeed; seed < firstSeed + seedCount && failures < mostFailures; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + seedCount && failures < maxFailures; seed++) {
     try {
       const history: GroupHistory = runGroupHistory(seed, '', hasFlag('--kafka') ? 'kafka' : 'streambus')
       sum.steps += history.steps

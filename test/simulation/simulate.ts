@@ -57,7 +57,7 @@ const isReplay = args.includes('--seed') && !args.includes('--seeds')
 const firstSeed = numberOf('--seed', args.includes('--canaries') ? 1 : seedOfRun())
 const seedCount = numberOf('--seeds', isReplay ? 1 : args.includes('--canaries') ? 2000 : 1000)
 const shownEvents = numberOf('--events', 40)
-const mostFailures = numberOf('--most', 5)
+const maxFailures = numberOf('--most', 5)
 const processCount = Math.max(1, Math.min(numberOf('--processes', Math.min(2, availableParallelism())), seedCount))
 const canaryName = textOf('--canary')
 const canary = canaryName === undefined ? undefined : canaryNamed(canaryName)
@@ -82,7 +82,7 @@ function flags(): string {
 async function runAll(first: number, count: number): Promise<Sum> {
   const sum: Sum = { seeds: 0, steps: 0, batches: 0, crashes: 0, failures: [] }
   const { stackTraceLimit } = Error
-  for (let seed = first; seed < first + count && sum.failures.length < mostFailures; seed++) {
+  for (let seed = first; seed < first + count && sum.failures.length < maxFailures; seed++) {
     Error.stackTraceLimit = 0
     const outcome = await runSeed(seed, options)
     Error.stackTraceLimit = stackTraceLimit

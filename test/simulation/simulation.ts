@@ -48,7 +48,7 @@ export interface SimulationResult {
 
 const clusterId = 'c1'.repeat(16)
 /** Steps until everything must be answered once faults are over. */
-const mostQuietSteps = 60_000
+const maxQuietSteps = 60_000
 const hourMs = 3_600_000
 const nextTick = (run: () => void): void => process.nextTick(run)
 
@@ -112,7 +112,7 @@ export class Simulation {
     const churn = this.has('churn') ? 15 : 0
     const topics = {
       names: ['a', 'b', 'c'],
-      mostPartitions: plan.mostPartitions,
+      maxPartitions: plan.maxPartitions,
       configs: () => this.topicConfigs(),
       churn,
       deletesRecords: this.has('deletions'),
@@ -150,7 +150,7 @@ export class Simulation {
 
   private setLaziness(): void {
     const { faultRandom: random, world } = this
-    if (this.has('slow')) world.mostHeldMs = random.pick([5, 50, 300])
+    if (this.has('slow')) world.maxHeldMs = random.pick([5, 50, 300])
     for (const name of ['sync', 'read', 'shard 0', 'shard 1']) {
       if (random.chance(0.2)) world.lazy.set(name, random.pick([8, 14, 15]))
     }
@@ -180,8 +180,8 @@ export class Simulation {
     return operation === 'durable write' && path.endsWith('.journal') && this.life?.broker !== undefined
   }
 
-  private wait(mostSteps: number): void {
-    this.world.letOthersRun(this.diskRandom.below(mostSteps), () => this.disk.powerIsOff)
+  private wait(maxSteps: number): void {
+    this.world.letOthersRun(this.diskRandom.below(maxSteps), () => this.disk.powerIsOff)
   }
 
   private errorFor(operation: Operation): 'EIO' | 'ENOSPC' | undefined {
@@ -441,17 +441,17 @@ export class Simulation {
     this.errorChance = 0
     this.disk.free = 2 ** 40
     world.lazy.clear()
-    world.mostHeldMs = 0
+    world.maxHeldMs = 0
     for (const client of this.clients) client.finish()
     await this.until(() => this.unfinished)
   }
 
   private until(unfinished: () => string | undefined): Promise<void> {
-    const last = this.world.stepCount + mostQuietSteps
+    const last = this.world.stepCount + maxQuietSteps
     const isOver = (): boolean => {
       const what = unfinished()
       if (what !== undefined && this.world.stepCount > last) {
-        throw new Violation(`not answered after ${mostQuietSteps} quiet steps: ${what}`)
+        throw new Violation(`not answered after ${maxQuietSteps} quiet steps: ${what}`)
       }
       return what === undefined
     }

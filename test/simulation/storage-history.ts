@@ -158,7 +158,7 @@ export class StorageHistory {
     const shardCount = this.random.pick([3, 1, 2])
     this.broker = undefined
     const { disk, random, image } = this
-    const bounds = { journalBytes, ...this.replayBound(), ...this.clearingBound(), mostOpenedAtOnce: shardCount - 1 }
+    const bounds = { journalBytes, ...this.replayBound(), ...this.clearingBound(), maxOpenedAtOnce: shardCount - 1 }
     this.broker = new InlineBroker({ disk, random, image, shardCount, ...bounds }, this.nowMs)
   }
 
@@ -168,8 +168,8 @@ export class StorageHistory {
   }
 
   /** At half of the moments so little that almost every settling round stores producers. */
-  private replayBound(): { mostReplayBytes?: number } {
-    return this.nowMs % 2 === 0 ? { mostReplayBytes: 2048 } : {}
+  private replayBound(): { maxReplayBytes?: number } {
+    return this.nowMs % 2 === 0 ? { maxReplayBytes: 2048 } : {}
   }
 
   /** Opens without faults, after up to two recoveries that are cut. */

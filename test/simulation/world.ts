@@ -91,7 +91,7 @@ export class World {
   /** Of 16 times, how often a thread is left out although it could run, by its name. */
   readonly lazy = new Map<string, number>()
   /** How long a thread that worked may be kept from going on; 0: never. */
-  mostHeldMs = 0
+  maxHeldMs = 0
   stepCount = 0
   /** Somebody left promises behind since this was set to false. */
   hasPromises = false
@@ -257,8 +257,8 @@ export class World {
     else if (sleepMs > 0) {
       thread.sleepsSinceMs = this.nowMs
       thread.sleepsUntilMs = this.nowMs + sleepMs
-    } else if (this.mostHeldMs > 0 && this.random.below(8) === 0) {
-      thread.heldUntilMs = this.nowMs + this.random.below(this.mostHeldMs)
+    } else if (this.maxHeldMs > 0 && this.random.below(8) === 0) {
+      thread.heldUntilMs = this.nowMs + this.random.below(this.maxHeldMs)
     }
   }
 
@@ -278,8 +278,8 @@ export class World {
     } else process.ready.shift()!()
   }
 
-  /** Time goes on to the next moment at which somebody can run, up to `mostMs`. False: there is none. */
-  jump(mostMs = Number.POSITIVE_INFINITY): boolean {
+  /** Time goes on to the next moment at which somebody can run, up to `maxMs`. False: there is none. */
+  jump(maxMs = Number.POSITIVE_INFINITY): boolean {
     let nextMs = Number.POSITIVE_INFINITY
     for (const thread of this.threads) {
       if (thread.hasEnded) continue
@@ -287,7 +287,7 @@ export class World {
       nextMs = Math.min(nextMs, isAwake ? thread.heldUntilMs : Math.max(thread.sleepsUntilMs, thread.heldUntilMs))
     }
     for (const { timers } of this.processes) if (timers.length > 0) nextMs = Math.min(nextMs, timers[0]!.dueMs)
-    if (nextMs === Number.POSITIVE_INFINITY || nextMs > this.nowMs + mostMs) return false
+    if (nextMs === Number.POSITIVE_INFINITY || nextMs > this.nowMs + maxMs) return false
     this.nowMs = Math.max(this.nowMs, nextMs)
     return true
   }

@@ -6,7 +6,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { MachineEvent, MachineReply, TopicView } from '#core/coordinators/common/machine.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-room.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 
@@ -23,7 +23,7 @@ export class FakeCoordinator {
   private readonly timer: ReturnType<typeof setInterval>
   private readonly waiting = new Map<number, (reply: MachineReply) => void>()
   private readonly notify: (event: MachineEvent) => void
-  private nextTicket = 1
+  private nextCallId = 1
   private passedMs = 0
 
   constructor(topics: () => Iterable<FakeTopicFacts>, notify: (event: MachineEvent) => void) {
@@ -35,7 +35,7 @@ export class FakeCoordinator {
       topicByName: (name) => images().find((topic) => topic.name === name),
       topicById: (topicId) => images().find((topic) => topic.topicId === topicId),
     }
-    this.machine = new GroupCoordinator(view, new SharedRoom(64 << 20), brokerConfigOf())
+    this.machine = new GroupCoordinator(view, new SharedBudget(64 << 20), brokerConfigOf())
     this.machine.finishLoading(Date.now(), this.steadyMs)
     this.notify = notify
     this.timer = setInterval(() => this.tick(), tickMs)
@@ -52,9 +52,9 @@ export class FakeCoordinator {
   }
 
   ask(api: number, body: Uint8Array, owner: number, answer: (reply: MachineReply) => void): void {
-    const ticket = this.nextTicket++
-    this.waiting.set(ticket, answer)
-    const request = { ticket, api, body, principal: 'p', address: '127.0.0.1', owner, readable: ['*'] }
+    const callId = this.nextCallId++
+    this.waiting.set(callId, answer)
+    const request = { callId, api, body, principal: 'p', address: '127.0.0.1', owner, readable: ['*'] }
     this.machine.step(request, Date.now(), this.steadyMs)
     this.tellAll()
   }
@@ -72,8 +72,8 @@ export class FakeCoordinator {
   private tellAll(): void {
     const { replies, events } = this.machine.takeEffects()
     for (const reply of replies) {
-      const answer = this.waiting.get(reply.ticket)
-      this.waiting.delete(reply.ticket)
+      const answer = this.waiting.get(reply.callId)
+      this.waiting.delete(reply.callId)
       answer?.(reply)
     }
     for (const event of events) this.notify(event)

@@ -68,7 +68,7 @@ export class FakeShard {
   overwriteOnce = false
   producedCount = 0
   /** The most that was parked at a time. */
-  mostParked = 0
+  maxParked = 0
   private readonly requests: RingConsumer
   private readonly replies: RingProducer
   private readonly doorbell: Doorbell
@@ -229,7 +229,7 @@ export class FakeShard {
     }
     if (offset === partition.end && minBytes > 0 && maxWaitMs > 0) {
       partition.parked.push({ requestId, offset, maxBytes, deadlineMs: performance.now() + maxWaitMs })
-      this.mostParked = Math.max(this.mostParked, this.parkedCount())
+      this.maxParked = Math.max(this.maxParked, this.parkedCount())
       return
     }
     this.answer(requestId, partition, offset, maxBytes)

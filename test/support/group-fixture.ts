@@ -15,7 +15,7 @@ import {
 } from '#core/coordinators/common/kafka-messages.js'
 import type { MachineEvent, MachineRecord, MachineReply, TopicView } from '#core/coordinators/common/machine.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-room.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { encodeSubscription } from '#core/wire/kafka/consumer-protocol.js'
@@ -166,7 +166,7 @@ export class GroupFixture {
   readable: readonly string[] = ['*']
   /** Bytes of records of the last call. */
   writtenBytes = 0
-  private lastTicket = 0
+  private lastCallId = 0
   private readonly replies = new Map<number, MachineReply>()
   private readonly options: { readonly offsetsRetentionMs?: number; readonly largestBatchBytes?: number }
 
@@ -178,7 +178,7 @@ export class GroupFixture {
 
   private created(): GroupCoordinator {
     const { largestBatchBytes = Number.POSITIVE_INFINITY, ...config } = this.options
-    const room = new SharedRoom(groupRoomBytes)
+    const room = new SharedBudget(groupRoomBytes)
     return new GroupCoordinator(this.topics, room, brokerConfigOf(config), () => largestBatchBytes)
   }
 
@@ -197,13 +197,13 @@ export class GroupFixture {
     return this.replyTo(this.sendRaw(api, body, 1))
   }
 
-  private replyTo(ticket: number): MachineReply {
-    for (let calls = 0; !this.replies.has(ticket); calls++) {
+  private replyTo(callId: number): MachineReply {
+    for (let calls = 0; !this.replies.has(callId); calls++) {
       expect(calls).to.be.lessThan(10_000)
       this.tick()
     }
-    const reply = this.replies.get(ticket)!
-    this.replies.delete(ticket)
+    const reply = this.replies.get(callId)!
+    this.replies.delete(callId)
     return reply
   }
 
@@ -212,12 +212,12 @@ export class GroupFixture {
   }
 
   private sendRaw(api: number, body: Uint8Array, owner: number): number {
-    const ticket = ++this.lastTicket
+    const callId = ++this.lastCallId
     const { principal, readable } = this
     const address = '127.0.0.1'
-    this.coordinator.step({ ticket, api, body, principal, address, owner, readable }, this.nowMs, this.steadyMs)
+    this.coordinator.step({ callId, api, body, principal, address, owner, readable }, this.nowMs, this.steadyMs)
     this.takeEffects()
-    return ticket
+    return callId
   }
 
   tick(): void {
@@ -249,7 +249,7 @@ export class GroupFixture {
     const { records, replies, events } = this.coordinator.takeEffects()
     this.writtenBytes = records.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0)
     if (records.length > 0) this.log.push(batchOfRecords(records, this.nowMs))
-    for (const reply of replies) this.replies.set(reply.ticket, reply)
+    for (const reply of replies) this.replies.set(reply.callId, reply)
     this.events.push(...events)
   }
 

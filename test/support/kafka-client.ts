@@ -8,7 +8,7 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import { KafkaReader, KafkaWriter, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { apiTable } from '#workers/kafka/api-table.js'
-import { Frames } from '#workers/kafka/frames.js'
+import { FrameDecoder } from '#workers/kafka/frames.js'
 
 type Codecs = typeof kafka
 export type ApiName = {
@@ -82,7 +82,7 @@ export class KafkaClient {
   private nextId = 1
 
   private constructor(socket: Socket) {
-    const frames = new Frames()
+    const frames = new FrameDecoder()
     this.socket = socket.setNoDelay().on('error', () => undefined)
     socket.on('data', (chunk: Buffer) => {
       frames.push(chunk)

@@ -5,7 +5,7 @@
 import { gzipSync } from 'node:zlib'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { FetchResult } from '#core/frontend/reads/fetch.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { KeyIndex, type KeyTarget, type OnKeyAnswer } from '#core/frontend/keys/key-index.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
@@ -52,7 +52,7 @@ export class KeyIndexFixture implements Logs, KeyTarget {
   readonly folder = '/topics/t-0'
   readonly disk: MemoryDisk
   // The index needs no more of a guard than this.
-  readonly keys = new KeyIndex({ context: { router: {}, localKeys: this } } as unknown as Guard)
+  readonly keys = new KeyIndex({ context: { router: {}, localKeys: this } } as unknown as FrontEndServices)
   readonly metrics = new MetricsWriter(createMetricsMemory('frontEnd'), 'frontEnd')
   readonly warnings: string[] = []
   readonly servingEpoch = 0

@@ -30,15 +30,15 @@ export class KeyValueMachine implements Machine {
   private records: MachineRecord[] = []
   private replies: MachineReply[] = []
 
-  step({ ticket, body }: MachineRequest, _nowMs: number, steadyMs: number): void {
+  step({ callId, body }: MachineRequest, _nowMs: number, steadyMs: number): void {
     const { put = {}, get, answerInMs } = JSON.parse(Buffer.from(body).toString()) as KeyValueRequest
     for (const [key, value] of Object.entries(put)) {
       this.set(key, value)
       this.records.push({ key: bytesOf(key), value: value === null ? null : bytesOf(value) })
     }
-    if (answerInMs === undefined) this.reply(ticket, get === undefined ? '' : (this.values.get(get) ?? 'nothing'))
+    if (answerInMs === undefined) this.reply(callId, get === undefined ? '' : (this.values.get(get) ?? 'nothing'))
     else {
-      this.late.push(ticket)
+      this.late.push(callId)
       this.nextDeadlineMs = steadyMs + answerInMs
     }
   }
@@ -48,13 +48,13 @@ export class KeyValueMachine implements Machine {
     else this.values.set(key, value)
   }
 
-  private reply(ticket: number, text: string): void {
-    this.replies.push({ ticket, code: 0, message: '', body: bytesOf(text) })
+  private reply(callId: number, text: string): void {
+    this.replies.push({ callId, code: 0, message: '', body: bytesOf(text) })
   }
 
   tick(): void {
     this.nextDeadlineMs = Number.POSITIVE_INFINITY
-    for (const ticket of this.late.splice(0)) this.reply(ticket, 'late')
+    for (const callId of this.late.splice(0)) this.reply(callId, 'late')
   }
 
   apply(batch: RecordBatchView): void {

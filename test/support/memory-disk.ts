@@ -488,12 +488,12 @@ function systemError(code: string, operation: string, path: string): StreamBusEr
 
 /** Of paths that were looked up: splitting one costs more than all the rest of most calls. */
 const knownParts = new Map<string, readonly string[]>()
-const mostKnownParts = 2000
+const maxKnownParts = 2000
 
 function partsOf(path: string): readonly string[] {
   let parts = knownParts.get(path)
   if (parts === undefined) {
-    if (knownParts.size === mostKnownParts) knownParts.clear()
+    if (knownParts.size === maxKnownParts) knownParts.clear()
     parts = path.split('/').filter((part) => part !== '')
     knownParts.set(path, parts)
   }

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import type { RunResult } from '#src/tools/bench/run-result.js'
-import { judge, slownessOf } from '#src/tools/bench/slo/load-objectives.js'
+import { checkObjectives, slownessOf } from '#src/tools/bench/slo/load-objectives.js'
 import type { Profile } from '#src/tools/bench/slo/profile.js'
 import { parseProfile } from '#src/tools/bench/slo/profile-file.js'
 import type { SloReport } from '#src/tools/bench/slo/slo-report.js'
@@ -42,7 +42,7 @@ export function reportOf(profile: Profile, runs: readonly RunResult[]): SloRepor
     runs,
     failures: [],
     objectives: loads.flatMap((load) =>
-      judge(
+      checkObjectives(
         load,
         runs.filter((run) => run.name === load.name),
         slowness,

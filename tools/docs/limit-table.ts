@@ -5,8 +5,8 @@
  * checks that the test exists and that every setting named max... has a row.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
-import { maxOpenQuestions } from '#core/frontend/figures/other-brokers.js'
-import { mostCopiedOffsets } from '#core/storage/log/copied-batch.js'
+import { maxOpenQueries } from '#core/frontend/figures/other-brokers.js'
+import { maxCopiedOffsets } from '#core/storage/log/copied-batch.js'
 import { maxRecordHeaders } from '#core/storage/log/record-batch.js'
 import { maxCommandBytes, maxPartitionsPerTopic } from '#core/cluster/metadata/metadata-command.js'
 import { maxTopicNameLength } from '#core/cluster/metadata/topic-name.js'
@@ -111,7 +111,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       setting: 'maxUnauthenticatedConnections',
       effect:
         'The broker closes one from the address with the most, with `TOO_MANY_CONNECTIONS`: the oldest if it has ' +
-        `waited for ${ms(fixedLimits.newcomerPatienceMs)}, else the newest.`,
+        `waited for ${ms(fixedLimits.unauthenticatedGraceMs)}, else the newest.`,
       test: 'unit/gateway/connection-limits.test.ts > close the newcomers of a flood',
     },
     {
@@ -204,7 +204,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
   'Migrations': [
     {
       what: 'The offsets that one copied batch takes',
-      limit: count(mostCopiedOffsets),
+      limit: count(maxCopiedOffsets),
       effect: 'The broker refuses the batch with `INVALID_RECORD`. `streambus migrate` splits longer gaps.',
       test: 'unit/migrate/batches.test.ts > of too many offsets',
     },
@@ -1007,7 +1007,7 @@ test: 'unit/http/http-api.test.ts > frees the seat',
   'Between brokers': [
     {
       what: 'Connections to peerPort that have not proved the secret',
-      limit: `${peerLimits.newcomers}; ${peerLimits.newcomersPerAddress} from one address`,
+      limit: `${peerLimits.pendingConnections}; ${peerLimits.pendingConnectionsPerAddress} from one address`,
       effect: 'The broker closes the oldest.',
       test: 'cluster/peer-links.test.ts > closes the oldest of too many strangers',
     },
@@ -1068,7 +1068,7 @@ test: 'unit/http/http-api.test.ts > frees the seat',
     },
     {
       what: 'Unanswered questions for figures to one other broker',
-      limit: count(maxOpenQuestions),
+      limit: count(maxOpenQueries),
       effect: 'The console and `top` show that broker as missing from their totals and lists.',
       test: 'unit/frontend/figures/totals.test.ts > limits the open questions to a broker',
     },

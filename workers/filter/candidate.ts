@@ -13,17 +13,17 @@ const nextRecord = RecordReader.prototype.next
  * Steps that a filter may take for any record, and more for each of its bytes. A step takes about 10 ns, so a record
  * holds up other filters for some 25 ms. JSON of nothing but names or brackets takes up to ten times as long to parse.
  */
-const leastSteps = 100_000
+const minSteps = 100_000
 const stepsPerByte = 100
-const mostSteps = 2_500_000
+const maxSteps = 2_500_000
 /** As much as an uncompressed batch can hold. A larger record was compressed, and may be there to cost time. */
-const mostBytes = 16 * 1024 * 1024
+const maxBytes = 16 * 1024 * 1024
 /** Beyond them a record is looked at for as long as some hundred others. */
 const manySteps = 10_000
 
 /** Made once: who causes it once does it often. */
 const tooCostly = new FilterError('the filter takes too many steps for one record: compare less in its loops')
-const tooLarge = new FilterError(`a record is too large to look into: it has more than ${mostBytes} bytes`)
+const tooLarge = new FilterError(`a record is too large to look into: it has more than ${maxBytes} bytes`)
 const noBytes = Buffer.alloc(0)
 
 let newestStamp = 0
@@ -44,7 +44,7 @@ export class Candidate extends RecordReader {
 
   constructor() {
     super()
-    this.mostHeaders = maxRecordHeaders
+    this.maxHeaders = maxRecordHeaders
   }
 
   /** Before the first record of a batch whose records are unpacked in `buffer`. */
@@ -81,7 +81,7 @@ export class Candidate extends RecordReader {
     this.end = this.cursor.position
     this.stamp = ++newestStamp
     const { sizeBytes } = this
-    this.steps = sizeBytes > mostBytes ? 0 : Math.min(mostSteps, leastSteps + stepsPerByte * sizeBytes)
+    this.steps = sizeBytes > maxBytes ? 0 : Math.min(maxSteps, minSteps + stepsPerByte * sizeBytes)
     this.stepsLeft = this.steps
     return true
   }
@@ -107,7 +107,7 @@ export class Candidate extends RecordReader {
    */
   spend(steps: number): void {
     this.stepsLeft -= steps
-    if (this.stepsLeft < 0) throw this.sizeBytes > mostBytes ? tooLarge : tooCostly
+    if (this.stepsLeft < 0) throw this.sizeBytes > maxBytes ? tooLarge : tooCostly
   }
 
   /** Before they are decoded. */

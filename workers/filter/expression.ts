@@ -27,7 +27,7 @@ export function expressionFilter(text: string): Filter {
 /** To make a list, and to free its memory. */
 const listSteps = 20
 /** Each is compared with the bytes of the field. For longer lists it is faster to make a string of the field. */
-const mostTexts = 20
+const maxTexts = 20
 
 class Compiler {
   /** What the names of loops stand for at the moment. */
@@ -161,7 +161,7 @@ class Compiler {
   private textTest({ op }: Node, field: Node, literal: Node): Evaluate | undefined {
     const texts = op === 'in' ? textsOf(literal) : op === '==' || op === '!=' ? [textOf(literal)] : undefined
     const path = pathOf(field, this.isLocal)
-    if (path === undefined || texts === undefined || texts.length > mostTexts || texts.includes(undefined))
+    if (path === undefined || texts === undefined || texts.length > maxTexts || texts.includes(undefined))
       return undefined
     const test = isOneOf(path, texts as string[])
     return test === undefined || op !== '!=' ? test : this.not(test)

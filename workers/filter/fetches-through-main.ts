@@ -3,7 +3,7 @@
  * where a partition is, and whether the copy here still follows its leader.
  * Runs on: filter worker. Touches: its router's fetches, main's port.
  */
-import type { Detour, Fetch } from '#core/frontend/reads/fetch.js'
+import type { RemoteFetch, Fetch } from '#core/frontend/reads/fetch.js'
 import type { FetchedForFilter, FetchForFilter } from '#core/frontend/workers/filter-messages.js'
 
 export class FetchesThroughMain {
@@ -15,7 +15,7 @@ export class FetchesThroughMain {
     this.send = send
   }
 
-  detourOf(fetch: Fetch): Detour {
+  remoteFetchOf(fetch: Fetch): RemoteFetch {
     const { service, sink, options } = fetch
     const id = this.nextId++
     let local: Fetch | undefined

@@ -17,10 +17,10 @@ import { BatchSearch } from './batch-search.js'
 import { compileFilter } from './compile-filter.js'
 import { FetchesThroughMain } from './fetches-through-main.js'
 import { type Filter, FilterError } from './filter.js'
-import { OpeningLines } from './opening-lines.js'
-import { SenderTurns } from './sender-turns.js'
+import { CompileThrottle } from './opening-lines.js'
+import { PrincipalScheduler } from './sender-turns.js'
 import { UnpackedBatches } from './unpacked-batches.js'
-import { Watch, type WatchContext } from './watch.js'
+import { FilteredSubscription, type FilteredSubscriptionContext } from './watch.js'
 
 /** A fetch at the end of a partition waits so long in its shard before it asks again. */
 const maxFetchWaitMs = 30_000
@@ -32,20 +32,20 @@ interface Shared<Thing> {
 }
 
 interface Opened {
-  readonly watch: Watch
+  readonly watch: FilteredSubscription
   readonly text: string
   readonly sender: number
 }
 
 export class FilterThread {
   private readonly router: Router
-  private readonly context: WatchContext
+  private readonly context: FilteredSubscriptionContext
   private readonly watches = new Map<number, Opened>()
   /** By text: a topic's partitions have the same. */
   private readonly filters = new Map<string, Shared<Filter>>()
-  private readonly turns = new Map<number, Shared<SenderTurns>>()
+  private readonly turns = new Map<number, Shared<PrincipalScheduler>>()
   private readonly unpacked = new UnpackedBatches()
-  private readonly openings: OpeningLines
+  private readonly openings: CompileThrottle
   private readonly throughMain: FetchesThroughMain
 
   constructor(
@@ -67,7 +67,8 @@ export class FilterThread {
       isKnown: () => true,
     })
     this.throughMain = new FetchesThroughMain(send)
-    if (settings.isInCluster === true) this.router.fetches.detourOf = (fetch) => this.throughMain.detourOf(fetch)
+    if (settings.isInCluster === true)
+      this.router.fetches.remoteFetchOf = (fetch) => this.throughMain.remoteFetchOf(fetch)
     const progress = new Int32Array(settings.progress)
     const worksFor = (id: number): void => {
       Atomics.store(progress, FilterProgress.idIndex, id)
@@ -76,7 +77,7 @@ export class FilterThread {
     const othersSearch = (sender: number): boolean =>
       Array.from(this.watches.values()).some((other) => other.sender !== sender && other.watch.isSearching)
     this.context = { loop, subscriptions: this.router.subscriptions, send, worksFor, othersSearch }
-    this.openings = new OpeningLines(loop, (message) => this.handle(message))
+    this.openings = new CompileThrottle(loop, (message) => this.handle(message))
     this.router.start()
   }
 
@@ -102,9 +103,9 @@ export class FilterThread {
     const { id, filter: text, sender } = request
     try {
       const filter = share(this.filters, text, () => compileFilter(text))
-      const turns = share(this.turns, sender, () => new SenderTurns())
+      const turns = share(this.turns, sender, () => new PrincipalScheduler())
       const search = new BatchSearch(filter, request, this.unpacked)
-      this.watches.set(id, { watch: new Watch(this.context, request, search, turns), text, sender })
+      this.watches.set(id, { watch: new FilteredSubscription(this.context, request, search, turns), text, sender })
       this.context.send({ kind: 'opened', id })
     } catch (error) {
       // Whatever a text makes the packages throw concerns its sender alone.

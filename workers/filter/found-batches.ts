@@ -18,7 +18,7 @@ import type { Candidate } from './candidate.js'
 
 const firstBytes = 4096
 /** One batch can say that it covers so many offsets. */
-const mostOffsets = 2 ** 31
+const maxOffsets = 2 ** 31
 
 export class FoundBatches {
   recordCount = 0
@@ -60,8 +60,8 @@ export class FoundBatches {
 
   /** Nothing but what is here was found from `fromOffset` on, below `toOffset`. */
   addLookedAt(fromOffset: number, toOffset: number): void {
-    for (let from = Math.max(fromOffset, this.coveredOffset); from < toOffset; from += mostOffsets) {
-      this.addEmpty(from, Math.min(toOffset - from, mostOffsets) - 1, 0)
+    for (let from = Math.max(fromOffset, this.coveredOffset); from < toOffset; from += maxOffsets) {
+      this.addEmpty(from, Math.min(toOffset - from, maxOffsets) - 1, 0)
     }
     this.coveredOffset = toOffset
   }

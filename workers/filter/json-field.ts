@@ -12,7 +12,7 @@ import { nothing } from './nothing.js'
 export type JsonStep = { readonly name: string; readonly bytes: Uint8Array } | number
 
 /** Who pays for work that grows with the bytes. */
-export interface Payer {
+export interface StepBudget {
   readonly stepsLeft: number
   /** Throws when there were too many steps. */
   spend(steps: number): void
@@ -38,7 +38,13 @@ const closeBrace = 0x7d
 const exactDigits = 15
 
 /** Where the value begins that `path` leads to from the value in bytes[start, end); -1: there is none. */
-export function findJson(bytes: Buffer, start: number, end: number, path: readonly JsonStep[], payer: Payer): number {
+export function findJson(
+  bytes: Buffer,
+  start: number,
+  end: number,
+  path: readonly JsonStep[],
+  payer: StepBudget,
+): number {
   // The rest is paid for where it is known. A record that is too large ends here.
   if (end - start > largeBytes) payer.spend(1)
   let at = skipSpace(bytes, start, end)
@@ -50,7 +56,13 @@ export function findJson(bytes: Buffer, start: number, end: number, path: readon
   return at < end ? at : -1
 }
 
-function findField(bytes: Buffer, start: number, end: number, wanted: Exclude<JsonStep, number>, payer: Payer): number {
+function findField(
+  bytes: Buffer,
+  start: number,
+  end: number,
+  wanted: Exclude<JsonStep, number>,
+  payer: StepBudget,
+): number {
   if (bytes[start] !== openBrace) return -1
   let at = skipSpace(bytes, start + 1, end)
   while (at < end && bytes[at] === quote) {
@@ -73,7 +85,7 @@ function isName(
   start: number,
   end: number,
   { name, bytes: wanted }: Exclude<JsonStep, number>,
-  payer: Payer,
+  payer: StepBudget,
 ): boolean {
   const length = end - start
   for (let index = 0; index < length; index++) {
@@ -144,7 +156,7 @@ function orEnd(position: number, end: number): number {
 }
 
 /** The value that begins at `start`, as a program has it. */
-export function readJson(bytes: Buffer, start: number, end: number, payer: Payer): unknown {
+export function readJson(bytes: Buffer, start: number, end: number, payer: StepBudget): unknown {
   const first = bytes[start]!
   const isNested = first === openBrace || first === openBracket
   // To parse it takes a step for each byte: there is no need to look for the end of what costs too much.
@@ -165,7 +177,7 @@ function hasEscape(bytes: Buffer, start: number, end: number): boolean {
   return false
 }
 
-function readNumber(bytes: Buffer, start: number, end: number, payer: Payer): unknown {
+function readNumber(bytes: Buffer, start: number, end: number, payer: StepBudget): unknown {
   const isNegative = bytes[start] === minus
   let digits = 0
   let value = 0
@@ -192,7 +204,7 @@ export function isJsonText(
   end: number,
   text: string,
   wanted: Uint8Array,
-  payer: Payer,
+  payer: StepBudget,
 ): boolean {
   if (bytes[start] !== quote) return false
   let index = 0
@@ -205,7 +217,7 @@ export function isJsonText(
   return false
 }
 
-function parse(bytes: Buffer, start: number, end: number, payer: Payer): unknown {
+function parse(bytes: Buffer, start: number, end: number, payer: StepBudget): unknown {
   payer.spend(parseSteps + end - start)
   try {
     return JSON.parse(bytes.toString('utf8', start, end))
@@ -215,6 +227,6 @@ function parse(bytes: Buffer, start: number, end: number, payer: Payer): unknown
 }
 
 /** All of bytes[start, end), if it is JSON. */
-export function parseJson(bytes: Buffer, start: number, end: number, payer: Payer): unknown {
+export function parseJson(bytes: Buffer, start: number, end: number, payer: StepBudget): unknown {
   return parse(bytes, start, end, payer)
 }

@@ -16,7 +16,7 @@ interface Needle {
 type Hint = Pick<Filter, 'nextHint' | 'release'>
 
 /** Of longer texts these bytes are looked for: V8 takes up to their number of steps for each byte. */
-const mostHintBytes = 200
+const maxHintBytes = 200
 const doNothing = (): void => undefined
 const isLocal = (): boolean => false
 /** JSON writes them as \", \\, \/ or \n; everything else as it is, or as \u and four digits. */
@@ -28,7 +28,7 @@ const searchingMethods = ['contains', 'startsWith', 'endsWith']
 export function literalHint(root: Node): Hint {
   const needle = needleOf(root)
   if (needle === undefined) return { nextHint: undefined, release: doNothing }
-  const bytes = Buffer.from(needle.text).subarray(0, mostHintBytes)
+  const bytes = Buffer.from(needle.text).subarray(0, maxHintBytes)
   if (!needle.isJson) return { nextHint: (records, from) => records.indexOf(bytes, from), release: doNothing }
   const literal = new NextPlace(bytes)
   const escape = new NextPlace(unicodeEscape)

@@ -6,7 +6,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FilterSettings, ToFilter } from '#core/frontend/workers/filter-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
-import { giveWay } from '../shared/give-way.js'
+import { lowerThreadPriority } from '../shared/give-way.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { FilterThread } from './filter-thread.js'
 
@@ -16,7 +16,7 @@ const fullSpeedMs = 1000
 const port = parentPort
 if (port === null) throw new StreamBusError('USAGE', 'filters run in a worker thread only')
 
-setTimeout(giveWay, fullSpeedMs)
+setTimeout(lowerThreadPriority, fullSpeedMs)
 installNativeCrc32c()
 const thread = new FilterThread(workerData as FilterSettings, eventLoop, (message, transfer) =>
   port.postMessage(message, transfer === undefined ? [] : [transfer]),

@@ -8,11 +8,11 @@ import type { ToFilter } from '#core/frontend/workers/filter-messages.js'
 /** Usual filters take a fraction of this. */
 const cheapMs = 2
 
-export class OpeningLines {
+export class CompileThrottle {
   private readonly loop: Pick<EventLoop, 'nowMs' | 'after'>
   private readonly handle: (message: ToFilter) => void
   /** For each sender that rests: the messages for its filters that are not open yet, by filter. */
-  private readonly lines = new Map<number, Map<number, ToFilter[]>>()
+  private readonly queues = new Map<number, Map<number, ToFilter[]>>()
 
   constructor(loop: Pick<EventLoop, 'nowMs' | 'after'>, handle: (message: ToFilter) => void) {
     this.loop = loop
@@ -21,25 +21,25 @@ export class OpeningLines {
 
   receive(message: ToFilter): void {
     if (message.kind === 'open') return this.open(message)
-    const line = Array.from(this.lines.values()).find((one) => one.has(message.id))
-    if (line === undefined) this.handle(message)
-    else if (message.kind === 'close') line.delete(message.id)
-    else line.get(message.id)!.push(message)
+    const queue = Array.from(this.queues.values()).find((one) => one.has(message.id))
+    if (queue === undefined) this.handle(message)
+    else if (message.kind === 'close') queue.delete(message.id)
+    else queue.get(message.id)!.push(message)
   }
 
   private open(message: Extract<ToFilter, { kind: 'open' }>): void {
-    const { loop, lines } = this
+    const { loop, queues } = this
     const { id, sender } = message
-    if (lines.has(sender)) return void lines.get(sender)!.set(id, [message])
+    if (queues.has(sender)) return void queues.get(sender)!.set(id, [message])
     const startMs = loop.nowMs()
     this.handle(message)
     const tookMs = loop.nowMs() - startMs
     if (tookMs <= cheapMs) return
-    const line = new Map<number, ToFilter[]>()
-    lines.set(sender, line)
+    const queue = new Map<number, ToFilter[]>()
+    queues.set(sender, queue)
     loop.after(tookMs, () => {
-      lines.delete(sender)
-      for (const waiting of Array.from(line.values()).flat()) this.receive(waiting)
+      queues.delete(sender)
+      for (const waiting of Array.from(queue.values()).flat()) this.receive(waiting)
     })
   }
 }

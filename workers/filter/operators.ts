@@ -7,7 +7,7 @@ import type { Candidate } from './candidate.js'
 import { nothing } from './nothing.js'
 
 /** Deeper values are not compared, and count as different. */
-const mostLevels = 1000
+const maxLevels = 1000
 
 export function equal(record: Candidate, one: unknown, other: unknown, level = 0): boolean {
   if (typeof one === 'string' && typeof other === 'string') {
@@ -16,7 +16,7 @@ export function equal(record: Candidate, one: unknown, other: unknown, level = 0
     return one === other
   }
   if (one === other) return true
-  if (level > mostLevels) return false
+  if (level > maxLevels) return false
   if (!isStructure(one) || !isStructure(other) || Array.isArray(one) !== Array.isArray(other)) return false
   if (Array.isArray(one) && Array.isArray(other)) {
     if (one.length !== other.length) return false

@@ -10,7 +10,7 @@ import type { Candidate } from './candidate.js'
 import type { Filter } from './filter.js'
 
 /** Of the word that is looked for in whole batches. */
-const mostHintCharacters = 32
+const maxHintCharacters = 32
 /** Makes every text an expression. */
 const operator = /==|!=|&&|\|\|/
 /** `total > 100` alone. It lacks `value.`, and the error says so; as words it would find nothing. */
@@ -47,9 +47,9 @@ export function wordFilter(words: readonly string[]): Filter {
   const patterns = words.map((word) => new RegExp(bytePattern(word), 'g'))
   const longest = words.reduce((one, other) => (other.length > one.length ? other : one))
   // Long words are rare. The whole word may take its length in steps for each byte.
-  const rarest = new RegExp(bytePattern(Array.from(longest).slice(0, mostHintCharacters).join('')), 'g')
+  const rarest = new RegExp(bytePattern(Array.from(longest).slice(0, maxHintCharacters).join('')), 'g')
   /** Steps for a byte. */
-  const wordSteps = words.reduce((sum, { length }) => sum + 1 + length / mostHintCharacters, 0) / 16
+  const wordSteps = words.reduce((sum, { length }) => sum + 1 + length / maxHintCharacters, 0) / 16
   let searched: Buffer | undefined
   let text = ''
   return {

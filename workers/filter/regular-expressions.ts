@@ -10,19 +10,19 @@ import { FilterError } from './filter.js'
 import { nothing } from './nothing.js'
 
 /** Of all regular expressions in one filter. */
-const mostInstructions = 2000
+const maxInstructions = 2000
 /**
  * The package turns an expression into an automaton, state by state, as texts need them. That is fast for usual ones:
  * a character takes 15 ns. `.*a.{300}` would need 2^300 states, and each takes 0.3 ms. With this memory used up, the
  * expression does without. The second one in a filter may use half as much, and so on.
  */
 const automatonBytes = 64 * 1024
-const leastAutomatonBytes = 8 * 1024
+const minAutomatonBytes = 8 * 1024
 /** Without its automaton the package goes back and forth in short texts. It bounds that itself. */
-const mostBacktracking = 262_144
+const maxBacktracking = 262_144
 
 /** In numbers of its tables; an instruction takes about as much memory as 50. */
-const mostShortcutSize = 4000
+const maxShortcutSize = 4000
 
 export type Matcher = (record: Candidate, text: unknown) => unknown
 
@@ -38,10 +38,10 @@ export class RegularExpressions {
     const regex = compilePattern(pattern)
     const instructions = regex.programSize()
     this.instructions += instructions
-    if (this.instructions > mostInstructions) throw tooLarge('repeat fewer times')
+    if (this.instructions > maxInstructions) throw tooLarge('repeat fewer times')
     const engine = regex.re2Input
     const automaton = engine.dfa
-    automaton.memBudget = Math.max(leastAutomatonBytes, automatonBytes >> this.count++)
+    automaton.memBudget = Math.max(minAutomatonBytes, automatonBytes >> this.count++)
     // What it could forget to begin anew.
     automaton.stateBudget = 0
 
@@ -54,7 +54,7 @@ export class RegularExpressions {
     return (record, text) => {
       if (typeof text !== 'string') return nothing
       record.spend(instructions + text.length)
-      if (automaton.failed) record.spend(Math.min(instructions * text.length, mostBacktracking))
+      if (automaton.failed) record.spend(Math.min(instructions * text.length, maxBacktracking))
       payer = record
       const isFound = regex.test(text)
       if (automaton.memBudget <= 0) automaton.failed = true
@@ -73,7 +73,7 @@ export function compilePattern(pattern: string): RE2JS {
   // A shortcut for expressions that begin with ^ copies each class for each repeat: 8 MiB for ^\pL{900}$.
   const engine = regex.re2Input as { onepass: { inst: { runes?: ArrayLike<number> | null }[] } | null }
   const tableSize = engine.onepass?.inst.reduce((sum, { runes }) => sum + 50 + (runes?.length ?? 0), 0) ?? 0
-  if (tableSize > mostShortcutSize) engine.onepass = null
+  if (tableSize > maxShortcutSize) engine.onepass = null
   return regex
 }
 

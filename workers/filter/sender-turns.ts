@@ -8,10 +8,10 @@ import type { EventLoop } from '#core/frontend/event-loop.js'
 /** While one waits for its records, the others work. */
 const defaultTurns = 4
 /** What its filters may take at once without a turn. */
-const mostOwedMs = 20
+const maxOwedMs = 20
 
-export class SenderTurns {
-  private readonly mostTurns: number
+export class PrincipalScheduler {
+  private readonly maxTurns: number
   private underWay = 0
   private readonly waiting: (() => boolean)[] = []
   /** When others will have had as much time as its filters took without a turn. */
@@ -19,8 +19,8 @@ export class SenderTurns {
   /** No turn begins before this time. 0: its filters don't rest. */
   private restEndMs = 0
 
-  constructor(mostTurns = defaultTurns) {
-    this.mostTurns = mostTurns
+  constructor(maxTurns = defaultTurns) {
+    this.maxTurns = maxTurns
   }
 
   /** Calls `begin` when it is its turn, perhaps at once. It returns whether it takes the turn: then `end` follows. */
@@ -36,7 +36,7 @@ export class SenderTurns {
   }
 
   needsTurn(nowMs: number): boolean {
-    return this.restEndMs > 0 || this.evenAtMs - nowMs > mostOwedMs
+    return this.restEndMs > 0 || this.evenAtMs - nowMs > maxOwedMs
   }
 
   /**
@@ -61,7 +61,7 @@ export class SenderTurns {
   }
 
   private next(): void {
-    while (this.restEndMs === 0 && this.underWay < this.mostTurns && this.waiting.length > 0) {
+    while (this.restEndMs === 0 && this.underWay < this.maxTurns && this.waiting.length > 0) {
       this.underWay++
       if (!this.waiting.shift()!()) this.underWay--
     }

@@ -28,7 +28,7 @@ export function readExpression(text: string): Node {
     const { summary = 'it is no expression', range } = error as ParserComplaint
     const { start, end } = range ?? { start: 0, end: 0 }
     const what = summary.replace('EOF', 'the end').replace(/^U/, 'u').replace(/^E/, 'e')
-    throw new FilterError(placed(start, habitAt(text, start, end) ?? what))
+    throw new FilterError(withPosition(start, syntaxHintAt(text, start, end) ?? what))
   }
 }
 
@@ -38,7 +38,7 @@ interface ParserComplaint {
 }
 
 /** What other languages write. */
-const habits: Readonly<Record<string, string>> = {
+const syntaxHints: Readonly<Record<string, string>> = {
   '=': 'use == to compare',
   and: 'use && for "and"',
   '&': 'use && for "and"',
@@ -49,21 +49,21 @@ const habits: Readonly<Record<string, string>> = {
 }
 
 /** What to write instead of text[start, end), where the parser gave up; undefined: what it says has to do. */
-function habitAt(text: string, start: number, end: number): string | undefined {
+function syntaxHintAt(text: string, start: number, end: number): string | undefined {
   const before = text.slice(0, start)
   if (/\bnot\s+$/i.test(before)) return 'use ! for "not"'
   if (text[start] === '>' && before.endsWith('<')) return 'use != for "is not"'
   const word = text.slice(start, end).toLowerCase()
-  if (Object.hasOwn(habits, word)) return habits[word]
+  if (Object.hasOwn(syntaxHints, word)) return syntaxHints[word]
   return /^[a-z]\w*$/.test(word) ? `unexpected word "${text.slice(start, end)}"` : undefined
 }
 
-export function placed(start: number, what: string): string {
+export function withPosition(start: number, what: string): string {
   return `at character ${start + 1}: ${what}`
 }
 
 export function wrong({ start }: Node, what: string): FilterError {
-  return new FilterError(placed(start, what))
+  return new FilterError(withPosition(start, what))
 }
 
 export function partsOf({ args }: Node): readonly Node[] {

@@ -16,7 +16,7 @@ import type { FromFilter, ToFilter } from '#core/frontend/workers/filter-message
 import type { BatchSearch } from './batch-search.js'
 import { FilterError } from './filter.js'
 import { FoundBatches } from './found-batches.js'
-import type { SenderTurns } from './sender-turns.js'
+import type { PrincipalScheduler } from './sender-turns.js'
 
 /**
  * After this time it is the next one's turn. What arrives at the end of a partition is looked at without a turn, as
@@ -27,13 +27,13 @@ const arrivalMs = 2
 /** So much goes out at once, and a few small records or a large one. */
 const fullBytes = 256 * 1024
 /** A fetch brings about as much as has `fullBytes` of records that match: what is too much would be fetched again. */
-const leastFetchBytes = 64 * 1024
-const mostFetchBytes = 1024 * 1024
+const minFetchBytes = 64 * 1024
+const maxFetchBytes = 1024 * 1024
 /** What was found waits no longer for more; neither does the news that nothing was. */
 const foundDelayMs = 20
 const progressIntervalMs = 100
 
-export interface WatchContext {
+export interface FilteredSubscriptionContext {
   readonly loop: EventLoop
   readonly subscriptions: Subscriptions
   send(message: FromFilter, transfer?: ArrayBuffer): void
@@ -43,10 +43,10 @@ export interface WatchContext {
   othersSearch(sender: number): boolean
 }
 
-export class Watch implements Subscriber {
+export class FilteredSubscription implements Subscriber {
   /** Nobody looks at it: the front end counts what its connections get. */
   readonly traffic = new ConnectionTraffic(0)
-  private readonly context: WatchContext
+  private readonly context: FilteredSubscriptionContext
   private readonly id: number
   private readonly sender: number
   private readonly endOffset: number
@@ -63,16 +63,16 @@ export class Watch implements Subscriber {
   private lastSentMs = Number.NEGATIVE_INFINITY
   /** The rest of some batches is left for a later turn. */
   private isCut = false
-  private readonly turns: SenderTurns
+  private readonly turns: PrincipalScheduler
   private isWaiting = false
   private hasTurn = false
   private isTimed = false
 
   constructor(
-    context: WatchContext,
+    context: FilteredSubscriptionContext,
     request: Extract<ToFilter, { kind: 'open' }>,
     search: BatchSearch,
-    turns: SenderTurns,
+    turns: PrincipalScheduler,
   ) {
     const { id, offset, endOffset, partitionId } = request
     this.context = context
@@ -89,7 +89,7 @@ export class Watch implements Subscriber {
       id,
       partitionId,
       offset,
-      creditBytes: mostFetchBytes,
+      creditBytes: maxFetchBytes,
       isAutomatic: true,
     })
     context.subscriptions.advance(this.subscription)
@@ -158,8 +158,8 @@ export class Watch implements Subscriber {
 
   /** `bytesPerFound`: how much has to be looked at for a byte that matches. */
   private adaptFetches(bytesPerFound: number): void {
-    const fetchBytes = Math.min(mostFetchBytes, fullBytes * bytesPerFound)
-    this.subscription.creditBytes = Math.max(leastFetchBytes, Math.floor(fetchBytes))
+    const fetchBytes = Math.min(maxFetchBytes, fullBytes * bytesPerFound)
+    this.subscription.creditBytes = Math.max(minFetchBytes, Math.floor(fetchBytes))
   }
 
   /** Goes on where it was cut, or where it stopped for want of room, when it is its turn. */
@@ -189,8 +189,8 @@ export class Watch implements Subscriber {
   }
 
   private sendIfDue(): void {
-    const isNews = this.nextOffset > this.sentOffset
-    if (!this.hasRequest || !isNews || this.subscription.state === 'ended') return
+    const hasAdvanced = this.nextOffset > this.sentOffset
+    if (!this.hasRequest || !hasAdvanced || this.subscription.state === 'ended') return
     const { recordCount, sizeBytes } = this.found
     const hasReachedEnd = this.nextOffset >= this.endOffset && this.sentOffset < this.endOffset
     const isFull = sizeBytes >= fullBytes

@@ -3,8 +3,8 @@
  * Runs on: Kafka worker. Touches: nothing.
  */
 import type { Block } from '#core/frontend/shards/block-pool.js'
-import type { GroupAsker } from '#core/frontend/groups/group-proxy.js'
-import type { BaseGuard } from '#core/frontend/requests/guard.js'
+import type { CoordinatorCaller } from '#core/frontend/groups/group-proxy.js'
+import type { BaseServices } from '#core/frontend/requests/guard.js'
 import type { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import type { KafkaReader, KafkaWriter } from '#core/wire/kafka/kafka-wire.js'
 import type { MetadataImage, PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
@@ -43,7 +43,7 @@ export interface KafkaCall {
 }
 
 /** A connection. Apart from Produce, it has one request in progress at a time. */
-export interface KafkaCaller extends GroupAsker {
+export interface KafkaCaller extends CoordinatorCaller {
   /** The port that it came through, which decides the addresses that it gets. */
   readonly listener: 'internal' | 'external'
   readonly inFlightRequests: number
@@ -68,7 +68,7 @@ export interface KafkaNode {
 
 export interface KafkaBroker {
   /** Rights, the audit log, groups and this broker's shards. Nothing is forwarded: Kafka's clients find the leader. */
-  readonly guard: BaseGuard
+  readonly services: BaseServices
   readonly internalTopics: InternalTopics
   image(): MetadataImage
   /** Undefined: the partition has no leader that the caller can reach. */

@@ -10,7 +10,7 @@ import { BatchLayout } from '#core/storage/log/record-batch.js'
 import { anySequenceAcks } from '#core/threads/mailbox/shard-frames.js'
 import { isTransactional } from '#core/frontend/transactions/transactional-writes.js'
 import type { KafkaBroker, KafkaCaller } from './api.js'
-import { ProducerStarts, type Start } from './producer-starts.js'
+import { ProducerStarts, type ProducerStart } from './producer-starts.js'
 import { codeInProduce } from './transactions/codes.js'
 
 type OnOutcome = (outcome: ProduceOutcome) => void
@@ -22,7 +22,10 @@ export class BatchesInFlight implements ProduceOwner {
   sizeBytes = 0
   private readonly broker: KafkaBroker
   private readonly caller: KafkaCaller
-  private readonly waiting = new Map<number, { readonly onOutcome: OnOutcome; readonly start: Start | undefined }>()
+  private readonly waiting = new Map<
+    number,
+    { readonly onOutcome: OnOutcome; readonly start: ProducerStart | undefined }
+  >()
   private nextToken = 0
   private readonly starts = new ProducerStarts()
   private readonly nowMs: () => number
@@ -54,11 +57,11 @@ export class BatchesInFlight implements ProduceOwner {
   private confirmAndPass(batch: ProducedBatch, version: number): number {
     const addsPartitions = version >= firstVersionThatAdds
     const writer = { caller: this.caller, owner: this, addsPartitions, send: (one: ProducedBatch) => this.pass(one) }
-    return this.broker.guard.transactionalWrites.produce(writer, batch)
+    return this.broker.services.transactionalWrites.produce(writer, batch)
   }
 
   private pass(batch: ProducedBatch): number {
-    const { packed, context } = this.broker.guard
+    const { packed, context } = this.broker.services
     const { proxy } = context.router.shardFor(batch.partitionId)
     return packed.concerns(this, batch) ? packed.produce(proxy, this, batch) : proxy.produce(this, batch)
   }

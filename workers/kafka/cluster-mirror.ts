@@ -12,7 +12,7 @@ import type {
   ClusterView,
   FromKafka,
   KafkaPorts,
-  KafkaQuestion,
+  KafkaWorkerCall,
   KafkaSettings,
   ToKafka,
 } from '#core/frontend/workers/kafka-messages.js'
@@ -28,7 +28,7 @@ type News = Extract<ToKafka, { kind: 'changes' | 'image' | 'view' | 'answer' | '
 
 const noLeader: SetLeader = { brokerId: -1, term: 0, inSync: [] }
 /** Questions outlive their connections, so a client that keeps reconnecting could pile them up. */
-const mostQuestions = 10_000
+const maxQuestions = 10_000
 
 export class ClusterMirror implements TopicAccess {
   readonly brokerId: number
@@ -127,12 +127,12 @@ export class ClusterMirror implements TopicAccess {
     }
   }
 
-  private ask<Answer>(question: KafkaQuestion): Promise<Answer> {
+  private ask<Answer>(question: KafkaWorkerCall): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      if (this.asked.size >= mostQuestions) {
+      if (this.asked.size >= maxQuestions) {
         throw new StreamBusError(
           'THROTTLING_QUOTA_EXCEEDED',
-          `${mostQuestions} requests are waiting for the main thread`,
+          `${maxQuestions} requests are waiting for the main thread`,
         )
       }
       const id = this.nextId++

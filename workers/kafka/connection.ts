@@ -16,13 +16,13 @@ import { fetchMessage, produceMessage } from '#core/wire/kafka/messages.generate
 import type { KafkaCaller } from './api.js'
 import { BatchesInFlight } from './batches-in-flight.js'
 import { bareFrame, readRequest, type RequestHead, writeResponse } from './envelope.js'
-import { Frames } from './frames.js'
+import { FrameDecoder } from './frames.js'
 import type { CloseReason } from './kafka-metrics.js'
 import type { KafkaThread } from './kafka-thread.js'
 import { Login } from './login.js'
 import { RequestClock } from './request-clock.js'
 import type { Origin } from './servers.js'
-import { WrongBroker } from './wrong-broker.js'
+import { WrongBrokerDetector } from './wrong-broker.js'
 
 interface Pending {
   readonly isProduce: boolean
@@ -36,8 +36,8 @@ interface Pending {
 const elementBytes = 256
 /** A connection that has to wait is read this far ahead, which also shows whether the client has left. */
 const readAheadBytes = 16 * 1024
-const mostUnsentBytes = 64 * 1024
-const mostPending = 1024
+const maxUnsentBytes = 64 * 1024
+const maxPending = 1024
 /** How long a broker that is cut off answers a new connection that it knows no leader. */
 const leaderlessMs = 1000
 /** The same for one that reads or writes here. After this long, librdkafka reconnects without a pause. */
@@ -70,9 +70,9 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private lastRequest = ''
   private readonly broker: KafkaThread
   private readonly socket: Socket
-  private readonly frames = new Frames()
+  private readonly frames = new FrameDecoder()
   private readonly clock = new RequestClock()
-  private readonly wrongBroker = new WrongBroker()
+  private readonly wrongBroker = new WrongBrokerDetector()
   private readonly pending: Pending[] = []
   private pendingBytes = 0
   private isFlushDue = false
@@ -114,7 +114,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   /** The broker keeps its next request waiting, so the client is not to blame for the delay. */
   get isKeptWaiting(): boolean {
-    return this.pending.length > 0 || this.broker.room.isPaused(this)
+    return this.pending.length > 0 || this.broker.bufferBudget.isPaused(this)
   }
 
   listed(nowMs: number): ListedConnection {
@@ -131,8 +131,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
       traffic,
       subscriptions: noSubscriptions,
       unsentBytes,
-      isFull: unsentBytes > mostUnsentBytes && nowMs - this.progressMs > patienceMs,
-      hasWaitingRequests: this.broker.room.isPaused(this),
+      isFull: unsentBytes > maxUnsentBytes && nowMs - this.progressMs > patienceMs,
+      hasWaitingRequests: this.broker.bufferBudget.isPaused(this),
     }
   }
 
@@ -193,7 +193,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   /** Returns whether the next request waits for the broker, and not for more bytes. */
   private startRequests(): boolean {
     const { frames, login } = this
-    const { largeRequests } = this.broker.room
+    const { largeRequests } = this.broker.bufferBudget
     while (frames.hasHead) {
       const isProduce = frames.nextKey === produceMessage.key && !login.expectsBareFrame
       this.checkLength(frames.nextLength, isProduce)
@@ -221,16 +221,16 @@ export class KafkaConnection implements KafkaCaller, Connection {
   }
 
   private mayStart(isProduce: boolean): boolean {
-    const { config, room, isStopping } = this.broker
+    const { config, bufferBudget, isStopping } = this.broker
     const { length } = this.pending
-    if (isStopping || this.socket.writableLength > mostUnsentBytes) return false
+    if (isStopping || this.socket.writableLength > maxUnsentBytes) return false
     if (length > 0) {
       if (!isProduce || !this.isProducing) return false
-      if (length >= Math.min(mostPending, config.maxInFlightRequestsPerConnection)) return false
+      if (length >= Math.min(maxPending, config.maxInFlightRequestsPerConnection)) return false
       if (this.batches.sizeBytes + this.pendingBytes >= config.maxInFlightBytesPerConnection) return false
     }
     // Heartbeats and fetches go on while the shards are full.
-    return (!isProduce && this.frames.nextLength <= mostUnsentBytes) || room.admits(this)
+    return (!isProduce && this.frames.nextLength <= maxUnsentBytes) || bufferBudget.admits(this)
   }
 
   private start(pending: Pending, frame: Uint8Array): void {
@@ -312,15 +312,15 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private account(): void {
     const before = this.heldBytes
     this.heldBytes = this.isClosed ? 0 : this.frames.sizeBytes + this.pendingBytes + this.socket.writableLength
-    this.broker.room.add(this.heldBytes - before)
+    this.broker.bufferBudget.add(this.heldBytes - before)
   }
 
   /** Called once a second, and when the tokens have changed. */
   review(nowMs: number): void {
     this.login.review(nowMs)
     this.traffic.refresh(nowMs)
-    if (this.broker.room.isPaused(this)) this.progressMs = nowMs
-    this.broker.room.largeRequests.review(this, nowMs)
+    if (this.broker.bufferBudget.isPaused(this)) this.progressMs = nowMs
+    this.broker.bufferBudget.largeRequests.review(this, nowMs)
     if (this.wrongBroker.isSuspected && this.heldBytes === 0) {
       return this.drop('protocol', "it keeps asking for another broker's partition. Does that broker's name lead here?")
     }
@@ -356,7 +356,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.frames.clear()
     this.pending.length = 0
     this.account()
-    this.broker.room.delete(this)
+    this.broker.bufferBudget.delete(this)
     this.broker.connections.delete(this)
     this.broker.commitConnections.delete(this)
     this.onAbort?.()

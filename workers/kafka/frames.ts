@@ -10,7 +10,7 @@ const headBytes = 6
 /** Smaller chunks are joined: each costs a few hundred bytes, and a client can send one byte at a time. */
 const smallChunkBytes = 1024
 
-export class Frames {
+export class FrameDecoder {
   sizeBytes = 0
   private readonly chunks: Buffer[] = []
 

@@ -13,11 +13,11 @@ import { AuthenticationFailures } from '#core/frontend/auth/authentication-failu
 import { authorizeByRole } from '#core/frontend/auth/authorize.js'
 import { Connections } from '#core/frontend/connections/connections.js'
 import { ConnectionList, type ConnectionSearch } from '#core/frontend/figures/connection-list.js'
-import { BaseGuard } from '#core/frontend/requests/guard.js'
+import { BaseServices } from '#core/frontend/requests/guard.js'
 import { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import { partitionInfoOf } from '#core/frontend/requests/partition-leaders.js'
 import { Router } from '#core/frontend/shards/router.js'
-import { Turns } from '#core/frontend/requests/turns.js'
+import { TimeSlicer } from '#core/frontend/requests/turns.js'
 import { unpackersWith } from '#core/frontend/compression/unpackers.js'
 import { advertisedAddresses } from '#core/frontend/workers/advertised.js'
 import type { FromKafka, KafkaSettings, ToKafka } from '#core/frontend/workers/kafka-messages.js'
@@ -31,7 +31,7 @@ import { KafkaConnection } from './connection.js'
 import { Credentials } from './credentials.js'
 import { PartitionWatch } from './fetching/partition-watch.js'
 import { KafkaMetrics } from './kafka-metrics.js'
-import { Room } from './room.js'
+import { BufferBudget } from './room.js'
 import { Servers } from './servers.js'
 
 interface MainPort {
@@ -51,15 +51,15 @@ export class KafkaThread implements KafkaBroker {
   readonly cluster: ClusterMirror
   readonly metrics: KafkaMetrics
   readonly router: Router
-  readonly guard: BaseGuard
+  readonly services: BaseServices
   readonly internalTopics: InternalTopics
   readonly credentials: Credentials
   readonly failures: AuthenticationFailures
   readonly connections: Connections<KafkaConnection>
   readonly commitConnections = new CommitConnections()
-  readonly room: Room
+  readonly bufferBudget: BufferBudget
   readonly watch: PartitionWatch
-  readonly turns = new Turns(eventLoop)
+  readonly turns = new TimeSlicer(eventLoop)
   isStopping = false
   private bugCount = 0
   private readonly main: MainPort
@@ -75,29 +75,29 @@ export class KafkaThread implements KafkaBroker {
     this.router = this.createRouter()
     const log: AuditSink = { audit: (entry) => main.send({ kind: 'audit', entry }) }
     const audit = new AuditTrail(log, eventLoop.nowMs)
-    this.guard = this.createGuard(audit)
-    if (this.cluster.leaders !== undefined) this.guard.transactions.relay = this.cluster.coordinate
+    this.services = this.createGuard(audit)
+    if (this.cluster.leaders !== undefined) this.services.transactions.relay = this.cluster.coordinate
     this.internalTopics = new InternalTopics(this.cluster)
     this.credentials = new Credentials(settings.tokens)
     this.failures = new AuthenticationFailures(this.metrics, log)
     // As many again may be in their TLS handshake.
-    const mostNewcomers = Math.min(config.maxUnauthenticatedConnections, Math.ceil(maxSockets / 8))
+    const maxUnauthenticated = Math.min(config.maxUnauthenticatedConnections, Math.ceil(maxSockets / 8))
     this.connections = new Connections({
       limits: config,
-      mostByOpenFiles: maxSockets - 2 * mostNewcomers - fixedLimits.adminConnections,
-      mostNewcomers: () => mostNewcomers,
+      maxByOpenFiles: maxSockets - 2 * maxUnauthenticated - fixedLimits.adminConnections,
+      maxUnauthenticated: () => maxUnauthenticated,
       hasLogins: () => settings.tokens !== undefined,
       metrics: this.metrics,
       log: { info: (message) => main.send({ kind: 'log', level: 'info', message: `Kafka listener: ${message}` }) },
       audit,
       nowMs: eventLoop.nowMs,
     })
-    this.room = new Room(config, this.router.waitingBudget, this.connections.all)
+    this.bufferBudget = new BufferBudget(config, this.router.waitingBudget, this.connections.all)
     this.watch = new PartitionWatch(this.router)
     this.servers = new Servers({
       host: config.host,
       tls: settings.tls,
-      mostHandshakes: mostNewcomers,
+      maxHandshakes: maxUnauthenticated,
       accept: (socket, origin) => this.connections.add(new KafkaConnection(this, socket, origin)),
       refused: (address, why) => this.connections.logRefusal('TLS', address, why),
     })
@@ -124,12 +124,17 @@ export class KafkaThread implements KafkaBroker {
     })
   }
 
-  private createGuard(audit: AuditSink): BaseGuard {
+  private createGuard(audit: AuditSink): BaseServices {
     const { config, cluster, router, metrics } = this
     const unpackerOf = unpackersWith({ loadPackage: createRequire(import.meta.url), zlib, buffers: Buffer })
     const codecs = { prepare: () => undefined, unpackerOf }
     const parts = { config, cluster, router, metrics, audit, codecs }
-    return new BaseGuard({ ...parts, loop: eventLoop, authorize: authorizeByRole, isStopping: () => this.isStopping })
+    return new BaseServices({
+      ...parts,
+      loop: eventLoop,
+      authorize: authorizeByRole,
+      isStopping: () => this.isStopping,
+    })
   }
 
   async start(): Promise<void> {
@@ -139,7 +144,7 @@ export class KafkaThread implements KafkaBroker {
       const ports = await this.servers.listen(this.settings.ports)
       const addresses = advertisedAddresses(this.config, ports)
       this.cluster.advertise(addresses, ports)
-      setInterval(() => this.metrics.publish(this.connections.all.size, this.room.heldBytes), publishIntervalMs)
+      setInterval(() => this.metrics.publish(this.connections.all.size, this.bufferBudget.heldBytes), publishIntervalMs)
       setInterval(() => this.everySecond(), 1000)
       this.main.send({ kind: 'listening', ports, addresses })
     } catch (error) {

@@ -8,7 +8,7 @@ import type { KafkaConnection } from './connection.js'
 export type Sender = Pick<KafkaConnection, 'advance' | 'drop' | 'isKeptWaiting' | 'receivedBytes'>
 
 /** While others wait, the sender whose turn it is must send this much in this time. */
-const leastBytes = 1 << 20
+const minBytes = 1 << 20
 const patienceMs = 5000
 
 export class LargeRequests {
@@ -56,7 +56,7 @@ export class LargeRequests {
     const { mark } = this
     const { receivedBytes } = sender
     const isExcused = this.waiting.size === 0 || sender.isKeptWaiting
-    if (mark === undefined || isExcused || receivedBytes >= mark.receivedBytes + leastBytes) {
+    if (mark === undefined || isExcused || receivedBytes >= mark.receivedBytes + minBytes) {
       this.mark = { receivedBytes, atMs: nowMs }
     } else if (nowMs - mark.atMs >= patienceMs) {
       sender.drop('timeout', `a large request grew by less than 1 MiB in ${patienceMs} ms, while others waited for it`)

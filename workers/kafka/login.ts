@@ -18,7 +18,7 @@ import { mechanismsOf, type SaslStep } from './sasl.js'
 
 const openToAll = new Set(['ApiVersions', 'SaslHandshake', 'SaslAuthenticate'])
 /** SCRAM takes four, and a client may try several versions of ApiVersions. */
-const mostRequestsBeforeLogin = 16
+const maxRequestsBeforeLogin = 16
 
 export class Login {
   principal: Principal
@@ -43,7 +43,7 @@ export class Login {
 
   /** Throws AUTHENTICATION_REQUIRED. */
   admit({ name }: { readonly name: string }): void {
-    if (this.principal !== nobody || (openToAll.has(name) && ++this.requestCount <= mostRequestsBeforeLogin)) return
+    if (this.principal !== nobody || (openToAll.has(name) && ++this.requestCount <= maxRequestsBeforeLogin)) return
     this.broker.failures.add(this.connection.remoteAddress, 'missing', performance.now())
     const what = `the client sent ${name} without logging in. It needs SASL, with a token as its password`
     throw new StreamBusError('AUTHENTICATION_REQUIRED', what)

@@ -8,7 +8,7 @@
 import { readInt64 } from '#core/base/bytes/int64.js'
 import { batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'
 
-export interface Start {
+export interface ProducerStart {
   readonly partitionId: number
   readonly producerId: number
   readonly epoch: number
@@ -22,12 +22,12 @@ const refusedMs = 5000
 
 export class ProducerStarts {
   /** By partition id. */
-  private readonly starts = new Map<number, Start>()
+  private readonly starts = new Map<number, ProducerStart>()
   private closedUntilMs = 0
   private nextSweepMs = 0
 
   /** Undefined: the batch has no producer, or must follow another. Otherwise report its outcome. */
-  begin(partitionId: number, batch: Uint8Array, nowMs: number): Start | undefined {
+  begin(partitionId: number, batch: Uint8Array, nowMs: number): ProducerStart | undefined {
     if (batch.length < batchHeaderBytes || batch[BatchLayout.producerIdAt] !== 0) return undefined
     const view = new DataView(batch.buffer, batch.byteOffset, batchHeaderBytes)
     // The shard refuses ids beyond 2^53 - 1.
@@ -44,12 +44,12 @@ export class ProducerStarts {
   }
 
   /** The batch is stored, or refused for good. */
-  end(start: Start): void {
+  end(start: ProducerStart): void {
     if (this.starts.get(start.partitionId) === start) this.starts.delete(start.partitionId)
   }
 
   /** The producer will send the batch again. */
-  awaitRetry(start: Start, nowMs: number): void {
+  awaitRetry(start: ProducerStart, nowMs: number): void {
     start.untilMs = nowMs + refusedMs
     if (nowMs < this.nextSweepMs) return
     this.nextSweepMs = start.untilMs

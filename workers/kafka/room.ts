@@ -12,9 +12,9 @@ const smallestFetchBytes = 64 * 1024
 /** With the default max.message.bytes, no batch is larger. */
 export const usualReadBytes = 2 << 20
 /** Among connections that have all just made progress, size decides. */
-const leastAgeMs = 100
+const minAgeMs = 100
 
-export class Room {
+export class BufferBudget {
   heldBytes = 0
   readonly largeRequests = new LargeRequests(() => this.isCrowded)
   private readonly config: BrokerConfig
@@ -95,7 +95,7 @@ export class Room {
   private evict(): void {
     const limit = this.config.maxKafkaBufferBytes
     const nowMs = performance.now()
-    const burdenOf = (one: KafkaConnection): number => one.heldBytes * (nowMs - one.progressMs + leastAgeMs)
+    const burdenOf = (one: KafkaConnection): number => one.heldBytes * (nowMs - one.progressMs + minAgeMs)
     for (const worst of [...this.connections].sort((one, other) => burdenOf(other) - burdenOf(one))) {
       if (this.heldBytes <= (limit * 7) / 8) break
       worst.drop('memory', `it holds ${worst.heldBytes} bytes, and maxKafkaBufferBytes (${limit}) is used up`)

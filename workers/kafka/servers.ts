@@ -7,7 +7,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { type SecureContextOptions, Server as TlsServer } from 'node:tls'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { Newcomers } from '#core/frontend/connections/newcomers.js'
+import { UnauthenticatedConnections } from '#core/frontend/connections/newcomers.js'
 import type { KafkaPorts, KafkaTls } from '#core/frontend/workers/kafka-messages.js'
 
 type ListenerName = keyof KafkaPorts
@@ -22,7 +22,7 @@ export interface Origin {
 interface ServersOptions {
   readonly host: string
   readonly tls: KafkaTls | undefined
-  readonly mostHandshakes: number
+  readonly maxHandshakes: number
   accept(socket: Socket, origin: Origin): void
   refused(address: string, why: string): void
 }
@@ -37,7 +37,7 @@ export class Servers {
   isOpen = true
   private readonly options: ServersOptions
   private readonly servers: Readonly<Record<ListenerName, Server>>
-  private readonly handshakes = new Newcomers<Socket>()
+  private readonly handshakes = new UnauthenticatedConnections<Socket>()
   /** By both ends of the connection: TLS wraps the socket that connected in another one. */
   private readonly onHandshakeEnd = new Map<string, () => void>()
 
@@ -102,7 +102,7 @@ export class Servers {
   }
 
   private beginHandshake(socket: Socket): void {
-    const { mostHandshakes, refused } = this.options
+    const { maxHandshakes, refused } = this.options
     const [address, key] = [addressOf(socket), keyOf(socket)]
     const end = (): void => {
       this.handshakes.delete(socket, address)
@@ -111,9 +111,9 @@ export class Servers {
     this.handshakes.add(socket, address, performance.now())
     this.onHandshakeEnd.set(key, end)
     socket.once('close', end)
-    if (this.handshakes.count <= mostHandshakes) return
+    if (this.handshakes.count <= maxHandshakes) return
     const surplus = this.handshakes.surplus(performance.now())!
-    refused(addressOf(surplus), `${mostHandshakes} TLS handshakes are in progress, most of them from this address`)
+    refused(addressOf(surplus), `${maxHandshakes} TLS handshakes are in progress, most of them from this address`)
     this.handshakes.delete(surplus, addressOf(surplus))
     surplus.destroy()
   }

@@ -6,11 +6,11 @@
 
 /** A client that has merely missed an election asks for the leader, and is gone long before. */
 const insistsMs = 3000
-const leastRefusals = 3
+const minRefusals = 3
 /** After so long without a refusal, the client has found the leader. */
-const forgottenMs = 10_000
+const expiryMs = 10_000
 
-export class WrongBroker {
+export class WrongBrokerDetector {
   isSuspected = false
   private watched = { partitionId: -1, leaderId: -1, firstMs: 0, lastMs: Number.NEGATIVE_INFINITY, count: 0 }
 
@@ -18,11 +18,11 @@ export class WrongBroker {
   refused(partitionId: number, leaderId: number, nowMs: number): void {
     const { watched } = this
     const isSame = partitionId === watched.partitionId
-    if (nowMs - watched.lastMs > forgottenMs || (isSame && leaderId !== watched.leaderId)) {
+    if (nowMs - watched.lastMs > expiryMs || (isSame && leaderId !== watched.leaderId)) {
       this.watched = { partitionId, leaderId, firstMs: nowMs, lastMs: nowMs, count: 1 }
     } else if (isSame) {
       watched.lastMs = nowMs
-      this.isSuspected ||= ++watched.count >= leastRefusals && nowMs - watched.firstMs >= insistsMs
+      this.isSuspected ||= ++watched.count >= minRefusals && nowMs - watched.firstMs >= insistsMs
     }
   }
 }

@@ -12,7 +12,7 @@ import { batchError, RecordBatchView, RecordReader } from '#core/storage/log/rec
 import type { Indexer, IndexerContext } from './indexer.js'
 import type { Appended } from './logs.js'
 import type { Queries } from './queries.js'
-import type { Asker } from './waiters.js'
+import type { RunningQuery } from './waiters.js'
 
 /** After so many attempts, other writers of the partition have to wait: a little longer with each further one. */
 const politeAttempts = 2
@@ -23,7 +23,7 @@ export async function writeIfExpected(
   { logs, loop }: IndexerContext,
   queries: Queries,
   indexer: Indexer,
-  asker: Asker,
+  runningQuery: RunningQuery,
   query: KeyQuery,
 ): Promise<number> {
   const { key: batch, expectedOffset } = query
@@ -31,8 +31,8 @@ export async function writeIfExpected(
   const lookUp = { ...query, kind: 'latest', key: keyOf(batch), omitsValues: true, fromOffset: 0 } as const
   if (expectedOffset === Expected.anything) return offsetIn(await logs.append(partitionId, batch, -1, 0))
   let coverOffset = -1
-  for (let attempt = 1; loop.nowMs() < asker.deadlineMs; attempt++) {
-    const { batches, endOffset } = await queries.read(indexer, asker, { ...lookUp, coverOffset })
+  for (let attempt = 1; loop.nowMs() < runningQuery.deadlineMs; attempt++) {
+    const { batches, endOffset } = await queries.read(indexer, runningQuery, { ...lookUp, coverOffset })
     checkExpectation(keyRecordsIn(batches)[0], expectedOffset)
     const appended = await logs.append(
       partitionId,

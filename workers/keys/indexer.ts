@@ -15,18 +15,18 @@ import { DamagedRun } from '../shared/key-runs/run.js'
 import { KeyedRecords } from './keyed-records.js'
 import type { Logs } from './logs.js'
 import { PartitionIndex } from './partition-index.js'
-import type { Slots } from './slots.js'
+import type { FairSemaphore } from './slots.js'
 import { deleteRun, deleteRunsExcept, findRuns, matchesLog } from './stored-runs.js'
-import type { Upkeep } from './upkeep.js'
-import { type Asker, Waiters } from './waiters.js'
+import type { IndexMaintenance } from './upkeep.js'
+import { type RunningQuery, Waiters } from './waiters.js'
 
 export interface IndexerContext {
   readonly logs: Logs
   readonly loop: EventLoop
   readonly cache: RunCache
-  readonly upkeep: Upkeep
+  readonly maintenance: IndexMaintenance
   /** For partitions that are behind: the reads of queries queue behind theirs. */
-  readonly catchingUp: Slots
+  readonly catchingUp: FairSemaphore
 }
 
 const fetchBytes = 128 * 1024
@@ -60,10 +60,14 @@ export class Indexer {
   }
 
   /** Calls `search` once the index has read all records below `offset`. */
-  async search<Result>(asker: Asker, offset: number, search: (index: PartitionIndex) => Result): Promise<Result> {
+  async search<Result>(
+    runningQuery: RunningQuery,
+    offset: number,
+    search: (index: PartitionIndex) => Result,
+  ): Promise<Result> {
     for (let hasWaited = false; ; hasWaited = true) {
       if (this.closedBy !== undefined) throw this.closedBy
-      if (asker.isCancelled) throw new StreamBusError('REQUEST_TIMED_OUT', 'the query was cancelled')
+      if (runningQuery.isCancelled) throw new StreamBusError('REQUEST_TIMED_OUT', 'the query was cancelled')
       try {
         if (this.covers(offset)) return search(this.index!)
       } catch (error) {
@@ -71,16 +75,16 @@ export class Indexer {
         this.repair(error)
       }
       if (hasWaited && this.failure !== undefined) throw this.failure
-      if (this.context.loop.nowMs() >= asker.deadlineMs) throw this.stillBuilding(offset)
+      if (this.context.loop.nowMs() >= runningQuery.deadlineMs) throw this.stillBuilding(offset)
       this.endRest?.()
-      await this.forOffsets.wait(offset, asker, asker.deadlineMs)
+      await this.forOffsets.wait(offset, runningQuery, runningQuery.deadlineMs)
     }
   }
 
   /** Resolves at the key's next record, or earlier. */
-  nextChange(asker: Asker, name: string, waitMs: number): Promise<void> {
+  nextChange(runningQuery: RunningQuery, name: string, waitMs: number): Promise<void> {
     this.endRest?.()
-    return this.forChanges.wait(name, asker, this.context.loop.nowMs() + waitMs)
+    return this.forChanges.wait(name, runningQuery, this.context.loop.nowMs() + waitMs)
   }
 
   expire(nowMs: number): void {
@@ -109,9 +113,9 @@ export class Indexer {
   }
 
   private reportDamage({ message }: Error): void {
-    const { cache, upkeep } = this.context
+    const { cache, maintenance } = this.context
     // The folder of a deleted topic may go before this thread learns of it.
-    if (cache.disk.exists(this.partition.folder)) upkeep.damaged(this.partition, message)
+    if (cache.disk.exists(this.partition.folder)) maintenance.damaged(this.partition, message)
   }
 
   private reopen(): void {
@@ -120,7 +124,7 @@ export class Indexer {
     this.cancelFetch?.()
     this.endRest?.()
     this.forChanges.wakeAll()
-    this.context.upkeep.attempt(this.partition, () => index?.close())
+    this.context.maintenance.attempt(this.partition, () => index?.close())
   }
 
   private covers(offset: number): boolean {
@@ -161,7 +165,7 @@ export class Indexer {
 
   private fail(error: StreamBusError): void {
     if (passingErrors.includes(error.name)) return this.reopen()
-    this.context.upkeep.failed(this.partition, error)
+    this.context.maintenance.failed(this.partition, error)
     this.failure = error
     this.forOffsets.wakeAll()
     this.forChanges.wakeAll()
@@ -175,7 +179,7 @@ export class Indexer {
   }
 
   private async open(): Promise<void> {
-    const { logs, cache, upkeep } = this.context
+    const { logs, cache, maintenance } = this.context
     const { partition } = this
     const { logStartOffset, highWatermark } = await logs.describe(partition.partitionId)
     const found = findRuns(cache, partition, logStartOffset, (damage) => this.reportDamage(damage))
@@ -187,11 +191,11 @@ export class Indexer {
     this.logStartOffset = logStartOffset
     this.readyOffset = this.highWatermark = highWatermark
     this.index = new PartitionIndex(cache, partition, runs, logStartOffset)
-    upkeep.tidySoon(this)
+    maintenance.tidySoon(this)
   }
 
   private async read(index: PartitionIndex, waitMs: number): Promise<void> {
-    const { logs, upkeep } = this.context
+    const { logs, maintenance } = this.context
     const fetch = logs.fetch(this.partition.partitionId, index.endOffset, fetchBytes, waitMs)
     this.cancelFetch = fetch.cancel
     const { code, bytes, highWatermark, logStartOffset } = await fetch.result
@@ -199,11 +203,11 @@ export class Indexer {
     if (this.index !== index) return
     if (code !== 0) throw StreamBusError.fromCode(code, '')
     if (highWatermark < index.endOffset) return this.reopen()
-    if (logStartOffset > this.logStartOffset) upkeep.tidySoon(this)
+    if (logStartOffset > this.logStartOffset) maintenance.tidySoon(this)
     this.logStartOffset = logStartOffset
     this.highWatermark = highWatermark
     forEachBatch(bytes, 0, bytes.length, (batch) => this.add(index, batch))
-    upkeep.hasRead(this, bytes.length)
+    maintenance.hasRead(this, bytes.length)
   }
 
   private add(index: PartitionIndex, batch: RecordBatchView): void {
@@ -218,7 +222,7 @@ export class Indexer {
     while (records.next()) {
       if (records.offset < index.endOffset) continue
       const { name } = records
-      this.context.upkeep.makeRoom(this, name)
+      this.context.maintenance.makeRoom(this, name)
       index.add(name, markOf(records.offset, records.valueStart < 0), crc)
       if (!this.forChanges.isEmpty) this.forChanges.wake(name)
     }

@@ -15,10 +15,10 @@ import { writeIfExpected } from './conditional-write.js'
 import { Indexer, type IndexerContext } from './indexer.js'
 import type { Logs } from './logs.js'
 import { emptyAnswer, Queries } from './queries.js'
-import { Slots } from './slots.js'
+import { FairSemaphore } from './slots.js'
 import { deleteRunsExcept } from './stored-runs.js'
-import { type Budget, Upkeep } from './upkeep.js'
-import type { Asker } from './waiters.js'
+import { type Budget, IndexMaintenance } from './upkeep.js'
+import type { RunningQuery } from './waiters.js'
 
 export interface KeysThreadOptions {
   readonly logs: Logs
@@ -37,13 +37,13 @@ export class KeysThread {
   private readonly context: IndexerContext
   private readonly queries: Queries
   private readonly indexers = new Map<number, Indexer>()
-  private readonly askers = new Map<number, Asker>()
+  private readonly runningQueries = new Map<number, RunningQuery>()
 
   constructor({ logs, disk, loop, metrics, budget, send }: KeysThreadOptions) {
     const warn = (message: string): void => send({ kind: 'warning', message })
-    const upkeep = new Upkeep({ indexers: this.indexers, budget, loop, metrics, warn })
+    const maintenance = new IndexMaintenance({ indexers: this.indexers, budget, loop, metrics, warn })
     this.send = send
-    this.context = { logs, loop, upkeep, cache: new RunCache(disk), catchingUp: new Slots(2) }
+    this.context = { logs, loop, maintenance, cache: new RunCache(disk), catchingUp: new FairSemaphore(2) }
     this.queries = new Queries(logs)
     loop.every(tickMs, () => this.tick(loop.nowMs()))
   }
@@ -62,57 +62,57 @@ export class KeysThread {
   }
 
   private close(partitionId: number, reason: StreamBusError): void {
-    const { cache, upkeep } = this.context
+    const { cache, maintenance } = this.context
     const indexer = this.indexers.get(partitionId)
     if (indexer === undefined) return
     this.indexers.delete(partitionId)
     indexer.close(reason)
     if (reason.name !== 'KEY_INDEX_OFF') return
-    upkeep.attempt(indexer.partition, () => deleteRunsExcept(cache.disk, indexer.partition.folder, []))
+    maintenance.attempt(indexer.partition, () => deleteRunsExcept(cache.disk, indexer.partition.folder, []))
   }
 
   private cancel(id: number): void {
-    const asker = this.askers.get(id)
-    if (asker === undefined) return
-    asker.isCancelled = true
-    asker.wake?.()
+    const runningQuery = this.runningQueries.get(id)
+    if (runningQuery === undefined) return
+    runningQuery.isCancelled = true
+    runningQuery.wake?.()
   }
 
   private async answer({ id, partitionId, bytes }: Extract<ToKeys, { kind: 'query' }>): Promise<void> {
     const indexer = this.indexers.get(partitionId)!
-    const asker = { deadlineMs: this.context.loop.nowMs() + fixedLimits.keyIndexWaitMs, isCancelled: false }
-    this.askers.set(id, asker)
-    this.context.upkeep.count('streambus_key_queries_total', 1)
+    const runningQuery = { deadlineMs: this.context.loop.nowMs() + fixedLimits.keyIndexWaitMs, isCancelled: false }
+    this.runningQueries.set(id, runningQuery)
+    this.context.maintenance.count('streambus_key_queries_total', 1)
     try {
-      const answer = await this.run(indexer, asker, decodeQuery(bytes))
+      const answer = await this.run(indexer, runningQuery, decodeQuery(bytes))
       this.send({ kind: 'answer', id, code: 0, bytes: encodeAnswer(answer) })
     } catch (error) {
       const { code, message } = StreamBusError.from(error)
       this.send({ kind: 'answer', id, code, bytes: encodeUtf8(`${indexer.partition.name}: ${message}`) })
     } finally {
-      this.askers.delete(id)
+      this.runningQueries.delete(id)
     }
   }
 
   /** A query that was waiting for an index goes on with the one that replaces it. */
-  private async run(indexer: Indexer, asker: Asker, query: KeyQuery): Promise<KeyAnswer> {
+  private async run(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
     try {
-      return await this.runOnce(indexer, asker, query)
+      return await this.runOnce(indexer, runningQuery, query)
     } catch (error) {
       const successor = this.indexers.get(indexer.partition.partitionId)
       if (error !== replaced || successor === undefined) throw error
-      return this.run(successor, asker, query)
+      return this.run(successor, runningQuery, query)
     }
   }
 
-  private async runOnce(indexer: Indexer, asker: Asker, query: KeyQuery): Promise<KeyAnswer> {
-    if (query.kind === 'change') return this.queries.change(indexer, asker, query)
-    if (query.kind !== 'write') return this.queries.read(indexer, asker, query)
-    return { ...emptyAnswer, offset: await writeIfExpected(this.context, this.queries, indexer, asker, query) }
+  private async runOnce(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
+    if (query.kind === 'change') return this.queries.change(indexer, runningQuery, query)
+    if (query.kind !== 'write') return this.queries.read(indexer, runningQuery, query)
+    return { ...emptyAnswer, offset: await writeIfExpected(this.context, this.queries, indexer, runningQuery, query) }
   }
 
   private tick(nowMs: number): void {
     for (const indexer of this.indexers.values()) indexer.expire(nowMs)
-    this.context.upkeep.publish(nowMs)
+    this.context.maintenance.publish(nowMs)
   }
 }

@@ -8,7 +8,7 @@ import type { EventLoop } from '#core/frontend/event-loop.js'
 import type { FetchResult } from '#core/frontend/reads/fetch.js'
 import type { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
 import { Router } from '#core/frontend/shards/router.js'
-import { ShardQuestions } from '#core/frontend/shards/shard-questions.js'
+import { ShardQueries } from '#core/frontend/shards/shard-questions.js'
 import { noBytes } from '#core/frontend/keys/key-query.js'
 import type { KeysSettings } from '#core/frontend/workers/key-messages.js'
 import { errorCodeAt, ProduceIfRequest, ProduceReply, RequestType } from '#core/threads/mailbox/shard-frames.js'
@@ -41,14 +41,14 @@ const latest = -1
 
 export class ShardLogs implements Logs {
   private readonly router: Router
-  private readonly questions: ShardQuestions
+  private readonly questions: ShardQueries
 
   constructor(settings: KeysSettings, loop: EventLoop, metrics: FrontEndMetrics) {
     // Main limits the queries, so nothing is throttled here. It also drops answers about deleted topics.
     const config = { maxInFlightBytes: 2 * fixedLimits.keyQueryBytes, maxFetchWaitMs: 0 }
     const startReader = () => settings.reader
     this.router = new Router({ ...settings, loop, config, metrics, startReader, isKnown: () => true })
-    this.questions = new ShardQuestions(
+    this.questions = new ShardQueries(
       { router: this.router, config },
       {
         errorOf: (code) => StreamBusError.fromCode(code, ''),

@@ -17,7 +17,7 @@ import { type Coverage, deleteRun, noteOf, pathOf, type StoredRun } from './stor
 
 /** A run is merged with the newer ones when together they are so many times its size. */
 const mergeRatio = 3
-const mostMerged = 16
+const maxMerged = 16
 const entriesPerStep = 2048
 
 export class PartitionIndex {
@@ -122,7 +122,7 @@ export class PartitionIndex {
   private runsToMerge(): StoredRun[] {
     let newerBytes = this.runs.reduce((sum, { run }) => sum + run.sizeBytes, 0)
     const first = this.runs.findIndex(({ run }) => (newerBytes -= run.sizeBytes) >= mergeRatio * run.sizeBytes)
-    return first < 0 ? [] : this.runs.slice(first).slice(-mostMerged)
+    return first < 0 ? [] : this.runs.slice(first).slice(-maxMerged)
   }
 
   private *merge(chosen: readonly StoredRun[], logStartOffset: number): Generator<void> {

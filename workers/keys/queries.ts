@@ -10,14 +10,14 @@ import { bufferOf, isTombstone, markOf, nameOfKey, offsetOf } from '../shared/ke
 import type { Indexer } from './indexer.js'
 import type { Logs } from './logs.js'
 import type { PartitionIndex } from './partition-index.js'
-import { type Found, RecordFinder, type Wanted, WrongEntry } from './record-finder.js'
-import { Slots } from './slots.js'
-import type { Asker } from './waiters.js'
+import { type Found, RecordFinder, type WantedRecord, WrongEntry } from './record-finder.js'
+import { FairSemaphore } from './slots.js'
+import type { RunningQuery } from './waiters.js'
 
 /** The entries of a page, and the first one that it had no room for. */
 interface Selection {
-  readonly wanted: readonly Wanted[]
-  readonly next?: Wanted | undefined
+  readonly wanted: readonly WantedRecord[]
+  readonly next?: WantedRecord | undefined
 }
 
 export const emptyAnswer: KeyAnswer = {
@@ -30,19 +30,19 @@ export const emptyAnswer: KeyAnswer = {
 }
 
 /** A page ends after so many keys, even if all of them were deleted. */
-const mostKeysSeen = 4 * fixedLimits.keyPageRecords
-const mostAttempts = 3
+const maxKeysSeen = 4 * fixedLimits.keyPageRecords
+const maxAttempts = 3
 
 export class Queries {
   private readonly logs: Logs
   /** They bound the records in memory, and keep look-ups from queueing behind pages. */
-  private readonly slots = { single: new Slots(32), range: new Slots(8), list: new Slots(2) }
+  private readonly slots = { single: new FairSemaphore(32), range: new FairSemaphore(8), list: new FairSemaphore(2) }
 
   constructor(logs: Logs) {
     this.logs = logs
   }
 
-  async read(indexer: Indexer, asker: Asker, query: KeyQuery): Promise<KeyAnswer> {
+  async read(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
     const { partitionId, topic } = indexer.partition
     check(indexer, query)
     const [{ logStartOffset }, coverOffset] = await Promise.all([
@@ -50,26 +50,30 @@ export class Queries {
       query.coverOffset < 0 ? this.logs.agreedEnd(partitionId) : query.coverOffset,
     ])
     // A partition that is being indexed must not take up the slots.
-    await indexer.search(asker, coverOffset, () => undefined)
+    await indexer.search(runningQuery, coverOffset, () => undefined)
     const { single, range, list } = this.slots
     const slots = query.kind === 'list' ? list : query.kind === 'latest' || query.limit === 1 ? single : range
     const narrowed = { ...query, coverOffset, fromOffset: Math.max(query.fromOffset, logStartOffset) }
-    return { ...(await slots.run(topic, () => this.find(indexer, asker, narrowed))), logStartOffset }
+    return { ...(await slots.run(topic, () => this.find(indexer, runningQuery, narrowed))), logStartOffset }
   }
 
-  async change(indexer: Indexer, asker: Asker, { key, fromOffset, waitMs }: KeyQuery): Promise<KeyAnswer> {
+  async change(
+    indexer: Indexer,
+    runningQuery: RunningQuery,
+    { key, fromOffset, waitMs }: KeyQuery,
+  ): Promise<KeyAnswer> {
     const name = nameOfKey(bufferOf(key))
-    await indexer.search(asker, fromOffset, ({ storedOffset, memory }) => {
+    await indexer.search(runningQuery, fromOffset, ({ storedOffset, memory }) => {
       const mayHaveChanged = fromOffset < storedOffset || memory.markFrom(name, markOf(fromOffset)) !== undefined
-      return mayHaveChanged ? undefined : indexer.nextChange(asker, name, waitMs)
+      return mayHaveChanged ? undefined : indexer.nextChange(runningQuery, name, waitMs)
     })
     return emptyAnswer
   }
 
-  private async find(indexer: Indexer, asker: Asker, query: KeyQuery): Promise<KeyAnswer> {
+  private async find(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
     let { coverOffset } = query
     for (let attempt = 1; ; attempt++) {
-      const { wanted, next, endOffset } = await indexer.search(asker, coverOffset, (index) => ({
+      const { wanted, next, endOffset } = await indexer.search(runningQuery, coverOffset, (index) => ({
         ...select(index, query),
         endOffset: index.endOffset,
       }))
@@ -77,14 +81,14 @@ export class Queries {
       try {
         await finder.read(this.logs, indexer.partition.partitionId)
       } catch (error) {
-        if (!(error instanceof WrongEntry) || attempt === mostAttempts) throw error
+        if (!(error instanceof WrongEntry) || attempt === maxAttempts) throw error
         indexer.rebuild(error)
         continue
       }
       const { page, highWatermark } = finder
       // A record may have been removed just now because of a newer one, which the index has yet to see.
       const mayBeStale = highWatermark > endOffset && page.some(({ batch }) => batch === undefined)
-      if (!mayBeStale || attempt === mostAttempts) return answerOf(query, page, wanted[page.length] ?? next, endOffset)
+      if (!mayBeStale || attempt === maxAttempts) return answerOf(query, page, wanted[page.length] ?? next, endOffset)
       coverOffset = highWatermark
     }
   }
@@ -115,7 +119,7 @@ function select(index: PartitionIndex, query: KeyQuery): Selection {
 
 function selectRange(index: PartitionIndex, { key, fromOffset, belowOffset, isBackward, limit }: KeyQuery): Selection {
   const name = nameOfKey(bufferOf(key))
-  const wanted: Wanted[] = []
+  const wanted: WantedRecord[] = []
   for (let offset = isBackward ? belowOffset : fromOffset - 1; ; ) {
     offset = offsetOf((isBackward ? index.markBelow(name, offset) : index.markFrom(name, offset + 1)) ?? -1)
     if (offset < fromOffset || offset >= belowOffset) return { wanted }
@@ -127,19 +131,24 @@ function selectRange(index: PartitionIndex, { key, fromOffset, belowOffset, isBa
 function selectKeys(index: PartitionIndex, { key, cursor, fromOffset, belowOffset, limit }: KeyQuery): Selection {
   const prefix = bufferOf(key).toString('latin1')
   const first = bufferOf(cursor).toString('latin1')
-  const wanted: Wanted[] = []
+  const wanted: WantedRecord[] = []
   let seenCount = 0
   for (const { name, mark } of index.latestFrom(first > prefix ? first : prefix)) {
     if (!name.startsWith(prefix)) break
     const offset = offsetOf(mark)
     const isListed = !isTombstone(mark) && offset >= fromOffset && offset < belowOffset
-    if ((isListed && wanted.length === limit) || ++seenCount > mostKeysSeen) return { wanted, next: { name, offset } }
+    if ((isListed && wanted.length === limit) || ++seenCount > maxKeysSeen) return { wanted, next: { name, offset } }
     if (isListed) wanted.push({ name, offset })
   }
   return { wanted }
 }
 
-function answerOf(query: KeyQuery, page: readonly Found[], next: Wanted | undefined, endOffset: number): KeyAnswer {
+function answerOf(
+  query: KeyQuery,
+  page: readonly Found[],
+  next: WantedRecord | undefined,
+  endOffset: number,
+): KeyAnswer {
   const found = page.filter(({ batch }) => batch !== undefined && batch.length > 0)
   const answer = { ...emptyAnswer, endOffset, batches: Buffer.concat(found.map(({ batch }) => batch!)) }
   if (query.kind === 'list') {

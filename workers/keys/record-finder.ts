@@ -13,12 +13,12 @@ import { assignBatch, forEachBatch, type RecordBatchView } from '#core/storage/l
 import { KeyedRecords } from './keyed-records.js'
 import type { Logs } from './logs.js'
 
-export interface Wanted {
+export interface WantedRecord {
   readonly name: string
   readonly offset: number
 }
 
-export interface Found extends Wanted {
+export interface Found extends WantedRecord {
   /** Undefined: retention or compaction has removed the record. Empty: an earlier one has the same batch. */
   batch: Uint8Array | undefined
 }
@@ -46,7 +46,7 @@ export class RecordFinder {
   private sizeBytes = 0
   private bytesPerOffset = Number.POSITIVE_INFINITY
 
-  constructor(query: KeyQuery, wanted: readonly Wanted[]) {
+  constructor(query: KeyQuery, wanted: readonly WantedRecord[]) {
     this.query = query
     this.page = wanted.map(({ name, offset }, rank) => ({ name, offset, rank, batch: undefined }))
     this.unread = [...this.page].sort((one, other) => other.offset - one.offset)

@@ -2,10 +2,10 @@
  * Lets only a few tasks run at a time. Topics take turns, so a flood of work for one delays the others only a little.
  * Runs on: keys worker. Touches: nothing.
  */
-export class Slots {
+export class FairSemaphore {
   private freeCount: number
   /** By topic, in the order of their turns. */
-  private readonly lines = new Map<string, (() => void)[]>()
+  private readonly queues = new Map<string, (() => void)[]>()
 
   constructor(count: number) {
     this.freeCount = count
@@ -13,7 +13,7 @@ export class Slots {
 
   async run<Result>(topic: string, task: () => Promise<Result>): Promise<Result> {
     if (this.freeCount > 0) this.freeCount--
-    else await this.turnOf(topic)
+    else await this.waitForSlot(topic)
     try {
       return await task()
     } finally {
@@ -21,17 +21,17 @@ export class Slots {
     }
   }
 
-  private turnOf(topic: string): Promise<void> {
-    const line = this.lines.get(topic) ?? []
-    this.lines.set(topic, line)
-    return new Promise((resolve) => line.push(resolve))
+  private waitForSlot(topic: string): Promise<void> {
+    const queue = this.queues.get(topic) ?? []
+    this.queues.set(topic, queue)
+    return new Promise((resolve) => queue.push(resolve))
   }
 
   private passOn(): void {
-    for (const [topic, line] of this.lines) {
-      this.lines.delete(topic)
-      if (line.length > 1) this.lines.set(topic, line)
-      return line.shift()!()
+    for (const [topic, queue] of this.queues) {
+      this.queues.delete(topic)
+      if (queue.length > 1) this.queues.set(topic, queue)
+      return queue.shift()!()
     }
     this.freeCount++
   }

@@ -22,7 +22,7 @@ export const defaultBudget = {
 }
 export type Budget = Readonly<typeof defaultBudget>
 
-export interface UpkeepOptions {
+export interface IndexMaintenanceOptions {
   readonly indexers: ReadonlyMap<number, Indexer>
   readonly budget: Budget
   readonly loop: EventLoop
@@ -37,8 +37,8 @@ const warningIntervalMs = 60_000
 
 const memoryOf = ({ index }: Indexer): number => index?.memory.sizeBytes ?? 0
 
-export class Upkeep {
-  private readonly options: UpkeepOptions
+export class IndexMaintenance {
+  private readonly options: IndexMaintenanceOptions
   private readonly untidy = new Set<Indexer>()
   private readonly unstoredBytes = new WeakMap<Indexer, number>()
   /** At least what all partitions have in memory. */
@@ -46,7 +46,7 @@ export class Upkeep {
   private addedCount = 0
   private nextWarningMs = Number.NEGATIVE_INFINITY
 
-  constructor(options: UpkeepOptions) {
+  constructor(options: IndexMaintenanceOptions) {
     this.options = options
   }
 

@@ -4,7 +4,7 @@
  */
 
 /** One query, for as long as it runs. */
-export interface Asker {
+export interface RunningQuery {
   /** After this it doesn't wait for the index any more. */
   readonly deadlineMs: number
   isCancelled: boolean
@@ -20,7 +20,7 @@ export class Waiters<Subject> {
     return this.all.size === 0
   }
 
-  wait(subject: Subject, asker: Asker, deadlineMs: number): Promise<void> {
+  wait(subject: Subject, runningQuery: RunningQuery, deadlineMs: number): Promise<void> {
     const waiters = this.all.get(subject) ?? new Map<() => void, number>()
     this.all.set(subject, waiters)
     return new Promise((resolve) => {
@@ -29,7 +29,7 @@ export class Waiters<Subject> {
         resolve()
       }
       waiters.set(wake, deadlineMs)
-      asker.wake = wake
+      runningQuery.wake = wake
     })
   }
 

@@ -55,7 +55,7 @@ import {
 export const raftJournalName = 'raft.journal'
 /** Its memory costs nothing before the first lap has come there. */
 export const raftJournalBytes = 4 << 20
-const temporaryEnding = '.tmp'
+const temporarySuffix = '.tmp'
 
 export interface MetadataLogOptions {
   readonly disk: Disk
@@ -111,7 +111,7 @@ export class MetadataLog {
     const { disk, folder } = options
     disk.makeFolder(folder)
     disk.syncFolder(folderOf(folder))
-    for (const name of disk.list(folder)) if (name.endsWith(temporaryEnding)) disk.remove(`${folder}/${name}`)
+    for (const name of disk.list(folder)) if (name.endsWith(temporarySuffix)) disk.remove(`${folder}/${name}`)
     const path = `${folder}/${raftJournalName}`
     const isNew = !disk.exists(path)
     const found = isNew ? begin(options) : find(options, path)
@@ -250,7 +250,7 @@ export class MetadataLog {
 }
 
 function nextPath(path: string): string {
-  return `${path}${temporaryEnding}`
+  return `${path}${temporarySuffix}`
 }
 
 /** A journal of this run, not yet under its name. */
@@ -329,7 +329,7 @@ function loadSnapshot(options: MetadataLogOptions, place: { index: number; term:
 /** The name appears only when the content is whole and on disk. */
 function writeSnapshotFile({ disk, folder, crc }: MetadataLogOptions, snapshot: RaftSnapshot): void {
   const path = `${folder}/${snapshotFileName(snapshot.index)}`
-  const temporary = `${path}${temporaryEnding}`
+  const temporary = `${path}${temporarySuffix}`
   const file = disk.open(temporary, 'create')
   try {
     const bytes = writeSnapshot(snapshot, crc)

@@ -39,7 +39,7 @@ export class Admission implements HandshakeHost {
     this.self = { ...this.self, identity, revision: this.self.revision + 1 }
   }
 
-  async judge(other: Introduction): Promise<string | undefined> {
+  async check(other: Introduction): Promise<string | undefined> {
     if (other.processId === this.self.processId) return undefined
     return this.conflictOf(other) ?? (await this.askMain(other)) ?? this.conflictOf(other)
   }

@@ -16,7 +16,7 @@ import type { Peer } from './peer.js'
 import type { Warnings } from './warnings.js'
 import { jsonBytes, Kind, noBytes, objectIn } from './wire.js'
 
-export type Say = (message: FromPeerWorker, transfer?: ArrayBuffer[]) => void
+export type SendToMain = (message: FromPeerWorker, transfer?: ArrayBuffer[]) => void
 
 interface Channel {
   readonly number: number
@@ -32,13 +32,13 @@ interface Channel {
 const moveMs = 2000
 
 export class ChannelRelay {
-  private readonly say: Say
+  private readonly say: SendToMain
   private readonly warnings: Warnings
   private readonly channels = new Map<number, Channel>()
   private readonly byConnection = new WeakMap<Connection, Channel>()
   private nextNumber = 0
 
-  constructor(say: Say, warnings: Warnings) {
+  constructor(say: SendToMain, warnings: Warnings) {
     this.say = say
     this.warnings = warnings
   }

@@ -80,7 +80,7 @@ export class Connection {
     this.sentFrames = 0
     this.receivedFrames = 0
     this.socket.setKeepAlive(true, idleMs)
-    this.reader.mostBodyBytes = peerLimits.frameBytes
+    this.reader.maxBodyBytes = peerLimits.frameBytes
   }
 
   /** Returns how many ticks have passed since the last byte came. */

@@ -3,7 +3,7 @@
  * Runs on: peer worker. Touches: a timer.
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
-import type { Disturbance } from '#core/threads/mailbox/peer-messages.js'
+import type { NetworkFault } from '#core/threads/mailbox/peer-messages.js'
 
 interface Delayed {
   readonly dueMs: number
@@ -13,9 +13,9 @@ interface Delayed {
 
 const overheadBytes = 256
 
-export class FaultyLine {
+export class FaultyDirection {
   /** Their ends are on the steady clock. */
-  private faults: readonly Disturbance[] = []
+  private faults: readonly NetworkFault[] = []
   private readonly delayed: Delayed[] = []
   private delayedBytes = 0
 
@@ -29,7 +29,7 @@ export class FaultyLine {
     return this.isActive && this.faults.some(({ delayMs }) => delayMs === undefined)
   }
 
-  replace(faults: readonly Disturbance[]): void {
+  replace(faults: readonly NetworkFault[]): void {
     this.faults = faults.map((fault) => ({ ...fault, untilMs: fault.untilMs - Date.now() + performance.now() }))
   }
 
@@ -62,8 +62,8 @@ export class FaultyLine {
 
 /** Both directions between this broker and one other. */
 export class FaultyLink {
-  readonly inbound = new FaultyLine()
-  readonly outbound = new FaultyLine()
+  readonly inbound = new FaultyDirection()
+  readonly outbound = new FaultyDirection()
 
   get isCut(): boolean {
     return this.inbound.isCut || this.outbound.isCut
@@ -78,7 +78,7 @@ export class FaultyLinks {
     return this.links.get(brokerId)!
   }
 
-  replace(all: readonly Disturbance[]): void {
+  replace(all: readonly NetworkFault[]): void {
     for (const brokerId of new Set([...this.links.keys(), ...all.flatMap(({ brokers }) => brokers)])) {
       const own = all.filter(({ brokers }) => brokers.includes(brokerId))
       this.of(brokerId).inbound.replace(own.filter(({ direction }) => direction !== 'out'))

@@ -5,15 +5,15 @@
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { wireBytesOf, wireHeadBytes } from './wire.js'
 
-const leastBytes = 4096
+const minBytes = 4096
 /** A buffer that reads keep filling grows to this size. */
 const busyBytes = 1 << 20
 /** A larger one is given back after its frame. */
 const keptBytes = 10 << 20
 
 export class FrameReader {
-  mostBodyBytes: number = peerLimits.handshakeFrameBytes
-  private buffer = Buffer.allocUnsafeSlow(leastBytes)
+  maxBodyBytes: number = peerLimits.handshakeFrameBytes
+  private buffer = Buffer.allocUnsafeSlow(minBytes)
   private end = 0
   private readonly onFrame: (kind: number, body: Buffer) => void
 
@@ -36,7 +36,7 @@ export class FrameReader {
     this.end = 0
     while (end - at >= wireHeadBytes) {
       const bodyBytes = buffer.readUInt32LE(at)
-      if (bodyBytes > this.mostBodyBytes) return false
+      if (bodyBytes > this.maxBodyBytes) return false
       const frameBytes = wireBytesOf(bodyBytes)
       if (at + frameBytes > end) {
         neededBytes = frameBytes
@@ -64,7 +64,7 @@ export class FrameReader {
     const old = this.buffer
     if (neededBytes > old.length) this.buffer = Buffer.allocUnsafeSlow(neededBytes + (neededBytes >> 3))
     else if (end === old.length && end < busyBytes) this.buffer = Buffer.allocUnsafeSlow(2 * end)
-    else if (old.length > keptBytes && start === end) this.buffer = Buffer.allocUnsafeSlow(leastBytes)
+    else if (old.length > keptBytes && start === end) this.buffer = Buffer.allocUnsafeSlow(minBytes)
     if (start < end && (start > 0 || this.buffer !== old)) old.copy(this.buffer, 0, start, end)
     this.end = end - start
   }

@@ -29,7 +29,7 @@ export interface HandshakeHost {
   readonly secret: string
   readonly self: Introduction
   /** Resolves with the reason for a refusal. */
-  judge(other: Introduction): Promise<string | undefined>
+  check(other: Introduction): Promise<string | undefined>
   refuse(connection: Connection, other: Introduction | undefined, reason: string): void
   wasRefused(connection: Connection, other: Introduction | undefined, reason: Buffer): void
 }
@@ -124,7 +124,7 @@ export class Handshake {
     if (this.other === undefined) return connection.close('MALFORMED')
     if (!connection.isDialled) this.prove('listener')
     this.expected = Kind.welcome
-    void host.judge(this.other).then((refusal) => {
+    void host.check(this.other).then((refusal) => {
       if (refusal !== undefined) return this.refuse(refusal)
       if (connection.send(Kind.welcome, noBytes)) this.countWelcome()
     })

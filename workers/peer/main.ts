@@ -12,7 +12,8 @@ if (port === null) throw new StreamBusError('USAGE', 'links between brokers run 
 
 const { settings, metadataPort } = workerData as { settings: PeerSettings; metadataPort: MessagePort }
 const { faults } = workerData as { faults?: SharedArrayBuffer }
-if (faults !== undefined) void import('../shared/injected-faults.js').then(({ obeyFreezes }) => obeyFreezes(faults))
+if (faults !== undefined)
+  void import('../shared/injected-faults.js').then(({ applyInjectedFreezes }) => applyInjectedFreezes(faults))
 const thread = new PeerThread(settings, metadataPort, (message, transfer) => port.postMessage(message, transfer))
 port.on('message', (message: ToPeerWorker) => {
   thread.receive(message)

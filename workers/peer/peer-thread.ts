@@ -14,7 +14,7 @@ import type {
 } from '#core/threads/mailbox/peer-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
 import { Admission } from './admission.js'
-import { ChannelRelay, type Say } from './channel-relay.js'
+import { ChannelRelay, type SendToMain } from './channel-relay.js'
 import type { Connection } from './connection.js'
 import { Dialler, type DiallerHost } from './dialler.js'
 import { FaultyLinks } from './faulty-line.js'
@@ -29,14 +29,14 @@ import { jsonBytes, Kind, Lane, objectIn, tunnelLane } from './wire.js'
 
 /** Larger messages of the metadata are snapshots, which heartbeats must not queue behind. */
 const bulkyBytes = 256 * 1024
-const leastSilenceMs = 3000
+const minSilenceMs = 3000
 
 export class PeerThread implements DiallerHost, PeerHost {
   readonly faults = new FaultyLinks()
   readonly silenceMs: number
   /** Counted in ticks, so that a broker that was frozen itself doesn't blame the others. */
   nowMs = 0
-  private readonly say: Say
+  private readonly say: SendToMain
   private readonly metadataPort: MessagePort
   private readonly peers = new Map<number, Peer>()
   private readonly diallers = new Map<string, Dialler>()
@@ -51,8 +51,8 @@ export class PeerThread implements DiallerHost, PeerHost {
   private relays: readonly ShardRelay[] = []
   private isStopped = false
 
-  constructor(settings: PeerSettings, metadataPort: MessagePort, say: Say) {
-    this.silenceMs = Math.max(leastSilenceMs, 4 * settings.electionTimeoutMs)
+  constructor(settings: PeerSettings, metadataPort: MessagePort, say: SendToMain) {
+    this.silenceMs = Math.max(minSilenceMs, 4 * settings.electionTimeoutMs)
     this.say = say
     this.metadataPort = metadataPort
     this.sockets = new Sockets(settings)
@@ -239,7 +239,7 @@ export class PeerThread implements DiallerHost, PeerHost {
 
   private async readmit(peer: Peer, other: Introduction): Promise<void> {
     if (peer.connections.length === 0) return
-    const refusal = await this.admission.judge(other)
+    const refusal = await this.admission.check(other)
     if (refusal === undefined) return this.noteAdmitted(peer, other)
     for (const connection of peer.connections) this.admission.refuse(connection, other, refusal)
   }

@@ -30,7 +30,7 @@ export interface RouteOwner {
   measured(route: Route): void
 }
 
-interface Line {
+interface LaneConnection {
   readonly connection: Connection
   readonly lane: number
   isProved: boolean
@@ -64,14 +64,14 @@ export class Route {
   private readonly faults: FaultyLink
   private readonly verdict: RouteHealth
   /** The oldest first. Replaced with each change, because a loop over it may close connections. */
-  private lines: readonly Line[] = []
+  private laneConnections: readonly LaneConnection[] = []
   private chosen: readonly (Connection | undefined)[] = []
   /** Connections for forwarding that lost a frame to an injected fault. As with TCP, nothing may follow the gap. */
   private readonly broken = new Set<Connection>()
-  private toldReaches: readonly number[] | undefined
+  private sentReaches: readonly number[] | undefined
   /** On the clock of pings. Older probes prove nothing. */
   private failedAtMs = 0
-  private heardAtMs = 0
+  private lastReceivedMs = 0
 
   constructor(via: number | undefined, owner: RouteOwner, host: RouteHost, faults: FaultyLink) {
     this.via = via
@@ -82,35 +82,35 @@ export class Route {
   }
 
   get connections(): Connection[] {
-    return this.lines.map(({ connection }) => connection)
+    return this.laneConnections.map(({ connection }) => connection)
   }
 
   /** Since the last frame. It grows by no more than a tick with each tick: this process may have been paused. */
   get silentMs(): number {
-    return Math.min(this.host.nowMs - this.verdict.heardMs, performance.now() - this.heardAtMs)
+    return Math.min(this.host.nowMs - this.verdict.heardMs, performance.now() - this.lastReceivedMs)
   }
 
   connectionsOf(lane: number): Connection[] {
-    return this.linesOf(lane).map(({ connection }) => connection)
+    return this.laneConnectionsOf(lane).map(({ connection }) => connection)
   }
 
   add(connection: Connection, lane: number): void {
-    const line: Line = { connection, lane, ...unproved }
+    const laneConnection: LaneConnection = { connection, lane, ...unproved }
     const { inbound } = this.faults
-    this.lines = [...this.lines, line]
+    this.laneConnections = [...this.laneConnections, laneConnection]
     connection.onFrame = (kind, body) => {
       if (kind === Kind.keepAlive || this.broken.has(connection)) return
-      if (!inbound.isActive || kind === Kind.identity) this.receive(line, kind, body)
-      else if (!inbound.pass(body, (copy) => this.receive(line, kind, copy))) this.lost(connection)
+      if (!inbound.isActive || kind === Kind.identity) this.receive(laneConnection, kind, body)
+      else if (!inbound.pass(body, (copy) => this.receive(laneConnection, kind, copy))) this.lost(connection)
     }
     connection.onClose(() => {
-      this.lines = this.lines.filter((other) => other !== line)
+      this.laneConnections = this.laneConnections.filter((other) => other !== laneConnection)
       this.broken.delete(connection)
       this.review()
     })
     const ofLane = this.connectionsOf(lane)
     if (ofLane.length > peerLimits.connectionsPerBroker / lanes.length) ofLane[0]!.close('CROWDED')
-    this.probe(line)
+    this.probe(laneConnection)
     this.review()
     if (lane === Lane.control) this.beat()
   }
@@ -129,7 +129,7 @@ export class Route {
 
   tick(): void {
     const { nowMs } = this.host
-    for (const line of this.lines) this.watch(line)
+    for (const laneConnection of this.laneConnections) this.watch(laneConnection)
     if (!this.faults.isCut) for (const connection of this.broken) connection.close('RENEWED')
     this.review()
     if (nowMs % measureMs === 0) this.measure()
@@ -141,19 +141,22 @@ export class Route {
     for (const connection of this.connections) connection.close(code)
   }
 
-  private linesOf(lane: number): Line[] {
-    return this.lines.filter((line) => line.lane === lane)
+  private laneConnectionsOf(lane: number): LaneConnection[] {
+    return this.laneConnections.filter((laneConnection) => laneConnection.lane === lane)
   }
 
-  private watch(line: Line): void {
-    const { connection } = line
+  private watch(laneConnection: LaneConnection): void {
+    const { connection } = laneConnection
     const { nowMs, silenceMs } = this.host
     const { canRelay } = this.owner
-    const isStalled = line.isProved && line.owedFrames > connection.receivedFrames && line.reads === connection.reads
-    line.stalledMs = isStalled ? line.stalledMs + tickMs : 0
-    line.reads = connection.reads
+    const isStalled =
+      laneConnection.isProved &&
+      laneConnection.owedFrames > connection.receivedFrames &&
+      laneConnection.reads === connection.reads
+    laneConnection.stalledMs = isStalled ? laneConnection.stalledMs + tickMs : 0
+    laneConnection.reads = connection.reads
     // Heartbeats vouch for a proved connection, so it may be silent.
-    const isVouchedFor = canRelay && line.isProved
+    const isVouchedFor = canRelay && laneConnection.isProved
     // The count begins when it loses its proof, which takes a second of silence.
     const limitMs = canRelay ? silenceMs - downAfterMs : silenceMs
     if (!isVouchedFor && connection.tick() * tickMs > limitMs) return connection.close('SILENT')
@@ -162,14 +165,16 @@ export class Route {
   }
 
   private review(): void {
-    const { lines, verdict, health: before } = this
+    const { laneConnections, verdict, health: before } = this
     const wasSound = verdict.isSound
     const facts = {
-      hasControl: lines.some(({ lane }) => lane === Lane.control),
-      isProved: lanes.every((lane) => lines.some((line) => line.lane === lane && line.isProved)),
-      stalledMs: lines.reduce((longest, { stalledMs }) => Math.max(longest, stalledMs), 0),
+      hasControl: laneConnections.some(({ lane }) => lane === Lane.control),
+      isProved: lanes.every((lane) =>
+        laneConnections.some((laneConnection) => laneConnection.lane === lane && laneConnection.isProved),
+      ),
+      stalledMs: laneConnections.reduce((longest, { stalledMs }) => Math.max(longest, stalledMs), 0),
     }
-    const health = verdict.judge(facts, this.host.nowMs)
+    const health = verdict.evaluate(facts, this.host.nowMs)
     const stuck = wasSound && !verdict.isSound ? this.doubtAll() : []
     this.health = health
     this.chosen = lanes.map((lane) => this.choose(lane))
@@ -181,12 +186,14 @@ export class Route {
 
   /** Returns the connections that have stalled. A new one is quicker than TCP's ever longer pauses. */
   private doubtAll(): Connection[] {
-    const stuck = this.lines.filter(({ stalledMs }) => stalledMs >= downAfterMs).map(({ connection }) => connection)
+    const stuck = this.laneConnections
+      .filter(({ stalledMs }) => stalledMs >= downAfterMs)
+      .map(({ connection }) => connection)
     this.failedAtMs = performance.now()
-    for (const line of this.lines) {
-      line.isProved = false
-      line.stalledMs = 0
-      this.probe(line)
+    for (const laneConnection of this.laneConnections) {
+      laneConnection.isProved = false
+      laneConnection.stalledMs = 0
+      this.probe(laneConnection)
     }
     return stuck
   }
@@ -196,7 +203,7 @@ export class Route {
    * dialled, because only a dialler reads without allocating.
    */
   private choose(lane: number): Connection | undefined {
-    const all = this.linesOf(lane)
+    const all = this.laneConnectionsOf(lane)
     const proved = all.filter(({ isProved }) => isProved)
     const [first, second] = (proved.length > 0 ? proved : all).map(({ connection }) => connection)
     const carriesRecords = lane === Lane.raft || lane === Lane.bulk
@@ -211,34 +218,34 @@ export class Route {
     if (this.connectionsOf(Lane.forward).includes(connection)) this.broken.add(connection)
   }
 
-  private receive(line: Line, kind: number, body: Buffer): void {
-    const { connection } = line
+  private receive(laneConnection: LaneConnection, kind: number, body: Buffer): void {
+    const { connection } = laneConnection
     if (connection.isClosed) return
     this.verdict.heard(this.host.nowMs)
-    this.heardAtMs = performance.now()
+    this.lastReceivedMs = performance.now()
     if (kind === Kind.alive) return
-    if (kind === Kind.ping) this.takePing(line, body)
-    else if (kind === Kind.pong) this.takePong(line, body)
+    if (kind === Kind.ping) this.takePing(laneConnection, body)
+    else if (kind === Kind.pong) this.takePong(laneConnection, body)
     else if (kind === Kind.heartbeat) this.takeHeartbeat(connection, heartbeatIn(body))
-    else this.owner.received(connection, line.lane, kind, body)
+    else this.owner.received(connection, laneConnection.lane, kind, body)
   }
 
-  private takePing({ connection, lane }: Line, body: Buffer): void {
+  private takePing({ connection, lane }: LaneConnection, body: Buffer): void {
     // A probe precedes the route's return. This ping is answered first, so the link comes up with a fresh round trip.
     if (lane === Lane.control && body.length === probeBytes) this.sendOn(connection, Kind.ping, pingOf(pingBytes))
     this.sendOn(connection, Kind.pong, body)
   }
 
-  private takePong(line: Line, body: Buffer): void {
-    if (body.length !== pingBytes && body.length !== probeBytes) return line.connection.close('MALFORMED')
+  private takePong(laneConnection: LaneConnection, body: Buffer): void {
+    if (body.length !== pingBytes && body.length !== probeBytes) return laneConnection.connection.close('MALFORMED')
     const sentMs = body.readDoubleLE(0)
-    if (line.lane === Lane.control) this.roundTripMs = performance.now() - sentMs
+    if (laneConnection.lane === Lane.control) this.roundTripMs = performance.now() - sentMs
     if (body.length === probeBytes) {
-      line.isProved ||= sentMs >= this.failedAtMs
-      line.listedMs = this.host.nowMs
+      laneConnection.isProved ||= sentMs >= this.failedAtMs
+      laneConnection.listedMs = this.host.nowMs
       return this.review()
     }
-    if (!this.owner.canRelay) this.takeHeartbeat(line.connection, { isSound: true, sent: [] })
+    if (!this.owner.canRelay) this.takeHeartbeat(laneConnection.connection, { isSound: true, sent: [] })
     this.owner.measured(this)
   }
 
@@ -248,13 +255,14 @@ export class Route {
     const sent = new Map(heartbeat.sent)
     this.reaches = heartbeat.reaches ?? this.reaches
     this.verdict.beat(heartbeat.isSound, nowMs)
-    for (const line of this.lines) {
-      line.owedFrames = sent.get(line.connection.id) ?? 0
-      if (sent.has(line.connection.id) || !this.owner.canRelay) line.listedMs = nowMs
+    for (const laneConnection of this.laneConnections) {
+      laneConnection.owedFrames = sent.get(laneConnection.connection.id) ?? 0
+      if (sent.has(laneConnection.connection.id) || !this.owner.canRelay) laneConnection.listedMs = nowMs
       // The other broker has closed it, and the news got lost.
-      else if (line.isProved && nowMs - line.listedMs > suspectAfterMs) line.connection.close('STUCK')
+      else if (laneConnection.isProved && nowMs - laneConnection.listedMs > suspectAfterMs)
+        laneConnection.connection.close('STUCK')
       // A full queue or an injected fault may have dropped the probe.
-      if (!line.isProved && nowMs - line.probedMs >= heartbeatMs) this.probe(line)
+      if (!laneConnection.isProved && nowMs - laneConnection.probedMs >= heartbeatMs) this.probe(laneConnection)
     }
     this.review()
   }
@@ -262,22 +270,22 @@ export class Route {
   private beat(): void {
     if (this.chosen[Lane.control] === undefined) return
     if (!this.owner.canRelay) return this.send(Lane.control, Kind.ping, pingOf(pingBytes))
-    const reaches = this.host.reaches === this.toldReaches ? undefined : this.host.reaches
-    const sent = this.lines.map(({ connection }) => [connection.id, connection.sentFrames] as const)
+    const reaches = this.host.reaches === this.sentReaches ? undefined : this.host.reaches
+    const sent = this.laneConnections.map(({ connection }) => [connection.id, connection.sentFrames] as const)
     const heartbeat: Heartbeat = { isSound: this.verdict.isSound, sent, reaches }
-    this.toldReaches = this.host.reaches
+    this.sentReaches = this.host.reaches
     this.send(Lane.control, Kind.heartbeat, jsonBytes(heartbeat))
   }
 
   /** The next heartbeat repeats `reaches`, in case the last one with it was lost. */
   private measure(): void {
-    this.toldReaches = undefined
+    this.sentReaches = undefined
     this.send(Lane.control, Kind.ping, pingOf(pingBytes))
   }
 
-  private probe(line: Line): void {
-    line.probedMs = this.host.nowMs
-    this.sendOn(line.connection, Kind.ping, pingOf(probeBytes))
+  private probe(laneConnection: LaneConnection): void {
+    laneConnection.probedMs = this.host.nowMs
+    this.sendOn(laneConnection.connection, Kind.ping, pingOf(probeBytes))
   }
 }
 

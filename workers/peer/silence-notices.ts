@@ -38,17 +38,17 @@ export class SilenceNotices {
       this.silentTicks.set(brokerId, ticks)
       if (ticks === 0 || ticks * tickMs > lastNoticeMs) continue
       const packet = { brokerId, silentMs: Math.round(Math.min(lastNoticeMs, Math.max(lateMs, silentMs))) }
-      this.tellShards(brokerId, packet.silentMs)
+      this.notifyShards(brokerId, packet.silentMs)
       this.metadataPort.postMessage(packet satisfies MetadataPacket)
     }
   }
 
   /** That broker says that one of its shards has been in one step since its last tick. */
   stalled(brokerId: number): void {
-    this.tellShards(brokerId, tickMs)
+    this.notifyShards(brokerId, tickMs)
   }
 
-  private tellShards(brokerId: number, silentMs: number): void {
+  private notifyShards(brokerId: number, silentMs: number): void {
     const frame = Buffer.alloc(PeerFrame.payloadAt)
     frame.writeUInt32LE(silentMs, PeerFrame.silentMsAt)
     for (const relay of this.relays()) relay.deliver(PeerFrameType.brokerSilent, brokerId, frame)

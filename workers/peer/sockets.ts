@@ -17,13 +17,13 @@ export interface Endpoint {
 }
 
 /** The kernel repeats a lost SYN ever more slowly, so a new attempt notices a healed network sooner. */
-const leastConnectMs = 1000
+const minConnectMs = 1000
 
 export class Sockets {
   private readonly settings: PeerSettings
   private readonly server = createServer({ noDelay: true })
   /** The oldest first, with their networks. */
-  private readonly newcomers = new Map<Connection, string>()
+  private readonly pendingConnections = new Map<Connection, string>()
   private secureContext: SecureContext | undefined
 
   constructor(settings: PeerSettings) {
@@ -46,7 +46,7 @@ export class Sockets {
   }
 
   admit(connection: Connection): void {
-    this.newcomers.delete(connection)
+    this.pendingConnections.delete(connection)
   }
 
   connect({ address, ip: host, port }: Endpoint, onConnected: () => void): Connection {
@@ -58,7 +58,7 @@ export class Sockets {
       return connect(options)
     })
     const { socket } = connection
-    const connectMs = Math.max(leastConnectMs, 2 * this.settings.electionTimeoutMs)
+    const connectMs = Math.max(minConnectMs, 2 * this.settings.electionTimeoutMs)
     const timer = setTimeout(() => connection.close('ETIMEDOUT'), connectMs)
     socket.once('connect', () => clearTimeout(timer))
     connection.onClose(() => clearTimeout(timer))
@@ -72,26 +72,26 @@ export class Sockets {
 
   close(): void {
     this.server.close()
-    for (const connection of this.newcomers.keys()) connection.close('STOPPED')
+    for (const connection of this.pendingConnections.keys()) connection.close('STOPPED')
   }
 
   private accept(socket: Socket): Connection {
-    const { secureContext, newcomers } = this
+    const { secureContext, pendingConnections } = this
     const address = (socket.remoteAddress ?? '').replace(/^::ffff:/, '')
     const network = networkOf(address)
-    this.makeRoomFor(network)
+    this.evictIfFull(network)
     const secured = secureContext === undefined ? socket : new TLSSocket(socket, { isServer: true, secureContext })
     const connection = new Connection(address, secured)
-    newcomers.set(connection, network)
-    connection.onClose(() => newcomers.delete(connection))
+    pendingConnections.set(connection, network)
+    connection.onClose(() => pendingConnections.delete(connection))
     return connection
   }
 
   /** The oldest goes: a broker needs milliseconds, so idle strangers can't keep it out. */
-  private makeRoomFor(network: string): void {
-    const all = [...this.newcomers.keys()]
-    const neighbours = all.filter((connection) => this.newcomers.get(connection) === network)
-    if (neighbours.length >= peerLimits.newcomersPerAddress) neighbours[0]!.close('CROWDED')
-    else if (all.length >= peerLimits.newcomers) all[0]!.close('CROWDED')
+  private evictIfFull(network: string): void {
+    const all = [...this.pendingConnections.keys()]
+    const neighbours = all.filter((connection) => this.pendingConnections.get(connection) === network)
+    if (neighbours.length >= peerLimits.pendingConnectionsPerAddress) neighbours[0]!.close('CROWDED')
+    else if (all.length >= peerLimits.pendingConnections) all[0]!.close('CROWDED')
   }
 }

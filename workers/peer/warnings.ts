@@ -4,7 +4,7 @@
  */
 
 const periodMs = 60_000
-const mostPerPeriod = 20
+const maxPerPeriod = 20
 
 export class Warnings {
   private readonly log: (message: string) => void
@@ -20,7 +20,7 @@ export class Warnings {
       this.sinceMs = performance.now()
       this.logged.clear()
     }
-    if (this.logged.has(message) || this.logged.size >= mostPerPeriod) return
+    if (this.logged.has(message) || this.logged.size >= maxPerPeriod) return
     this.logged.add(message)
     this.log(message)
   }

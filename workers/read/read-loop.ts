@@ -35,13 +35,13 @@ interface FrontEnd {
 type Tell = (partitionId: number, message: string) => void
 
 /** So that a file that every consumer meets makes no flood of lines. */
-const tellIntervalMs = 1000
+const logIntervalMs = 1000
 
 export class ReadLoop {
   private readonly reader: SegmentReader
   private readonly tell: Tell
   private readonly rewrites: RewriteCounter
-  private nextTellMs = 0
+  private nextLogMs = 0
   private frontEnds: readonly FrontEnd[]
 
   /** `tell`: of a read that failed, at most once a second. */
@@ -116,18 +116,18 @@ export class ReadLoop {
   private codeOf(error: unknown, partitionId: number): number {
     const { code, message } = StreamBusError.from(error)
     const nowMs = performance.now()
-    if (nowMs >= this.nextTellMs) {
-      this.nextTellMs = nowMs + tellIntervalMs
+    if (nowMs >= this.nextLogMs) {
+      this.nextLogMs = nowMs + logIntervalMs
       this.tell(partitionId, message)
     }
     return code
   }
 
   private reply(replies: RingProducer, requestId: number, code: number, range: FoundRange | undefined): void {
-    const roomBytes = range?.lengthBytes ?? 0
-    const at = replies.claim(ReplyType.coldRead, ColdReadReply.bytesAt + roomBytes)
+    const spaceBytes = range?.lengthBytes ?? 0
+    const at = replies.claim(ReplyType.coldRead, ColdReadReply.bytesAt + spaceBytes)
     // The front end reserves room for maxBytes and one batch before it asks.
-    if (at < 0) throw new StreamBusError('UNKNOWN_SERVER_ERROR', `no room for a cold read of ${roomBytes} bytes`)
+    if (at < 0) throw new StreamBusError('UNKNOWN_SERVER_ERROR', `no room for a cold read of ${spaceBytes} bytes`)
     const { view } = replies
     view.setUint32(at + requestIdAt, requestId, true)
     view.setInt32(at + errorCodeAt, code, true)

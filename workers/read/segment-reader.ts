@@ -34,7 +34,7 @@ export interface OpenSegment {
 /** So many are open at most, and one more for a moment. */
 export const maxOpenSegments = 64
 /** Readers of one segment that are remembered. */
-const mostEnds = 32
+const maxEnds = 32
 const tidyIntervalMs = 2000
 const indexEntryBytes = 8
 
@@ -166,7 +166,7 @@ export class SegmentReader {
 }
 
 function rememberEnd({ ends }: OpenSegment, nextOffset: number, position: number): void {
-  if (ends.size === mostEnds) ends.delete(ends.keys().next().value!)
+  if (ends.size === maxEnds) ends.delete(ends.keys().next().value!)
   ends.set(nextOffset, position)
 }
 

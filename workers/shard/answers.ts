@@ -8,7 +8,7 @@ import type { ReplyPort } from './reply-port.js'
 import type { ShardMetrics } from './shard-metrics.js'
 
 /** An acknowledgement, with any `acks` but 0. It waits for agreement: a producer never loses what it was told. */
-export class ProduceAnswer implements Completion {
+export class ProduceCompletion implements Completion {
   private readonly port: ReplyPort
   /** Of requests whose stages are timed: says when the commit ended. */
   private readonly metrics: ShardMetrics | undefined
@@ -21,7 +21,7 @@ export class ProduceAnswer implements Completion {
   }
 
   withAppendTime(appendMs: number): Completion {
-    return new ProduceAnswer(this.port, this.metrics, appendMs)
+    return new ProduceCompletion(this.port, this.metrics, appendMs)
   }
 
   agreed(requestId: number, { logStartOffset }: Replica, baseOffset: number): void {
@@ -38,7 +38,7 @@ export class ProduceAnswer implements Completion {
 }
 
 /** The log start after a deletion, or the end of a partition in a set. */
-export class OffsetAnswer implements Completion {
+export class OffsetCompletion implements Completion {
   private readonly port: ReplyPort
 
   constructor(port: ReplyPort) {
@@ -59,7 +59,7 @@ export class OffsetAnswer implements Completion {
 }
 
 /** The last stable offset of a partition in a set, once it is certain that this broker leads. */
-export class StableOffsetAnswer extends OffsetAnswer {
+export class StableOffsetCompletion extends OffsetCompletion {
   override agreed(requestId: number, replica: Replica): void {
     super.agreed(requestId, replica, replica.lastStableOffset)
   }

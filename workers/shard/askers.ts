@@ -5,37 +5,37 @@
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 
-export interface Asker {
+export interface Requester {
   readonly principal: string
   readonly address: string
   /** See MachineRequest. */
   readonly readable: readonly string[]
 }
 
-interface KnownAsker extends Asker {
+interface CachedRequester extends Requester {
   readonly encoded: Uint8Array
 }
 
-const mostKnown = 10_000
+const maxKnown = 10_000
 
-export class Askers {
+export class RequesterCache {
   /** By owner. */
-  private readonly known = new Map<number, KnownAsker>()
+  private readonly known = new Map<number, CachedRequester>()
 
   /** What bytes[start, end) say: the principal's name, the address, and prefixes in lines, one behind the other. */
-  read(owner: number, bytes: Uint8Array, start: number, address: number, readable: number, end: number): Asker {
+  read(owner: number, bytes: Uint8Array, start: number, address: number, readable: number, end: number): Requester {
     const known = this.known.get(owner)
     if (known !== undefined && isSame(known.encoded, bytes, start, end)) return known
     const prefixes = decodeUtf8(bytes, readable, end)
-    const asker = {
+    const requester = {
       principal: decodeUtf8(bytes, start, address),
       address: decodeUtf8(bytes, address, readable),
       readable: prefixes === '' ? [] : prefixes.split('\n'),
       encoded: bytes.slice(start, end),
     }
-    if (this.known.size >= mostKnown) this.known.clear()
-    this.known.set(owner, asker)
-    return asker
+    if (this.known.size >= maxKnown) this.known.clear()
+    this.known.set(owner, requester)
+    return requester
   }
 }
 

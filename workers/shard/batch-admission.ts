@@ -96,7 +96,7 @@ function checkRecords(
   facts: BatchFacts,
 ): BatchProblem | 'ok' {
   const count = view.getInt32(at + BatchLayout.recordCountAt)
-  records.mostMissing = missingRecordsOf(view, at)
+  records.maxMissing = missingRecordsOf(view, at)
   const problem = records.check(bytes, at + BatchLayout.recordsAt, at + lengthBytes, count)
   if (problem !== 'ok') {
     facts.refusalDetail = records.index
@@ -104,7 +104,7 @@ function checkRecords(
   }
   if (count === 0) return readTimes(view, at, facts)
   const baseTimestamp = readInt64(view, at + BatchLayout.baseTimestampAt)
-  facts.minTimestamp = baseTimestamp + records.leastDelta
+  facts.minTimestamp = baseTimestamp + records.minDelta
   facts.maxTimestamp = baseTimestamp + records.largestDelta
   const areExact = Number.isSafeInteger(facts.minTimestamp) && Number.isSafeInteger(facts.maxTimestamp)
   return areExact ? 'ok' : 'number'

@@ -10,7 +10,7 @@ const changesPerStep = 2000
 /** Finds deleted partitions, and sizes that changed without a commit. */
 const reviewsPerStep = 200
 
-export class BoardKeeper {
+export class BoardUpdater {
   /** Counts the changes of partitions that have producers. Without one, no producer or transaction has appeared. */
   changesWithProducers = 0
   private readonly board: PartitionBoard

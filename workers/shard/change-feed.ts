@@ -3,7 +3,7 @@
  * so the shard keeps at most one entry for a partition, however many clients wait for it.
  * Runs on: shard worker. Touches: the front end's reply port.
  */
-import { mostSurveyed, type PartitionEnd, type ReplyPort } from './reply-port.js'
+import { maxSurveyed, type PartitionEnd, type ReplyPort } from './reply-port.js'
 
 export class ChangeFeed {
   private readonly port: ReplyPort
@@ -30,7 +30,7 @@ export class ChangeFeed {
     const ends: PartitionEnd[] = []
     for (const partitionId of this.changed) {
       this.changed.delete(partitionId)
-      if (ends.push(this.endOf(partitionId)) === mostSurveyed) break
+      if (ends.push(this.endOf(partitionId)) === maxSurveyed) break
     }
     this.port.ends(this.requestId, ends)
     this.requestId = undefined

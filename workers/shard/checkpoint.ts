@@ -14,7 +14,7 @@ import type { Machine, MachineRecord } from '#core/coordinators/common/machine.j
 import type { Partition } from './partition.js'
 
 /** Checkpoints are not worth their writes before the log has grown by this. */
-const leastGrowthBytes = 1 << 20
+const minGrowthBytes = 1 << 20
 
 export class Checkpoint {
   private readonly partition: Partition
@@ -47,7 +47,7 @@ export class Checkpoint {
   }
 
   private get isDue(): boolean {
-    return this.grownBytes > Math.max(leastGrowthBytes, 2 * this.liveBytes)
+    return this.grownBytes > Math.max(minGrowthBytes, 2 * this.liveBytes)
   }
 
   /** The next slice, to be appended in this turn, of about `sliceBytes`; undefined: nothing is to be written now. */

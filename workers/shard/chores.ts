@@ -7,10 +7,10 @@ import type { BrokerClock } from '#core/base/clock/broker-clock.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ShardLiveSettings, ShardSettings } from '#core/threads/mailbox/control.js'
 import { openBrokerClock } from '../shared/broker-clock.js'
-import { ClockWatch, jumpText } from './clock-watch.js'
+import { ClockJumpDetector, jumpText } from './clock-watch.js'
 import { Compactor, type CompactorPort } from './compaction/compactor.js'
 import type { OpenedShard } from './open-shard.js'
-import { ProducerWatch } from './producer-watch.js'
+import { ProducerMonitor } from './producer-watch.js'
 
 const removalIntervalMs = 1000
 /** Files of partitions that were not written for so long, or up to twice that, are closed. */
@@ -28,24 +28,24 @@ const trimDelayMs = 1500
 const usualLeadMs = 3_600_000
 
 /** What the thread does with the system around it. */
-export interface ThreadCare {
+export interface ThreadTuning {
   pin(core: number): void
   /** Gives back to the system what the start has freed. */
   trimMemory(): void
 }
 
-export class Chores {
+export class PeriodicTasks {
   readonly compactor: Compactor
   readonly clock: BrokerClock
   private readonly opened: OpenedShard
   private readonly settings: ShardSettings
-  private readonly care: ThreadCare
+  private readonly tuning: ThreadTuning
   private readonly warn: (message: string) => void
-  private readonly watch: ClockWatch
-  private readonly producers: ProducerWatch
+  private readonly watch: ClockJumpDetector
+  private readonly producers: ProducerMonitor
   private readonly reportedFuture = new WeakSet<object>()
   private isReserveReached = false
-  private isFillingTold = false
+  private isFillFailureReported = false
   private retentionIntervalMs: number
   private producerIdExpirationMs: number
   private nextRetentionMs: number
@@ -57,19 +57,19 @@ export class Chores {
   private pinAtMs: number
   private trimAtMs: number
 
-  constructor(opened: OpenedShard, settings: ShardSettings, care: ThreadCare, port: CompactorPort) {
+  constructor(opened: OpenedShard, settings: ShardSettings, tuning: ThreadTuning, port: CompactorPort) {
     this.opened = opened
     this.settings = settings
-    this.care = care
+    this.tuning = tuning
     this.warn = (message) => port.say({ kind: 'log', level: 'warn', message })
     this.compactor = new Compactor(opened.shard, port)
-    this.producers = new ProducerWatch(opened.shard)
+    this.producers = new ProducerMonitor(opened.shard)
     this.compactionIntervalMs = settings.config.compactionCheckIntervalMs
     this.retentionIntervalMs = settings.config.retentionCheckIntervalMs
     this.producerIdExpirationMs = settings.config.producerIdExpirationMs
     const nowMs = performance.now()
     this.clock = openBrokerClock(settings.clock)
-    this.watch = new ClockWatch(Date.now(), nowMs)
+    this.watch = new ClockJumpDetector(Date.now(), nowMs)
     opened.shard.streams.clock = this.clock
     this.pinAtMs = nowMs + pinDelayMs
     this.trimAtMs = nowMs + trimDelayMs
@@ -92,7 +92,7 @@ export class Chores {
     const { core, shard } = this.settings
     if (nowMs >= this.pinAtMs) {
       this.pinAtMs = Number.POSITIVE_INFINITY
-      if (core !== undefined) this.care.pin(core)
+      if (core !== undefined) this.tuning.pin(core)
     }
     if (nowMs >= this.nextIdleMs) {
       this.nextIdleMs = nowMs + (this.opened.files.closeIdle() ? idleFilesMs : busyIntervalMs)
@@ -101,11 +101,11 @@ export class Chores {
     this.nextRemovalMs = nowMs + removalIntervalMs
     this.freeDeleted(nowMs)
     this.producers.look(nowMs)
-    this.tellOfReserve()
-    this.tellOfFilling()
+    this.reportDiskReserve()
+    this.reportFillFailure()
     if (shard !== 0 || nowMs < this.trimAtMs) return
     this.trimAtMs = Number.POSITIVE_INFINITY
-    this.care.trimMemory()
+    this.tuning.trimMemory()
   }
 
   /** As in Kafka, a record from the future keeps its segment and all later ones. */
@@ -132,14 +132,14 @@ export class Chores {
     }
   }
 
-  private tellOfFilling(): void {
+  private reportFillFailure(): void {
     const { failure } = this.opened.shard.filler
-    if (failure === undefined || this.isFillingTold) return
-    this.isFillingTold = true
+    if (failure === undefined || this.isFillFailureReported) return
+    this.isFillFailureReported = true
     this.warn(`${failure.message}; commits go on, more slowly, until the journal's first lap is over`)
   }
 
-  private tellOfReserve(): void {
+  private reportDiskReserve(): void {
     const { isReached, freeBytes, bytes, counter } = this.opened.shard.gate.reserve
     if (isReached === this.isReserveReached) return
     this.isReserveReached = isReached

@@ -23,7 +23,7 @@ interface Mark {
   readonly dueMs: number
 }
 
-export class Clearing {
+export class PurgeTracker {
   private readonly shard: Shard
   private readonly clearAfterMs: number
   /** As was said. */
@@ -56,8 +56,8 @@ export class Clearing {
     if (this.mark === undefined) return undefined
     const { version, position, dueMs } = this.mark
     const { journal } = this.shard
-    if (nowMs >= dueMs && journal.forgottenPosition < position) this.hurry(position)
-    if (journal.forgottenPosition < position) return undefined
+    if (nowMs >= dueMs && journal.reclaimedPosition < position) this.hurry(position)
+    if (journal.reclaimedPosition < position) return undefined
     this.mark = undefined
     this.clearedVersion = version
     return version

@@ -7,13 +7,13 @@
 import { trueTimeOr } from '#core/base/chaos/true-time.js'
 
 /** Clocks that are kept by slewing drift apart by far less between two looks. */
-const leastJumpMs = 60_000
+const minJumpMs = 60_000
 /** For whoever set the clock wrong to see it and set it right. */
 export const distrustMs = 600_000
 /** How fast a smaller step ahead is believed, of the time that passes: a record keeps that much less of its time. */
 const beliefRate = 0.001
 
-export class ClockWatch {
+export class ClockJumpDetector {
   private offsetMs: number
   private lookedMs: number
   /** Small steps ahead that are not believed yet. */
@@ -31,8 +31,8 @@ export class ClockWatch {
     this.offsetMs += jumpMs
     this.leadMs = Math.max(0, this.leadMs + jumpMs - (steadyMs - this.lookedMs) * beliefRate)
     this.lookedMs = steadyMs
-    const setByMs = Math.abs(jumpMs) >= leastJumpMs ? jumpMs : this.leadMs
-    if (Math.abs(setByMs) < leastJumpMs) return 0
+    const setByMs = Math.abs(jumpMs) >= minJumpMs ? jumpMs : this.leadMs
+    if (Math.abs(setByMs) < minJumpMs) return 0
     this.leadMs = 0
     this.trustedFromMs = steadyMs + distrustMs
     return setByMs

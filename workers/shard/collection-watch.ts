@@ -9,9 +9,9 @@ import { setImmediate } from 'node:timers/promises'
 /** A turn takes 0.02 ms. */
 const intervalMs = 1000
 
-export class CollectionWatch {
+export class GcPauseMonitor {
   private readonly onPause: (pauseMs: number) => void
-  private readonly observer = new PerformanceObserver((list) => this.tell(list.getEntries()))
+  private readonly observer = new PerformanceObserver((list) => this.report(list.getEntries()))
   private nextMs = 0
 
   /** `onPause` hears of each collection within a second or two, when `turn` is called as often as it asks for. */
@@ -28,10 +28,10 @@ export class CollectionWatch {
   async turn(nowMs: number): Promise<void> {
     this.nextMs = nowMs + intervalMs
     await setImmediate()
-    this.tell(this.observer.takeRecords())
+    this.report(this.observer.takeRecords())
   }
 
-  private tell(entries: readonly PerformanceEntry[]): void {
+  private report(entries: readonly PerformanceEntry[]): void {
     for (const { duration } of entries) this.onPause(duration)
   }
 }

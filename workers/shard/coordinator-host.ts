@@ -20,12 +20,12 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { entryBytes } from '#core/storage/journal/entry-format.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import type { Replica } from '#core/storage/replica/replica.js'
-import type { Asker } from './askers.js'
+import type { Requester } from './askers.js'
 import { Checkpoint } from './checkpoint.js'
 import type { Completion } from '#core/storage/replica/completions.js'
 import { IncomingBatch } from './incoming-batch.js'
 import { LogReplay } from './log-replay.js'
-import { noRoom, Origin, type Partition, type PartitionHost } from './partition.js'
+import { noJournalSpace, Origin, type Partition, type PartitionHost } from './partition.js'
 import { type ReplyPort, shortAnswerBytes } from './reply-port.js'
 
 /** What one turn loads: about a millisecond. */
@@ -58,7 +58,7 @@ export interface HostRequest extends Pick<MachineRequest, 'api' | 'body' | 'owne
 interface ReplyAddress {
   readonly port: ReplyPort
   readonly requestId: number
-  readonly asker: Asker
+  readonly requester: Requester
 }
 
 /** What is sent when the log is agreed. */
@@ -85,7 +85,7 @@ export class CoordinatorHost implements Completion {
   private waitingBytes = 0
   /** Who waits for an answer, by ticket. */
   private readonly unanswered = new Map<number, ReplyAddress>()
-  private nextTicket = 1
+  private nextCallId = 1
   private builder = new RecordBatchBuilder(1024)
   private readonly batch = new IncomingBatch()
   /** Answers of the steps since the last batch. */
@@ -170,16 +170,16 @@ export class CoordinatorHost implements Completion {
 
   private step(machine: Machine, request: HostRequest): void {
     const { nowMs, steadyMs } = this.options.clock
-    const ticket = this.nextTicket++
-    this.unanswered.set(ticket, request)
-    const { api, body, owner, asker } = request
-    const { principal, address, readable } = asker
+    const callId = this.nextCallId++
+    this.unanswered.set(callId, request)
+    const { api, body, owner, requester } = request
+    const { principal, address, readable } = requester
     try {
-      machine.step({ ticket, api, body, principal, address, owner, readable }, nowMs, steadyMs)
+      machine.step({ callId, api, body, principal, address, owner, readable }, nowMs, steadyMs)
       this.takeEffects(machine)
     } catch (error) {
       const failure = new StreamBusError('UNKNOWN_SERVER_ERROR', 'the coordinator failed at this request')
-      if (this.unanswered.delete(ticket)) refuse(request, failure)
+      if (this.unanswered.delete(callId)) refuse(request, failure)
       this.startOver(`a request failed: ${stackOf(error)}`)
     }
   }
@@ -327,34 +327,34 @@ export class CoordinatorHost implements Completion {
     const { partition, builder, held } = this
     if (builder.isEmpty && held.replies.length === 0 && held.events.length === 0) return
     if (partition.servingEpoch !== this.epoch) return this.followLeader()
-    const ticket = this.nextCompletion
+    const callId = this.nextCompletion
     if (builder.isEmpty) {
       const { logEndOffset } = partition
       if (partition.set === undefined && partition.isAgreed(logEndOffset)) {
         this.held = nothingHeld()
         return this.answer(held)
       }
-      partition.awaitAgreement(this, ticket, logEndOffset)
+      partition.awaitAgreement(this, callId, logEndOffset)
     } else {
       const bytes = builder.finish()
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-      const code = partition.append(this.batch.set(bytes, view, 0, bytes.length), Origin.coordinator, this, ticket)
-      this.isFull = code === noRoom
-      if (code === noRoom) return
+      const code = partition.append(this.batch.set(bytes, view, 0, bytes.length), Origin.coordinator, this, callId)
+      this.isFull = code === noJournalSpace
+      if (code === noJournalSpace) return
       if (code !== 0) return this.giveUp(code)
       this.checkpoint?.grew(bytes.length)
       if (builder.memoryBytes > keptBuilderBytes) this.builder = new RecordBatchBuilder(1024)
       else builder.reset()
     }
     this.nextCompletion++
-    this.unagreed.set(ticket, held)
+    this.unagreed.set(callId, held)
     this.held = nothingHeld()
   }
 
   /** Nothing takes back any more what the answers say. */
-  agreed(ticket: number): void {
-    const held = this.unagreed.get(ticket)
-    this.unagreed.delete(ticket)
+  agreed(callId: number): void {
+    const held = this.unagreed.get(callId)
+    this.unagreed.delete(callId)
     if (held !== undefined) this.answer(held)
   }
 
@@ -376,15 +376,15 @@ export class CoordinatorHost implements Completion {
   }
 
   private answer({ replies, events, notes }: Held): void {
-    for (const { ticket, code, message, body } of replies) {
-      const address = this.unanswered.get(ticket)
-      this.unanswered.delete(ticket)
+    for (const { callId, code, message, body } of replies) {
+      const address = this.unanswered.get(callId)
+      this.unanswered.delete(callId)
       if (address === undefined) continue
-      const { port, requestId, asker } = address
+      const { port, requestId, requester } = address
       const answer = code === 0 ? body : encodeUtf8(message)
-      if (answer.length > shortAnswerBytes && port.answers.isFullFor(asker.principal)) {
+      if (answer.length > shortAnswerBytes && port.answers.isFullFor(requester.principal)) {
         refuse(address, unavailable('many long answers wait to be sent'))
-      } else port.coordinated(requestId, code, answer, asker.principal)
+      } else port.coordinated(requestId, code, answer, requester.principal)
     }
     if (events.length > 0) this.options.onEvents(events)
     for (const line of notes) this.options.onNote(line)

@@ -5,7 +5,7 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { TopicView } from '#core/coordinators/common/machine.js'
-import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-room.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { TransactionBudget } from '#core/coordinators/transaction/transaction-budget.js'
 import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'
@@ -37,10 +37,10 @@ function hourly(warn: (message: string) => void): (message: string) => void {
 export function coordinatorMachines(config: BrokerConfig, logWarning: (message: string) => void): MachineMakers {
   const warn = hourly(logWarning)
   const groupBytes = config.shardHeapBytes * fixedLimits.coordinatorsHeapShare
-  const noRoom =
+  const budgetWarning =
     `groups have used up their ${Math.round(groupBytes / 2 ** 20)} MiB on this shard, or one principal its half of ` +
     'that; new groups, members and offsets are refused. Delete unused groups, or raise shardHeapBytes'
-  const room = new SharedRoom(groupBytes, () => warn(noRoom))
+  const room = new SharedBudget(groupBytes, () => warn(budgetWarning))
   const budget = new TransactionBudget(config.shardHeapBytes * fixedLimits.transactionsHeapShare, warn)
   return {
     __consumer_offsets: (image, batchBytes) => new GroupCoordinator(currentTopics(image), room, config, batchBytes),

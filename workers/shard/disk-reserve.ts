@@ -66,9 +66,9 @@ export class DiskReserve {
   }
 
   private get intervalMs(): number {
-    const roomBytes = this.freeBytes - this.bytes
-    if (this.countedBytes >= roomBytes / 2) return shortestIntervalMs
-    return roomBytes < this.bytes ? nearIntervalMs : checkIntervalMs
+    const spaceBytes = this.freeBytes - this.bytes
+    if (this.countedBytes >= spaceBytes / 2) return shortestIntervalMs
+    return spaceBytes < this.bytes ? nearIntervalMs : checkIntervalMs
   }
 
   /** By all shards since free space was asked for. */

@@ -4,7 +4,7 @@
  * Runs on: shard worker. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { nobodyKnown, SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { nobodyKnown, SharedBudget } from '#core/coordinators/common/shared-room.js'
 import { assert } from '#core/base/errors/assert.js'
 
 interface KeptAnswer {
@@ -14,7 +14,7 @@ interface KeptAnswer {
 
 export class LongAnswers {
   private readonly kept = new Map<number, KeptAnswer>()
-  private readonly room = new SharedRoom(fixedLimits.longAnswerBytes)
+  private readonly room = new SharedBudget(fixedLimits.longAnswerBytes)
   private nextId = 1
 
   /** The principal gets no more until the front end has taken some. Short answers need no room. */

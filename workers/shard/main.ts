@@ -13,7 +13,7 @@ import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { pinThread } from '../shared/pin-thread.js'
 import { ended, threadPortOf } from '../shared/thread-port.js'
 import { trimMemory } from '../shared/trim-memory.js'
-import { CollectionWatch } from './collection-watch.js'
+import { GcPauseMonitor } from './collection-watch.js'
 import { ShardThread } from './shard-thread.js'
 
 const settings = workerData as ShardSettings
@@ -21,7 +21,7 @@ if (parentPort === null) throw new StreamBusError('USAGE', 'a shard runs as a wo
 const port = threadPortOf<ToShard, FromShard>(parentPort)
 
 async function run(thread: ShardThread): Promise<void> {
-  const collections = new CollectionWatch((pauseMs) => thread.collected(pauseMs))
+  const collections = new GcPauseMonitor((pauseMs) => thread.collected(pauseMs))
   for (;;) {
     const sleepMs = thread.step()
     if (sleepMs === ended) return

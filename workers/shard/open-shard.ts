@@ -14,7 +14,7 @@ import { createJournalFile, filledBytes, folderOf, loadSuperblock } from '../sha
 import { decodeRecoveryPoints, partitionKey, type RecoveryPoints } from '../shared/recovery-point.js'
 import { OpenFiles } from '../shared/segmented-log/open-files.js'
 import { readWhole } from '../shared/segmented-log/replaced-files.js'
-import { Clearing } from './clearing.js'
+import { PurgeTracker } from './clearing.js'
 import { coordinatorMachines } from './coordinator-machines.js'
 import type { MachineMakers } from './coordinators.js'
 import type { Partition } from './partition.js'
@@ -32,9 +32,9 @@ import { SyncPort } from './sync-port.js'
  * have so many journals' worth of it, however many they are: read cold, one header of 64 KiB costs as much as 64 KiB in
  * a row (measured: 0.12 ms).
  */
-const mostReplayJournals = 8
+const maxReplayJournals = 8
 /** These take a tenth of a second. Damage in them stops the start; in the others, it takes the shard offline. */
-const mostOpenedAtOnce = 256
+const maxOpenedAtOnce = 256
 
 export interface OpenShardOptions {
   readonly settings: ShardSettings
@@ -44,9 +44,9 @@ export interface OpenShardOptions {
   readonly image: MetadataImage
   readonly journalBytes: number
   /** Bytes whose headers the next start replays; without it eight journals' worth. */
-  readonly mostReplayBytes?: number
+  readonly maxReplayBytes?: number
   /** How many partitions are opened before the first turn; tests choose fewer. */
-  readonly mostOpenedAtOnce?: number
+  readonly maxOpenedAtOnce?: number
   /** The sync thread has to run from now on. */
   readonly onFirstSync?: () => void
   /** The coordinators that it runs; tests bring their own. */
@@ -59,7 +59,7 @@ export interface OpenShardOptions {
 export interface OpenedShard {
   readonly shard: Shard
   readonly placement: Placement
-  readonly clearing: Clearing
+  readonly purgeTracker: PurgeTracker
   /** In a cluster. */
   readonly reporter: Reporter | undefined
   /** Of its partitions. */
@@ -92,9 +92,9 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     options.onFirstSync ?? (() => undefined),
   )
   const partitions = new Map<number, Partition>()
-  const files = new OpenFiles(settings.mostOpenFiles)
+  const files = new OpenFiles(settings.maxOpenFiles)
   const settler = new Settler({
-    mostUnsyncedLogs: files.mostUnsyncedLogs,
+    maxUnsyncedLogs: files.maxUnsyncedLogs,
     disk,
     journal,
     volatileRing,
@@ -104,7 +104,7 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     recoveryPointPath: `${journals}/shard-${settings.shard}.recovery-point`,
     startBytes: Math.floor((journal.lapBytes * settings.config.settleStartPercent) / 100),
     bytesInFlight: settings.config.settleBytesInFlight,
-    mostReplayBytes: options.mostReplayBytes ?? journal.lapBytes * mostReplayJournals,
+    maxReplayBytes: options.maxReplayBytes ?? journal.lapBytes * maxReplayJournals,
   })
   const shard = new Shard({
     disk,
@@ -134,14 +134,14 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     deletions: new DeletionProgress(settings.deletionProgress),
     topicsFolder: `${settings.dataFolder}/topics`,
     files,
-    mostOpenedAtOnce: options.mostOpenedAtOnce ?? mostOpenedAtOnce,
+    maxOpenedAtOnce: options.maxOpenedAtOnce ?? maxOpenedAtOnce,
     recoveryPoints: new Map(points.partitions.map((point) => [partitionKey(point.topicId, point.partition), point])),
   })
   placement.start(options.image, shard)
-  const clearing = new Clearing(shard, settings.clearAfterMs)
-  clearing.applied(options.image)
+  const purgeTracker = new PurgeTracker(shard, settings.clearAfterMs)
+  purgeTracker.applied(options.image)
   const reporter = replication && new Reporter(settings.shard, shard, placement)
-  return { shard, placement, clearing, reporter, files, commitLatencyMs }
+  return { shard, placement, purgeTracker, reporter, files, commitLatencyMs }
 }
 
 /** Recovery has emptied the journal; one of another size is replaced. */

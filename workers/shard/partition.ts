@@ -33,7 +33,7 @@ import { Replica } from '#core/storage/replica/replica.js'
 import type { Leadership } from '#core/cluster/replica-set/leadership.js'
 import { encodeMarker, type Marker, markerBytes } from '#core/storage/transactions/marker.js'
 import { admitBatch } from './batch-admission.js'
-import type { BoardKeeper } from './board-keeper.js'
+import type { BoardUpdater } from './board-keeper.js'
 import { ExtentIndex } from './extent-index.js'
 import { IncomingBatch } from './incoming-batch.js'
 import type { OpenCommit } from './open-commit.js'
@@ -53,7 +53,7 @@ export const Origin = {
 export type Origin = (typeof Origin)[keyof typeof Origin]
 
 /** Instead of an error code: the journal has no room yet, and nothing was done. Try again in a later turn. */
-export const noRoom = -0x4000_0000
+export const noJournalSpace = -0x4000_0000
 
 export interface PartitionIdentity {
   readonly partitionId: number
@@ -69,14 +69,14 @@ export interface PartitionIdentity {
 export interface PartitionHost extends ShardReads {
   readonly commit: OpenCommit
   readonly gate: WriteGate
-  readonly board: BoardKeeper
+  readonly board: BoardUpdater
 }
 
 /** What a partition with several copies uses of its replica set. */
 export interface PartitionSet {
   /** While this broker leads the set. */
   readonly leadership: Leadership | undefined
-  /** 0 if the set takes a change of this size now; otherwise an error code, or `noRoom`. */
+  /** 0 if the set takes a change of this size now; otherwise an error code, or `noJournalSpace`. */
   refusalOf(payloadBytes: number): number
   /** All that its leaders accepted under older placement versions is applied here. */
   readonly appliedPlacement: number
@@ -172,10 +172,10 @@ export class Partition {
 
   /**
    * Puts a batch into the open commit: call it within the turn of the shard that writes it. Returns 0, and the
-   * completion is called once the batch is safe; or an error code that goes with `batch.refusalDetail`; or `noRoom`.
+   * completion is called once the batch is safe; or an error code that goes with `batch.refusalDetail`; or `noJournalSpace`.
    * The completion is called from within if the batch is a repeated one that is safe already.
    */
-  append(batch: IncomingBatch, origin: Origin, completion: Completion | undefined, ticket: number): number {
+  append(batch: IncomingBatch, origin: Origin, completion: Completion | undefined, requestId: number): number {
     batch.refusalDetail = -1
     const refusal = this.refusalOfChange(batch.lengthBytes, origin)
     if (refusal !== 0) return refusal
@@ -185,7 +185,7 @@ export class Partition {
       const known = this.replica.check(batch)
       if (known.kind === 'error') {
         batch.refusalDetail = known.expected
-        return this.refuseSequence(errorTable[known.error].code, known.expected, completion, ticket)
+        return this.refuseSequence(errorTable[known.error].code, known.expected, completion, requestId)
       }
       if (known.kind === 'duplicate') {
         this.repeat(
@@ -193,7 +193,7 @@ export class Partition {
           known.baseOffset,
           known.lastOffset,
           this.withTime(completion, known.timestamp),
-          ticket,
+          requestId,
         )
         return 0
       }
@@ -203,11 +203,11 @@ export class Partition {
     const baseOffset = this.logEndOffset
     const leadership = this.set?.leadership
     if (leadership !== undefined) this.propose(batch, origin, leadership)
-    else if (!this.place(batch, origin)) return noRoom
+    else if (!this.place(batch, origin)) return noJournalSpace
     this.replica.append(batch)
     this.noteAppended(batch, origin)
     const answer = this.withTime(completion, batch.maxTimestamp)
-    if (answer !== undefined) this.awaitAgreement(answer, ticket, baseOffset)
+    if (answer !== undefined) this.awaitAgreement(answer, requestId, baseOffset)
     return 0
   }
 
@@ -219,11 +219,11 @@ export class Partition {
   }
 
   /** Appends the marker unless the partition has it, or a later one. Returns as `append` does. */
-  endTransaction(marker: Marker, completion: Completion, ticket: number): number {
+  endTransaction(marker: Marker, completion: Completion, requestId: number): number {
     const refusal = this.refusalOfChange(markerBytes, Origin.coordinator)
     if (refusal !== 0) return refusal
     if (!this.needsMarker(marker)) {
-      this.awaitAgreement(completion, ticket, -1)
+      this.awaitAgreement(completion, requestId, -1)
       return 0
     }
     const bytes = encodeMarker(marker, this.shard.commit.nowMs)
@@ -231,7 +231,7 @@ export class Partition {
       markerBatch.set(bytes, new DataView(bytes.buffer), 0, markerBytes),
       Origin.coordinator,
       completion,
-      ticket,
+      requestId,
     )
     if (code === 0) this.shard.metrics.marked(marker.isCommit)
     return code
@@ -264,9 +264,9 @@ export class Partition {
   }
 
   /** Waits for everything that was accepted so far. In a set, that also proves that this broker still leads. */
-  awaitAgreement(completion: Completion, ticket: number, offset: number): void {
+  awaitAgreement(completion: Completion, requestId: number, offset: number): void {
     const waiting = this.set?.leadership ?? this.shard.commit.completions
-    waiting.push(completion, ticket, this.replica, offset)
+    waiting.push(completion, requestId, this.replica, offset)
   }
 
   private refusalOfBatch(batch: IncomingBatch): number {
@@ -289,10 +289,15 @@ export class Partition {
    * A leader may have been replaced without knowing it, and then lacks the producer's latest batches. Its refusal would
    * make the producer start over with a new id and store records twice. So it asks the majority first.
    */
-  private refuseSequence(code: number, expected: number, completion: Completion | undefined, ticket: number): number {
+  private refuseSequence(
+    code: number,
+    expected: number,
+    completion: Completion | undefined,
+    requestId: number,
+  ): number {
     if (this.set === undefined || completion === undefined) return code
     this.shard.metrics.produceError()
-    this.awaitAgreement(refusalOnceAgreed(completion, code, expected), ticket, -1)
+    this.awaitAgreement(refusalOnceAgreed(completion, code, expected), requestId, -1)
     return 0
   }
 
@@ -302,13 +307,13 @@ export class Partition {
     baseOffset: number,
     lastOffset: number,
     completion: Completion | undefined,
-    ticket: number,
+    requestId: number,
   ): void {
-    this.producers.hear(producerId)
+    this.producers.markActive(producerId)
     this.shard.metrics.duplicate()
     if (completion === undefined) return
-    if (this.set === undefined && this.isAgreed(lastOffset + 1)) completion.agreed(ticket, this.replica, baseOffset)
-    else this.awaitAgreement(completion, ticket, baseOffset)
+    if (this.set === undefined && this.isAgreed(lastOffset + 1)) completion.agreed(requestId, this.replica, baseOffset)
+    else this.awaitAgreement(completion, requestId, baseOffset)
   }
 
   /** False when the ring has no room. */
@@ -366,18 +371,18 @@ export class Partition {
    * Deletes the records below `beforeOffset`; -1: all that may be read. Returns as `append` does; the completion gets
    * the log start.
    */
-  deleteRecords(beforeOffset: number, completion: Completion, ticket: number): number {
+  deleteRecords(beforeOffset: number, completion: Completion, requestId: number): number {
     const refusal = this.refusalOfChange(8, Origin.client)
     if (refusal !== 0) return refusal
     const offset = beforeOffset === -1 ? this.highWatermark : beforeOffset
     if (!(offset >= 0 && offset <= this.highWatermark)) {
       const { code } = errorTable.OFFSET_OUT_OF_RANGE
       if (this.set === undefined) return code
-      this.awaitAgreement(refusalOnceAgreed(completion, code, this.highWatermark), ticket, -1)
+      this.awaitAgreement(refusalOnceAgreed(completion, code, this.highWatermark), requestId, -1)
       return 0
     }
-    if (offset > this.nextLogStartOffset && !this.moveLogStart(offset)) return noRoom
-    this.awaitAgreement(completion, ticket, this.nextLogStartOffset)
+    if (offset > this.nextLogStartOffset && !this.moveLogStart(offset)) return noJournalSpace
+    this.awaitAgreement(completion, requestId, this.nextLogStartOffset)
     return 0
   }
 
@@ -481,12 +486,12 @@ export class Partition {
    * Appends batches that lie in the ring below `endPosition` to its segments: so many at most, and none after the one
    * that reaches `budgetBytes`. Returns their bytes. `nowMs` is of the wall clock, by which segments have an age.
    */
-  settle(endPosition: number, budgetBytes: number, mostBatches: number, nowMs = this.shard.commit.nowMs): number {
+  settle(endPosition: number, budgetBytes: number, maxBatches: number, nowMs = this.shard.commit.nowMs): number {
     const { extents, ring, log } = this
     const views: Uint8Array[] = []
     let bytes = 0
     let index = extents.settledCount
-    while (index < extents.count && bytes < budgetBytes && views.length < mostBatches) {
+    while (index < extents.count && bytes < budgetBytes && views.length < maxBatches) {
       const position = extents.positionAt(index)
       if (position >= endPosition) break
       const at = ring.indexOf(position)

@@ -14,7 +14,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { writeUint64LE } from '#core/base/bytes/int64.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { type TopicConfig, topicConfigOf } from '#core/base/config/topic-config.js'
-import { holdingOf } from '#core/cluster/placement/holding.js'
+import { replicaRoleOf } from '#core/cluster/placement/holding.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
 import { shardOf } from '#core/threads/mailbox/control.js'
@@ -44,7 +44,7 @@ export interface PlacementOptions {
   /** What recovery left, by partitionKey. */
   readonly recoveryPoints: Map<string, RecoveryPoint>
   /** How many partitions are opened before the shard starts. Later changes open no more at once. */
-  readonly mostOpenedAtOnce: number
+  readonly maxOpenedAtOnce: number
 }
 
 /** Partitions that are created or deleted between two turns of the shard: each takes up to a millisecond. */
@@ -80,7 +80,7 @@ export class Placement {
     shard.gate.isInCluster = shard.sets !== undefined
     shard.sets?.beginImage(image)
     this.options.deletions.note(this.options.shard, image.version)
-    this.openAll(this.reconfigureAll(image.topics, shard), shard, this.options.mostOpenedAtOnce)
+    this.openAll(this.reconfigureAll(image.topics, shard), shard, this.options.maxOpenedAtOnce)
     this.isFollowed = true
     this.endImageIfOpen(shard)
     this.folders.deleted.takeShare(this.folders.root, this.options.shard, this.options.shardCount)
@@ -120,7 +120,7 @@ export class Placement {
     deletions.note(this.options.shard, image.version)
     const missing = this.reconfigureAll(topics, shard)
     if (missing.length > 0 && !deletions.haveAllReached(this.deletionVersion)) return false
-    this.openAll(missing, shard, Math.min(left, this.options.mostOpenedAtOnce))
+    this.openAll(missing, shard, Math.min(left, this.options.maxOpenedAtOnce))
     if (this.changed.size > 0) shard.coordinators.topicsChanged()
     this.changed.clear()
     this.isFollowed = true
@@ -209,7 +209,7 @@ export class Placement {
     // Records that only the page cache holds: recovery left them, because they are in no journal.
     const { isUnproven, isNew } = log
     log.writeAgain()
-    log.mostProducers = shard.gate.producerLimits.perPartition
+    log.maxProducers = shard.gate.producerLimits.perPartition
     const ring = ringOf(shard, row, config)
     const { topicId, name: topicName, isInternal = false } = topic
     const identity = { ...ids, topicId, topicName, isInternal }
@@ -279,7 +279,7 @@ export class Placement {
 }
 
 function holds({ sets }: Shard, topic: TopicImage, partition: PartitionImage): boolean {
-  return sets === undefined || holdingOf(sets.image, { topic, partition }, sets.holder) !== 'none'
+  return sets === undefined || replicaRoleOf(sets.image, { topic, partition }, sets.holder) !== 'none'
 }
 
 /** Records that other brokers copy are always synced: a power cut must not take what they have. */

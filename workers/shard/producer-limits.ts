@@ -36,21 +36,21 @@ export class ProducerLimits {
 
   /** Whether the partition may remember one more producer. Forgets silent ones if that is needed. */
   admits(partition: Partition, nowMs: number): boolean {
-    if (partition.producers.producerCount >= this.perPartition && !this.makeRoomIn(partition, nowMs)) return false
+    if (partition.producers.producerCount >= this.perPartition && !this.evictFrom(partition, nowMs)) return false
     const count = partition.producers.producerCount
-    if (count >= this.room && !this.makeRoom(count, nowMs)) return false
+    if (count >= this.room && !this.evict(count, nowMs)) return false
     this.room--
     return true
   }
 
-  private makeRoomIn(partition: Partition, nowMs: number): boolean {
+  private evictFrom(partition: Partition, nowMs: number): boolean {
     if (!partition.maySearchProducers(nowMs, searchIntervalMs)) return false
     expireLongestSilent([partition], this.perPartition, nowMs)
     return partition.producers.producerCount < this.perPartition
   }
 
   /** For more than `least`. */
-  private makeRoom(least: number, nowMs: number): boolean {
+  private evict(least: number, nowMs: number): boolean {
     if (nowMs < this.nextSearchMs) return false
     this.room = this.perShard - this.count()
     if (this.room > least) return true
@@ -66,7 +66,7 @@ export class ProducerLimits {
 
   /** A follower learns of producers without being asked. They take room from the partitions that this shard leads. */
   recount(nowMs: number): void {
-    this.makeRoom(0, nowMs)
+    this.evict(0, nowMs)
   }
 
   private count(): number {
@@ -94,6 +94,6 @@ export class ProducerLimits {
 /** Forgets those silent for `activeProducerMs`, the longest silent first, until an eighth of `limit` is free. */
 function expireLongestSilent(partitions: readonly Partition[], limit: number, nowMs: number): void {
   const silences = Float64Array.from(partitions.flatMap(({ producers }) => producers.silences(nowMs))).sort()
-  const leastMs = silences[Math.floor((limit * 7) / 8)] ?? 0
-  for (const partition of partitions) partition.expireProducers(nowMs, Math.max(leastMs, activeProducerMs))
+  const minMs = silences[Math.floor((limit * 7) / 8)] ?? 0
+  for (const partition of partitions) partition.expireProducers(nowMs, Math.max(minMs, activeProducerMs))
 }

@@ -6,7 +6,7 @@
 import type { Shard } from './shard.js'
 import { TransactionWaits } from './transactions.js'
 
-export class ProducerWatch {
+export class ProducerMonitor {
   private readonly shard: Shard
   private readonly waits = new TransactionWaits()
   private seenChanges = 0

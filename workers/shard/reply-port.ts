@@ -39,7 +39,7 @@ import { LongAnswers } from './long-answers.js'
 export {
   maxFetchRanges,
   maxFetchRangesBesideAborted,
-  mostSurveyed,
+  maxSurveyed,
   type PartitionEnd,
   shortAnswerBytes,
 } from '#core/threads/mailbox/shard-frames.js'
@@ -222,10 +222,10 @@ export class ReplyPort {
   }
 
   /** A part of an answer that was too long; the last one forgets it. */
-  restOfAnswer(requestId: number, answerId: number, from: number, mostBytes: number): void {
-    const answer = this.answers.take(answerId, from + mostBytes)
-    const isLast = from + mostBytes >= answer.length
-    this.answerPart(requestId, 0, answer, isLast ? 0 : answerId, from, mostBytes)
+  restOfAnswer(requestId: number, answerId: number, from: number, maxBytes: number): void {
+    const answer = this.answers.take(answerId, from + maxBytes)
+    const isLast = from + maxBytes >= answer.length
+    this.answerPart(requestId, 0, answer, isLast ? 0 : answerId, from, maxBytes)
   }
 
   private answerPart(
@@ -234,9 +234,9 @@ export class ReplyPort {
     answer: Uint8Array,
     answerId: number,
     from: number,
-    mostBytes: number,
+    maxBytes: number,
   ): void {
-    const part = answer.subarray(from, from + mostBytes)
+    const part = answer.subarray(from, from + maxBytes)
     const at = this.claim(ReplyType.coordinate, CoordinateReply.bytesAt + part.length, requestId, code)
     this.view.setUint32(at + CoordinateReply.totalLengthAt, answer.length, true)
     this.view.setUint32(at + CoordinateReply.answerIdAt, answerId, true)

@@ -21,9 +21,9 @@ import type { SyncWork } from '../shared/segmented-log/sync-list.js'
 import { EarlySettling } from './early-settling.js'
 import type { Partition } from './partition.js'
 import { RingSwitch } from './ring-switch.js'
-import { errorOf, SyncErrands } from './sync-errands.js'
+import { errorOf, SyncTaskQueue } from './sync-errands.js'
 import type { SyncPort } from './sync-port.js'
-import { Trimming } from './trimming.js'
+import { LogTrimmer } from './trimming.js'
 import { VolatileFlush } from './volatile-flush.js'
 
 /**
@@ -53,9 +53,9 @@ export interface SettlerOptions {
   readonly startBytes: number
   readonly bytesInFlight: number
   /** A start replays the headers of no more, in all partitions together. */
-  readonly mostReplayBytes: number
+  readonly maxReplayBytes: number
   /** So many logs may keep a file open because it is not synced yet. */
-  readonly mostUnsyncedLogs: number
+  readonly maxUnsyncedLogs: number
   readonly partitions: ReadonlyMap<number, Partition>
   /** The ring of topics that do not ask for synced writes. */
   readonly volatileRing: Journal
@@ -68,10 +68,10 @@ export class Settler {
   private phase: Phase = 'idle'
   private target = 0
   private readonly queue: Partition[] = []
-  private readonly errands: SyncErrands
+  private readonly syncTasks: SyncTaskQueue
   readonly volatileFlush = new VolatileFlush()
   private readonly ringSwitch = new RingSwitch()
-  private readonly trimming = new Trimming()
+  private readonly trimming = new LogTrimmer()
   /** Partitions whose files the round syncs. */
   private readonly touched = new Set<Partition>()
   private readonly touchedFolders = new Set<string>()
@@ -104,7 +104,7 @@ export class Settler {
   constructor(options: SettlerOptions) {
     this.options = options
     this.early = new EarlySettling(options.partitions, options.journal)
-    this.errands = new SyncErrands(options.syncPort)
+    this.syncTasks = new SyncTaskQueue(options.syncPort)
   }
 
   /** What a failed sync or write left; the shard takes its partitions offline. */
@@ -138,7 +138,7 @@ export class Settler {
         return this.write()
       case 'syncing':
       case 'publishing':
-        this.errands.send(nowMs, this.isCalm)
+        this.syncTasks.send(nowMs, this.isCalm)
         if (this.synced.length === 0) return false
         this.noteSyncs()
         return true
@@ -149,7 +149,7 @@ export class Settler {
     const { journal } = this.options
     const settleable = journal.unsettledBytes
     const hurry = this.urgent || !this.ringSwitch.isEmpty
-    const isCrowded = this.volatileFlush.size >= this.options.mostUnsyncedLogs
+    const isCrowded = this.volatileFlush.size >= this.options.maxUnsyncedLogs
     const isFlushDue = this.volatileFlush.takeDue(nowMs, hurry || isCrowded, this.touched)
     // Logs that were opened or created bring sync work without any records.
     const isDue = isFlushDue || this.touched.size >= logsPerPart
@@ -201,7 +201,7 @@ export class Settler {
   /** When to call `step` though nothing else is to do; infinity while a sync is under way, whose answer wakes. */
   get nextDeadlineMs(): number {
     if (this.failure !== undefined) return Number.POSITIVE_INFINITY
-    return this.phase === 'idle' ? this.volatileFlush.nextMs : this.errands.nextMs
+    return this.phase === 'idle' ? this.volatileFlush.nextMs : this.syncTasks.nextMs
   }
 
   /** The head is to reach `position`, which is committed, though there may be little to settle; nobody waits for it. */
@@ -237,7 +237,7 @@ export class Settler {
       budget -= written
       work -= callWork + partition.extents.settledCount - settledCount
     }
-    const isPartFull = this.touched.size >= Math.min(logsPerPart, this.options.mostUnsyncedLogs)
+    const isPartFull = this.touched.size >= Math.min(logsPerPart, this.options.maxUnsyncedLogs)
     if (this.queue.length === 0 ? this.storeProducers(work) : isPartFull) this.beginSync()
     return true
   }
@@ -245,7 +245,7 @@ export class Settler {
   /** Bounds what the next start replays; true when it is bounded. */
   private storeProducers(work: number): boolean {
     for (let rest = work; rest > 0; rest -= snapshotWork) {
-      const partition = this.mostToReplay()
+      const partition = this.maxToReplay()
       if (partition === undefined) return true
       partition.log.snapshotProducers()
       this.touched.add(partition)
@@ -254,10 +254,10 @@ export class Settler {
   }
 
   /** Undefined while a start has little to replay. So each round stores about as much as it added. */
-  private mostToReplay(): Partition | undefined {
-    const { mostReplayBytes } = this.options
+  private maxToReplay(): Partition | undefined {
+    const { maxReplayBytes } = this.options
     let most: Partition | undefined
-    let bytes = mostReplayBytes / boundedPartitions
+    let bytes = maxReplayBytes / boundedPartitions
     let totalBytes = 0
     for (const partition of this.options.partitions.values()) {
       const { replayBytes } = partition.log
@@ -266,7 +266,7 @@ export class Settler {
       most = partition
       bytes = replayBytes
     }
-    return totalBytes > mostReplayBytes ? most : undefined
+    return totalBytes > maxReplayBytes ? most : undefined
   }
 
   private beginSync(): void {
@@ -277,14 +277,14 @@ export class Settler {
       if (left-- === 0) break
       this.touched.delete(partition)
       for (const work of partition.log.takeSyncWork()) {
-        this.errands.add({ work, whenDone: () => this.noteSynced(partition, work) })
+        this.syncTasks.add({ work, whenDone: () => this.noteSynced(partition, work) })
       }
       const { endOffset, endPosition: position } = partition.log
       this.points.set(partition.identity.partitionId, pointOf(partition, { endOffset, position }))
     }
-    for (const path of this.touchedFolders) this.errands.add({ work: { path, kind: 'folder' } })
+    for (const path of this.touchedFolders) this.syncTasks.add({ work: { path, kind: 'folder' } })
     this.touchedFolders.clear()
-    this.errands.send(this.nowMs, this.isCalm)
+    this.syncTasks.send(this.nowMs, this.isCalm)
     this.completePhase()
   }
 
@@ -302,14 +302,14 @@ export class Settler {
 
   /** An answer of the sync thread. True when it was one of ours. */
   onSynced(token: number, code: number, errno: number): boolean {
-    const errand = this.errands.take(token)
-    if (errand === undefined) return false
+    const task = this.syncTasks.take(token)
+    if (task === undefined) return false
     if (code !== 0) {
-      this.fail(errorOf(errand, errno))
+      this.fail(errorOf(task, errno))
       return true
     }
     try {
-      if ('work' in errand && errand.whenDone !== undefined) this.synced.push(errand.whenDone)
+      if ('work' in task && task.whenDone !== undefined) this.synced.push(task.whenDone)
       this.noteSyncs()
     } catch (error) {
       this.failOn(error)
@@ -326,7 +326,7 @@ export class Settler {
   private completePhase(): void {
     // After a failed sync no recovery point may cover what it was for, however well the others went.
     if (this.failure !== undefined) return
-    if (!this.errands.isDone || this.synced.length > 0) return
+    if (!this.syncTasks.isDone || this.synced.length > 0) return
     if (this.phase === 'syncing' && !this.isLastPart) this.phase = 'writing'
     else if (this.phase === 'syncing') this.publish()
     else if (this.phase === 'publishing') this.finish()
@@ -352,8 +352,8 @@ export class Settler {
       `${recoveryPointPath}.new`,
       encodeRecoveryPoints({ partitions: points, sets: this.setPoints, givenUp: [...this.givenUp] }, crc),
     )
-    this.errands.add({ publish: recoveryPointPath })
-    this.errands.send(this.nowMs, this.isCalm)
+    this.syncTasks.add({ publish: recoveryPointPath })
+    this.syncTasks.send(this.nowMs, this.isCalm)
   }
 
   private finish(): void {

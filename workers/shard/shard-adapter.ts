@@ -24,12 +24,12 @@ import {
   UnreadRequest,
 } from '#core/threads/mailbox/shard-frames.js'
 import { latestStable } from '#core/storage/transactions/committed-reads.js'
-import { OffsetAnswer, ProduceAnswer, StableOffsetAnswer } from './answers.js'
-import { Askers } from './askers.js'
+import { OffsetCompletion, ProduceCompletion, StableOffsetCompletion } from './answers.js'
+import { RequesterCache } from './askers.js'
 import { ChangeFeed } from './change-feed.js'
 import { IncomingBatch } from './incoming-batch.js'
 import { latest, offsetForTime } from './offset-for-time.js'
-import { noRoom, Origin, type Partition } from './partition.js'
+import { noJournalSpace, Origin, type Partition } from './partition.js'
 import { ownerOf, type ReplyPort } from './reply-port.js'
 import type { Shard } from './shard.js'
 import { timeOfUnread } from './time-of-unread.js'
@@ -47,10 +47,10 @@ const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
 
 interface FrontEnd {
   readonly port: ReplyPort
-  readonly produced: ProduceAnswer
-  readonly producedTimed: ProduceAnswer
-  readonly offset: OffsetAnswer
-  readonly stable: OffsetAnswer
+  readonly produced: ProduceCompletion
+  readonly producedTimed: ProduceCompletion
+  readonly offset: OffsetCompletion
+  readonly stable: OffsetCompletion
   readonly changes: ChangeFeed
   /** Where the requests ended when all before were served. */
   mark: number
@@ -62,7 +62,7 @@ export class ShardAdapter {
   private readonly shard: Shard
   private frontEnds: readonly FrontEnd[]
   private readonly batch = new IncomingBatch()
-  private readonly askers = new Askers()
+  private readonly requesters = new RequesterCache()
   readonly conditions = new WriteConditions()
   /** The journal is full: requests stay in their rings until settling made room. */
   isBlocked = false
@@ -75,10 +75,10 @@ export class ShardAdapter {
   private frontEndOf(port: ReplyPort): FrontEnd {
     return {
       port,
-      produced: new ProduceAnswer(port),
-      producedTimed: new ProduceAnswer(port, this.shard.metrics),
-      offset: new OffsetAnswer(port),
-      stable: new StableOffsetAnswer(port),
+      produced: new ProduceCompletion(port),
+      producedTimed: new ProduceCompletion(port, this.shard.metrics),
+      offset: new OffsetCompletion(port),
+      stable: new StableOffsetCompletion(port),
       changes: new ChangeFeed(port, (partitionId) => this.endOf(partitionId, Number.POSITIVE_INFINITY, 0)),
       mark: port.requests.mark(),
       isHeld: false,
@@ -268,12 +268,12 @@ export class ShardAdapter {
     requestId: number,
     partitionId: number,
     partition: Partition | undefined,
-    answer: ProduceAnswer | undefined,
+    answer: ProduceCompletion | undefined,
   ): boolean {
     const { batch } = this
     const baseOffset = partition?.logEndOffset ?? -1
     const code = partition?.append(batch, Origin.client, answer, requestId) ?? this.unknownCode(partitionId)
-    if (code === noRoom) return false
+    if (code === noJournalSpace) return false
     if (code === 0) {
       this.conditions.appended(partition!, batch, baseOffset)
       return true
@@ -356,7 +356,7 @@ export class ShardAdapter {
     const code = isInUse
       ? errorTable.TOPIC_AUTHORIZATION_FAILED.code
       : partition.deleteRecords(beforeOffset, offset, requestId)
-    if (code === noRoom) return false
+    if (code === noJournalSpace) return false
     if (code === errorTable.OFFSET_OUT_OF_RANGE.code) {
       port.offsets(requestId, code, partition.logStartOffset, partition.highWatermark)
     } else if (code !== 0) port.offsets(requestId, code, -1, -1)
@@ -372,7 +372,7 @@ export class ShardAdapter {
       code = marker ? partition.endTransaction(marker, offset, requestId) : errorTable.INVALID_TXN_STATE.code
       if (code === 0) this.conditions.appendedMarker(partition, logEndOffset)
     }
-    if (code === noRoom) return false
+    if (code === noJournalSpace) return false
     if (code !== 0) port.offsets(requestId, code, -1, -1)
     return true
   }
@@ -380,7 +380,7 @@ export class ShardAdapter {
   private producers(port: ReplyPort, requestId: number, partitionId: number): void {
     const partition = this.partitionOf(partitionId)
     if (partition === undefined) port.producers(requestId, this.unknownCode(partitionId), [])
-    else port.producers(requestId, 0, producersOf(partition.replica, ProducersReply.mostProducers))
+    else port.producers(requestId, 0, producersOf(partition.replica, ProducersReply.maxProducers))
   }
 
   private unread(port: ReplyPort, requestId: number): void {
@@ -409,7 +409,7 @@ export class ShardAdapter {
       requestId,
       api: view.getUint32(at + CoordinateRequest.apiAt, true),
       owner,
-      asker: this.askers.read(owner, bytes, at + CoordinateRequest.partsAt, addressAt, readableAt, bodyAt),
+      requester: this.requesters.read(owner, bytes, at + CoordinateRequest.partsAt, addressAt, readableAt, bodyAt),
       body: bytes.subarray(bodyAt, bodyAt + view.getUint32(at + CoordinateRequest.bodyLengthAt, true)),
     })
   }
@@ -428,7 +428,7 @@ export class ShardAdapter {
     const { view, bodyPosition } = port.requests
     const answerId = view.getUint32(bodyPosition + TakeAnswerRequest.answerIdAt, true)
     const from = view.getUint32(bodyPosition + TakeAnswerRequest.fromAt, true)
-    port.restOfAnswer(requestId, answerId, from, view.getUint32(bodyPosition + TakeAnswerRequest.mostBytesAt, true))
+    port.restOfAnswer(requestId, answerId, from, view.getUint32(bodyPosition + TakeAnswerRequest.maxBytesAt, true))
   }
 
   private describe(port: ReplyPort, requestId: number, partitionId: number): void {

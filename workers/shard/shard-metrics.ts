@@ -3,8 +3,8 @@
  * Runs on: shard worker. Touches: its metrics memory.
  */
 import { getHeapStatistics } from 'node:v8'
-import { HeapAccount, heapLookIntervalMs } from '#core/threads/metrics/heap-account.js'
-import { errandLabels, type MetricName, stageLabels } from '#core/threads/metrics/metric-table.js'
+import { HeapAllocationTracker, heapSampleIntervalMs } from '#core/threads/metrics/heap-account.js'
+import { syncTaskLabels, type MetricName, stageLabels } from '#core/threads/metrics/metric-table.js'
 import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 import { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { SyncType } from '#core/threads/mailbox/sync-frames.js'
@@ -27,11 +27,11 @@ export class ShardMetrics {
   private settledBefore = 0
   private nextGaugesMs = 0
   private nextHeapLookMs = 0
-  private readonly heap = new HeapAccount(getHeapStatistics().used_heap_size)
+  private readonly heap = new HeapAllocationTracker(getHeapStatistics().used_heap_size)
   private readonly clockOffsetMs = sharedClockOffsetMs(process.hrtime, () => performance.now())
   private readonly stageAt: Readonly<Record<'ring' | 'gather' | 'commit', number>>
   /** By SyncType. */
-  private readonly errandAt: number[] = []
+  private readonly syncTaskAt: number[] = []
   /** When requests that are timed were taken, of the open commit. */
   private readonly takenMs: number[] = []
   private commitStartedMs = 0
@@ -76,8 +76,8 @@ export class ShardMetrics {
     const stage = (name: (typeof stageLabels)[number]): number =>
       this.writer.index('streambus_produce_stage_seconds', stageLabels.indexOf(name))
     this.stageAt = { ring: stage('ring'), gather: stage('gather'), commit: stage('commit') }
-    for (const [label, name] of errandLabels.entries()) {
-      this.errandAt[SyncType[name]] = this.writer.index('streambus_sync_errand_seconds', label)
+    for (const [label, name] of syncTaskLabels.entries()) {
+      this.syncTaskAt[SyncType[name]] = this.writer.index('streambus_sync_errand_seconds', label)
     }
     this.writer.set(this.at['capacity']!, journalCapacityBytes)
   }
@@ -174,8 +174,8 @@ export class ShardMetrics {
   }
 
   /** The sync thread has answered. */
-  errandDone(type: number, durationMs: number): void {
-    this.writer.observe(this.errandAt[type]!, durationMs / 1000)
+  syncTaskDone(type: number, durationMs: number): void {
+    this.writer.observe(this.syncTaskAt[type]!, durationMs / 1000)
   }
 
   slept(durationMs: number): void {
@@ -190,7 +190,7 @@ export class ShardMetrics {
   /** Every turn. */
   lookAtHeap(nowMs: number): void {
     if (nowMs < this.nextHeapLookMs) return
-    this.nextHeapLookMs = nowMs + heapLookIntervalMs
+    this.nextHeapLookMs = nowMs + heapSampleIntervalMs
     this.writer.add(this.at['allocated']!, this.heap.look(getHeapStatistics().used_heap_size))
   }
 

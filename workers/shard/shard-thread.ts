@@ -18,7 +18,7 @@ import { isClosedCleanly, recoverDataFolder } from '../shared/recovery.js'
 import { ended, type ThreadPort } from '../shared/thread-port.js'
 import { fenceDisk } from '../shared/lock-fence.js'
 import { waitForDescriptors } from '../shared/wait-for-descriptors.js'
-import { Chores, type ThreadCare } from './chores.js'
+import { PeriodicTasks, type ThreadTuning } from './chores.js'
 import { openShard, type OpenedShard } from './open-shard.js'
 import { ReplyPort } from './reply-port.js'
 import type { Replication } from './sets/set-context.js'
@@ -32,8 +32,8 @@ type Start = Extract<ToShard, { kind: 'start' }>
 
 interface Running {
   readonly opened: OpenedShard
-  readonly chores: Chores
-  saidOffline: boolean
+  readonly periodicTasks: PeriodicTasks
+  isOfflineReported: boolean
   nextControlMs: number
   image: MetadataImage
   /** The image is not applied wholly yet: it has much to do, or waits for another shard's deletions. */
@@ -47,7 +47,7 @@ export class ShardThread {
   private readonly settings: ShardSettings
   private readonly disk: Disk
   private readonly port: ThreadPort<ToShard, FromShard>
-  private readonly care: ThreadCare
+  private readonly tuning: ThreadTuning
   private readonly replication: Replication | undefined
   private running: Running | undefined
   private isStopping = false
@@ -60,14 +60,14 @@ export class ShardThread {
     settings: ShardSettings,
     disk: Disk,
     port: ThreadPort<ToShard, FromShard>,
-    care: ThreadCare,
+    tuning: ThreadTuning,
     replication?: Replication,
   ) {
     this.replication = replication
     this.settings = settings
     this.disk = disk
     this.port = port
-    this.care = care
+    this.tuning = tuning
     this.doorbell = new Doorbell(settings.doorbell)
   }
 
@@ -130,8 +130,16 @@ export class ShardThread {
     port.say({ kind: 'applied', version: image.version })
     const warn = (message: string): void => port.say({ kind: 'log', level: 'warn', message })
     waitForDescriptors(disk, warn)
-    const chores = new Chores(opened, settings, this.care, port)
-    const running = { opened, chores, image, saidOffline: false, nextControlMs: 0, isBehind: false, needsImage: false }
+    const periodicTasks = new PeriodicTasks(opened, settings, this.tuning, port)
+    const running = {
+      opened,
+      periodicTasks,
+      image,
+      isOfflineReported: false,
+      nextControlMs: 0,
+      isBehind: false,
+      needsImage: false,
+    }
     this.running = running
     if (this.hasMissedChanges) this.askForImage(running)
   }
@@ -139,11 +147,11 @@ export class ShardThread {
   private run(running: Running): number {
     const { shard } = running.opened
     const nowMs = performance.now()
-    const worked = shard.turn(running.chores.clock.timeMs(), nowMs)
-    this.tellCleared(running.opened, nowMs)
-    running.chores.run(nowMs)
+    const worked = shard.turn(running.periodicTasks.clock.timeMs(), nowMs)
+    this.reportCleared(running.opened, nowMs)
+    running.periodicTasks.run(nowMs)
     if (running.isBehind) this.place(running, [])
-    this.tellOffline(running)
+    this.reportOffline(running)
     const report = running.opened.reporter?.step(nowMs)
     if (report !== undefined) this.port.say({ kind: 'report', report })
     // A busy shard looks at its port now and then, not every turn.
@@ -154,31 +162,31 @@ export class ShardThread {
     if (message !== undefined) this.obey(message, running)
     else if (!worked && !shard.hasWork()) {
       const reportMs = running.opened.reporter?.nextMs ?? Number.POSITIVE_INFINITY
-      const wakeMs = Math.min(shard.nextDeadlineMs, running.chores.nextMs, reportMs, nowMs + longestSleepMs)
-      const mostMs = running.isBehind ? placementPollMs : longestSleepMs
-      const sleepMs = Math.min(mostMs, wakeMs - performance.now())
+      const wakeMs = Math.min(shard.nextDeadlineMs, running.periodicTasks.nextMs, reportMs, nowMs + longestSleepMs)
+      const maxMs = running.isBehind ? placementPollMs : longestSleepMs
+      const sleepMs = Math.min(maxMs, wakeMs - performance.now())
       if (sleepMs > 0) return sleepMs
     }
     this.doorbell.unpark()
     return 0
   }
 
-  private tellCleared({ clearing }: OpenedShard, nowMs: number): void {
-    const version = clearing.step(nowMs)
+  private reportCleared({ purgeTracker }: OpenedShard, nowMs: number): void {
+    const version = purgeTracker.step(nowMs)
     if (version !== undefined) this.port.say({ kind: 'cleared', version })
   }
 
-  private tellOffline(running: Running): void {
+  private reportOffline(running: Running): void {
     const { failure } = running.opened.shard
-    if (failure === undefined || running.saidOffline) return
-    running.saidOffline = true
+    if (failure === undefined || running.isOfflineReported) return
+    running.isOfflineReported = true
     running.opened.shard.gate.reserve.counter.noteOfflineShard()
     const { code, message, remedy } = failure
     this.port.say({ kind: 'offline', code, message, remedy })
   }
 
   private obey(message: ToShard, running: Running): void {
-    const { opened, chores } = running
+    const { opened, periodicTasks } = running
     const { shard } = opened
     switch (message.kind) {
       case 'stop':
@@ -189,13 +197,13 @@ export class ShardThread {
       case 'staged':
       case 'compacted':
       case 'compactionFailed':
-        return chores.compactor.receive(message)
+        return periodicTasks.compactor.receive(message)
       case 'handOver':
         return shard.sets?.handOver()
       case 'settings':
         shard.sets?.budget.set(message.settings.catchUpBytesPerSecond / this.settings.shardCount)
         shard.gate.reserve.set(message.settings.diskReserveBytes)
-        return chores.reconfigure(message.settings, performance.now())
+        return periodicTasks.reconfigure(message.settings, performance.now())
       case 'openFrontEnd':
       case 'closeFrontEnd':
         return this.changeFrontEnds(message, opened)
@@ -243,7 +251,7 @@ export class ShardThread {
     const { image, opened } = running
     running.isBehind = !opened.placement.apply(image, opened.shard, changedTopics)
     if (running.isBehind) return
-    opened.clearing.applied(image)
+    opened.purgeTracker.applied(image)
     this.port.say({ kind: 'applied', version: image.version })
   }
 
@@ -251,7 +259,7 @@ export class ShardThread {
   private stop(running: Running): number {
     const { shard } = running.opened
     if (!shard.isSettled) {
-      if (shard.turn(running.chores.clock.timeMs(), performance.now())) return 0
+      if (shard.turn(running.periodicTasks.clock.timeMs(), performance.now())) return 0
       this.doorbell.park()
       if (!shard.hasWork()) return stopPollMs
       this.doorbell.unpark()
@@ -263,7 +271,7 @@ export class ShardThread {
     } catch (error) {
       shard.takeOffline(error)
     }
-    this.tellOffline(running)
+    this.reportOffline(running)
     return ended
   }
 }

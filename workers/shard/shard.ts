@@ -17,7 +17,7 @@ import type { TopicConfig } from '#core/base/config/topic-config.js'
 import type { Disk } from '../shared/disk.js'
 import type { Journal } from '../shared/journal.js'
 import { Coordinators, type MachineMakers } from './coordinators.js'
-import { BoardKeeper } from './board-keeper.js'
+import { BoardUpdater } from './board-keeper.js'
 import { DiskReserve } from './disk-reserve.js'
 import { JournalFiller } from './journal-filler.js'
 import { OpenCommit } from './open-commit.js'
@@ -73,7 +73,7 @@ export class Shard implements PartitionHost {
   readonly metrics: ShardMetrics
   readonly filler: JournalFiller
   readonly gate: WriteGate
-  readonly board: BoardKeeper
+  readonly board: BoardUpdater
   readonly commit: OpenCommit
   readonly rewrites: RewriteCounter
   readonly log: ShardOptions['log']
@@ -88,7 +88,7 @@ export class Shard implements PartitionHost {
   constructor(options: ShardOptions) {
     const { journal, volatileRing, settler, metrics, partitions, syncPort } = options
     this.partitions = partitions
-    this.board = new BoardKeeper(options.board, partitions)
+    this.board = new BoardUpdater(options.board, partitions)
     this.journal = journal
     this.log = options.log
     this.rewrites = new RewriteCounter(options.rewriteCounter)
@@ -96,7 +96,7 @@ export class Shard implements PartitionHost {
     this.settler = settler
     this.syncPort = syncPort
     this.metrics = metrics
-    syncPort.onTimed = (type, durationMs) => metrics.errandDone(type, durationMs)
+    syncPort.onTimed = (type, durationMs) => metrics.syncTaskDone(type, durationMs)
     const reserve = new DiskReserve(
       options.disk,
       options.dataFolder,

@@ -15,7 +15,7 @@ import {
 } from '#core/coordinators/streams/stream-machine.js'
 import { replyLayout } from '#core/coordinators/streams/stream-messages.js'
 import { IncomingBatch } from './incoming-batch.js'
-import { noRoom, Origin, type Partition, type PartitionHost } from './partition.js'
+import { noJournalSpace, Origin, type Partition, type PartitionHost } from './partition.js'
 import type { ReplyPort } from './reply-port.js'
 
 export interface HostContext extends MachineContext {
@@ -83,7 +83,7 @@ export class StreamHost implements StreamLog {
     const batch = incoming.set(bytes, new DataView(bytes.buffer, bytes.byteOffset), 0, bytes.length)
     const refusal = cause === 'data' ? gate.refusalOfEntry(partition, bytes.length) : 0
     const code = refusal || partition.append(batch, Origin.coordinator, undefined, 0)
-    if (code === noRoom) throw journalIsFull
+    if (code === noJournalSpace) throw journalIsFull
     if (code !== 0) {
       metrics.produceError()
       throw StreamBusError.fromCode(code, '')
@@ -96,7 +96,7 @@ export class StreamHost implements StreamLog {
   /** The start of the first segment that may hold a record of a stream that exists. */
   get retentionStart(): number {
     const { log } = this.partition
-    return log.segmentFor(Math.min(this.machine.census.deadBelow, log.endOffset - 1))?.baseOffset ?? 0
+    return log.segmentFor(Math.min(this.machine.streamCounts.deadBelow, log.endOffset - 1))?.baseOffset ?? 0
   }
 }
 

@@ -10,7 +10,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { unpack } from '#core/coordinators/streams/packing.js'
 import { StreamCache } from '#core/coordinators/streams/stream-cache.js'
 import { requestLayout } from '#core/coordinators/streams/stream-messages.js'
-import { ClockWatch } from './clock-watch.js'
+import { ClockJumpDetector } from './clock-watch.js'
 import type { Partition, PartitionHost } from './partition.js'
 import type { ReplyPort } from './reply-port.js'
 import type { ShardOptions } from './shard.js'
@@ -24,7 +24,7 @@ export class StreamHosts implements HostContext {
   private readonly shard: PartitionHost
   private readonly logError: (message: string) => void
   private readonly hosts = new Map<Partition, StreamHost>()
-  private watch: ClockWatch | undefined
+  private watch: ClockJumpDetector | undefined
 
   constructor(shard: PartitionHost, { heapBytes, ports, log }: ShardOptions) {
     this.shard = shard
@@ -75,7 +75,7 @@ export class StreamHosts implements HostContext {
     this.watchClock()
     let total = 0
     for (const [partition, host] of this.hosts) {
-      if (host.isCurrent) total += host.machine.census.total
+      if (host.isCurrent) total += host.machine.streamCounts.total
       else this.close(partition)
     }
     this.shard.metrics.streams(total, this.cache.usedBytes)
@@ -86,9 +86,9 @@ export class StreamHosts implements HostContext {
     this.hosts.delete(partition)
   }
 
-  private watchClock(): ClockWatch {
+  private watchClock(): ClockJumpDetector {
     const { nowMs, steadyMs } = this.shard.commit
-    this.watch ??= new ClockWatch(nowMs, steadyMs)
+    this.watch ??= new ClockJumpDetector(nowMs, steadyMs)
     this.watch.look(nowMs, steadyMs)
     return this.watch
   }

@@ -14,14 +14,14 @@ import type { SyncPort } from './sync-port.js'
  */
 const syncPauseMs = 3
 /** More go at once, which is one call of the sync thread: topics that are to be synced every second can't wait long. */
-const mostPacedSyncs = 100
+const maxPacedSyncs = 100
 
-export type SyncErrand = { readonly work: SyncWork; readonly whenDone?: () => void } | { readonly publish: string }
+export type SyncTask = { readonly work: SyncWork; readonly whenDone?: () => void } | { readonly publish: string }
 
-export class SyncErrands {
+export class SyncTaskQueue {
   private readonly syncPort: SyncPort
-  private readonly waiting = new Map<number, SyncErrand>()
-  private unsent: SyncErrand[] = []
+  private readonly waiting = new Map<number, SyncTask>()
+  private unsent: SyncTask[] = []
   /** The next sync is not asked for before, unless there is pressure. */
   private nextSyncMs = Number.NEGATIVE_INFINITY
 
@@ -39,21 +39,21 @@ export class SyncErrands {
   }
 
   /** Goes with the next call of `send`. */
-  add(errand: SyncErrand): void {
-    this.unsent.push(errand)
+  add(task: SyncTask): void {
+    this.unsent.push(task)
   }
 
   /** The mailbox may be full; what did not fit goes at the next turn. While it is calm, one goes at a time. */
   send(nowMs: number, isCalm: boolean): void {
-    const isPaced = isCalm && this.unsent.length <= mostPacedSyncs
+    const isPaced = isCalm && this.unsent.length <= maxPacedSyncs
     if (isPaced && (this.waiting.size > 0 || this.isTooSoon(nowMs))) return
     const most = isPaced ? Math.min(1, this.unsent.length) : this.unsent.length
     let sent = 0
     while (sent < most) {
-      const errand = this.unsent[sent]!
-      const token = 'publish' in errand ? this.syncPort.publish(errand.publish) : this.syncPort.sync(errand.work)
+      const task = this.unsent[sent]!
+      const token = 'publish' in task ? this.syncPort.publish(task.publish) : this.syncPort.sync(task.work)
       if (token === 0) break
-      this.waiting.set(token, errand)
+      this.waiting.set(token, task)
       sent++
     }
     if (sent === 0) return
@@ -67,15 +67,15 @@ export class SyncErrands {
   }
 
   /** The errand that the sync thread has answered; undefined: it was somebody else's. */
-  take(token: number): SyncErrand | undefined {
-    const errand = this.waiting.get(token)
+  take(token: number): SyncTask | undefined {
+    const task = this.waiting.get(token)
     this.waiting.delete(token)
-    return errand
+    return task
   }
 }
 
-export function errorOf(errand: SyncErrand, errno: number): StreamBusError {
-  if ('publish' in errand) return storageErrorOf('replacement', errand.publish, errno)
-  const { kind, path } = errand.work
+export function errorOf(task: SyncTask, errno: number): StreamBusError {
+  if ('publish' in task) return storageErrorOf('replacement', task.publish, errno)
+  const { kind, path } = task.work
   return storageErrorOf(kind === 'file' ? 'sync' : 'sync of the folder', path, errno)
 }

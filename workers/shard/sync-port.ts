@@ -92,13 +92,13 @@ export class SyncPort {
       this.replies.release()
       this.inFlight--
       count++
-      this.tellTime(token)
+      this.reportDuration(token)
       onDone(token, code, errno)
     }
     return count
   }
 
-  private tellTime(token: number): void {
+  private reportDuration(token: number): void {
     const asked = this.asked.get(token)
     if (asked === undefined) return
     this.asked.delete(token)

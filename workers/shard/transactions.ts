@@ -29,9 +29,9 @@ export function abortMarkerFor(replica: Replica, producerId: number, firstOffset
 }
 
 /** Those in a transaction first, the oldest at the top. */
-export function producersOf({ producers }: Replica, mostProducers: number): ProducerFacts[] {
-  const ids = new Set([...producers.openIds.slice(0, mostProducers), ...producers.ids.slice(-mostProducers).reverse()])
-  return [...ids].slice(0, mostProducers).map((id) => producers.factsOf(id)!)
+export function producersOf({ producers }: Replica, maxProducers: number): ProducerFacts[] {
+  const ids = new Set([...producers.openIds.slice(0, maxProducers), ...producers.ids.slice(-maxProducers).reverse()])
+  return [...ids].slice(0, maxProducers).map((id) => producers.factsOf(id)!)
 }
 
 /** Measures how long readers have been waiting, by looking at all partitions now and then. */

@@ -12,7 +12,7 @@ import type { Partition } from './partition.js'
 /** Their files are deleted in one turn. That makes sync work, and so another round for the rest. */
 const partitionsPerRound = 128
 
-export class Trimming {
+export class LogTrimmer {
   /** Partitions with segments below their log start. */
   private readonly waiting = new Set<Partition>()
   /** Log starts in the recovery point that is being published. */

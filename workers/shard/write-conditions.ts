@@ -25,7 +25,7 @@ interface Watch {
 }
 
 const slotCount = 2048
-const mostWatches = 256
+const maxWatches = 256
 /** A watch ends after so many records without a conditional write. */
 const idleRecords = 100_000
 const longestHoldMs = 200
@@ -103,7 +103,7 @@ export class WriteConditions {
   private startWatch(partition: Watched): Watch {
     const { servingEpoch: epoch, logEndOffset: endOffset } = partition
     const watch = { epoch, ends: new Float64Array(slotCount), startOffset: endOffset, endOffset, askedOffset: 0 }
-    if (this.watches.size === mostWatches) this.watches.delete(this.watches.keys().next().value!)
+    if (this.watches.size === maxWatches) this.watches.delete(this.watches.keys().next().value!)
     this.watches.set(partition, watch)
     return watch
   }

@@ -12,7 +12,7 @@ import type { ProducerLimits } from './producer-limits.js'
 const { KAFKA_STORAGE_ERROR, SHUTTING_DOWN, DISK_RESERVE_REACHED, MESSAGE_TOO_LARGE } = errorTable
 
 /** Ten thousand blocks of ids: far more than other brokers allocate while this one's metadata lags. */
-const mostUnseenProducerIds = 10_000_000
+const maxUnseenProducerIds = 10_000_000
 
 export class WriteGate {
   readonly reserve: DiskReserve
@@ -37,8 +37,8 @@ export class WriteGate {
   refusalOfEntry(partition: Partition, payloadBytes: number): number {
     const { reserve } = this
     const isLarge = this.beyondLapsBytes > 0 && partition.ring.isDurable && payloadBytes > partition.ring.lapBytes / 4
-    const lacksRoom = reserve.isReached || (isLarge && reserve.freeBytes < reserve.bytes + this.beyondLapsBytes)
-    const isFull = this.failure === undefined && !this.isStopping && lacksRoom
+    const lacksSpace = reserve.isReached || (isLarge && reserve.freeBytes < reserve.bytes + this.beyondLapsBytes)
+    const isFull = this.failure === undefined && !this.isStopping && lacksSpace
     return isFull ? DISK_RESERVE_REACHED.code : this.refusalOfOwnEntry(partition, payloadBytes)
   }
 
@@ -57,7 +57,7 @@ export class WriteGate {
   refusalOfProducer(partition: Partition, producerId: number, baseSequence: number, steadyMs: number): number {
     if (producerId < 0) return 0
     if (producerId >= this.nextProducerId) {
-      const mayBeNew = this.isInCluster && producerId < this.nextProducerId + mostUnseenProducerIds
+      const mayBeNew = this.isInCluster && producerId < this.nextProducerId + maxUnseenProducerIds
       return errorTable[mayBeNew ? 'NOT_LEADER_OR_FOLLOWER' : 'UNKNOWN_PRODUCER_ID'].code
     }
     if (baseSequence !== 0 || partition.producers.epochOf(producerId) >= 0) return 0

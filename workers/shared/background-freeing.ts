@@ -1,13 +1,13 @@
 /**
  * Removes large files without waiting for their space. Freeing a full segment can take a second, and it happens on the
  * last unlink or close. So we unlink the file while it is open, and let Node's thread pool close it.
- * Runs on: shard workers. Touches: up to `mostOpen` descriptors.
+ * Runs on: shard workers. Touches: up to `maxOpen` descriptors.
  */
 import { close, lstatSync, openSync, readdirSync } from 'node:fs'
 
-export const leastBackgroundBytes = 4 << 20
+export const minBackgroundBytes = 4 << 20
 /** Beyond this the caller waits after all. A closed file counts until the event loop's next turn. */
-const mostOpen = 32
+const maxOpen = 32
 
 export class BackgroundFreeing {
   private openCount = 0
@@ -31,7 +31,7 @@ export class BackgroundFreeing {
     const found = lstatSync(path, { throwIfNoEntry: false })
     if (found?.isDirectory() === true) {
       for (const name of readdirSync(path)) if (name.endsWith('.log')) this.hold(`${path}/${name}`, files)
-    } else if (found !== undefined && found.size >= leastBackgroundBytes && this.openCount < mostOpen) {
+    } else if (found !== undefined && found.size >= minBackgroundBytes && this.openCount < maxOpen) {
       files.push(openSync(path, 'r'))
       this.openCount++
     }

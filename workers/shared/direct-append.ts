@@ -14,7 +14,7 @@ import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 /** No drive or file system asks for more of a write past the page cache. */
 export const directAlignment = 4096
 /** For less the cache costs less, even with new pages: a call costs 0.1 ms (0018), a page of the cache up to 8 µs. */
-export const leastDirectBytes = 32 * 1024
+export const minDirectBytes = 32 * 1024
 const stagingBytes = 1024 * 1024
 
 /** Writes of which a count that is too small is not continued; returns how many bytes were taken. */

@@ -32,7 +32,7 @@ import { pathToFileURL } from 'node:url'
 import { getSystemErrorMap } from 'node:util'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { BackgroundFreeing } from './background-freeing.js'
-import { DirectAppend, directAlignment, leastDirectBytes } from './direct-append.js'
+import { DirectAppend, directAlignment, minDirectBytes } from './direct-append.js'
 import { measureDisk } from './measure-disk.js'
 import { openWholeFileSystem, type WholeFileSystem } from './whole-file-system.js'
 
@@ -237,7 +237,7 @@ export class RealDisk implements Disk {
   }
 
   append(file: FileHandle, views: readonly Uint8Array[], position: number): void {
-    const isMuch = this.appendsDirectly && lengthOf(views) >= leastDirectBytes
+    const isMuch = this.appendsDirectly && lengthOf(views) >= minDirectBytes
     const direct = isMuch ? this.directOf(file, position) : undefined
     if (direct === undefined) return this.writeAll(file, views, position)
     this.directAppend.append(views, position, {
@@ -490,8 +490,8 @@ export interface DiskChoice {
 export async function loadDisk(choice: DiskChoice | undefined): Promise<Disk> {
   const disk = choice?.diskModule === undefined ? createDisk() : await diskOfModule(choice.diskModule)
   if (choice?.faults === undefined) return disk
-  const { obeyFaults } = await import('./injected-faults.js')
-  return obeyFaults(choice.faults, disk)
+  const { applyInjectedFaults } = await import('./injected-faults.js')
+  return applyInjectedFaults(choice.faults, disk)
 }
 
 async function diskOfModule(path: string): Promise<Disk> {

@@ -9,7 +9,7 @@ import { setPriority } from 'node:os'
 const niceness = 10
 
 /** Producers and consumers go first. Linux knows threads by numbers of their own. */
-export function giveWay(): void {
+export function lowerThreadPriority(): void {
   try {
     const thread = Number(readlinkSync('/proc/thread-self').split('/').at(-1))
     if (thread > 0 && thread !== process.pid) setPriority(thread, niceness)

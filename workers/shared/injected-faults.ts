@@ -11,15 +11,15 @@ import type { Disk } from './disk.js'
 const freezePollMs = 10
 
 /** For a worker with an event loop. */
-export function obeyFreezes(memory: SharedArrayBuffer): FaultBoard {
+export function applyInjectedFreezes(memory: SharedArrayBuffer): FaultBoard {
   const board = new FaultBoard(memory, () => process.hrtime.bigint())
   setInterval(() => board.waitOut('freeze'), freezePollMs).unref()
   return board
 }
 
 /** Returns the disk to use. A worker without an event loop freezes when it next uses the clock or the disk. */
-export function obeyFaults(memory: SharedArrayBuffer, disk: Disk): Disk {
-  const board = obeyFreezes(memory)
+export function applyInjectedFaults(memory: SharedArrayBuffer, disk: Disk): Disk {
+  const board = applyInjectedFreezes(memory)
   const trueNow = Date.now.bind(Date)
   keepTrueTime(trueNow)
   Date.now = () => {

@@ -174,7 +174,7 @@ export class Journal {
   }
 
   /** What lies below is replayed by no start any more, whatever becomes of one copy of the superblock. */
-  get forgottenPosition(): number {
+  get reclaimedPosition(): number {
     return this.writer?.otherHeadPosition ?? this.head
   }
 
@@ -244,7 +244,7 @@ export class Journal {
     if (startIndex + lengthBytes > this.lapBytes && !this.mayPassLapEnd(startIndex, lengthBytes)) {
       return this.reserveInNextLap(lapEnd, lengthBytes)
     }
-    if (!this.hasRoomUpTo(start + lengthBytes)) return -1
+    if (!this.hasSpaceUpTo(start + lengthBytes)) return -1
     return this.take(start, lengthBytes)
   }
 
@@ -255,7 +255,7 @@ export class Journal {
   }
 
   private reserveInNextLap(lapEnd: number, lengthBytes: number): number {
-    if (!this.hasRoomUpTo(lapEnd + commitHeaderBytes + lengthBytes)) return -1
+    if (!this.hasSpaceUpTo(lapEnd + commitHeaderBytes + lengthBytes)) return -1
     if (!this.hasOpenCommit) this.openCommit()
     const unusedBytes = Math.min(lapEnd - roundUpToCommit(this.cursor), this.capacityBytes - this.lapBytes)
     this.writeOpenCommit(lapEnd)
@@ -283,7 +283,7 @@ export class Journal {
     return (Math.floor(position / this.capacityBytes) + 1) * this.capacityBytes
   }
 
-  private hasRoomUpTo(end: number): boolean {
+  private hasSpaceUpTo(end: number): boolean {
     return roundUpToCommit(end) - this.head <= this.capacityBytes
   }
 

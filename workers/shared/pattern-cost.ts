@@ -5,11 +5,11 @@
  */
 
 /** Before the package has simplified them: the exact limit is checked afterwards. */
-const mostInstructions = 50_000
+const maxInstructions = 50_000
 /** Each of them is a table of up to 700 ranges. */
-const mostUnicodeClasses = 20
+const maxUnicodeClasses = 20
 /** The package looks up the other case of every character in a range. This is enough for all usual Chinese ones. */
-const mostFoldedCharacters = 50_000
+const maxFoldedCharacters = 50_000
 
 /** Adds up the expressions of one filter. */
 export class PatternCost {
@@ -18,11 +18,11 @@ export class PatternCost {
 
   /** Returns what to change if the expressions are too large. */
   add(pattern: string): string | undefined {
-    if (instructionsOf(pattern) > mostInstructions) return 'repeat fewer times'
+    if (instructionsOf(pattern) > maxInstructions) return 'repeat fewer times'
     this.unicodeClasses += pattern.match(/\\p/gi)?.length ?? 0
-    if (this.unicodeClasses > mostUnicodeClasses) return `use \\p at most ${mostUnicodeClasses} times`
+    if (this.unicodeClasses > maxUnicodeClasses) return `use \\p at most ${maxUnicodeClasses} times`
     if (/\(\?\w*i/.test(pattern)) this.foldedCharacters += charactersInRanges(pattern)
-    return this.foldedCharacters > mostFoldedCharacters ? 'use smaller ranges, or match the case' : undefined
+    return this.foldedCharacters > maxFoldedCharacters ? 'use smaller ranges, or match the case' : undefined
   }
 }
 

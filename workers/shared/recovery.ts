@@ -8,7 +8,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { readUint64LE } from '#core/base/bytes/int64.js'
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { type Holder, holdingOf } from '#core/cluster/placement/holding.js'
+import { type Holder, replicaRoleOf } from '#core/cluster/placement/holding.js'
 import { journalShapeOf } from '#core/base/config/batch-limits.js'
 import { type TopicConfig, topicConfigOf } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -122,7 +122,7 @@ class Recovery {
     this.image = image
     this.crc = crc
     this.journals = `${settings.dataFolder}/journals`
-    const files = new OpenFiles(settings.mostOpenFiles, syncMany)
+    const files = new OpenFiles(settings.maxOpenFiles, syncMany)
     this.folders = new PartitionFolders(disk, `${settings.dataFolder}/topics`, files)
     this.holder = { brokerId: settings.config.brokerId, storageId: settings.storageId ?? '' }
     this.sets = new SetRecovery((partitionId) => this.logById(partitionId), image, this.holder)
@@ -223,7 +223,7 @@ class Recovery {
     const partition = topic.partitions[number]
     if (partition === undefined || (partition.isLost === true && partition.leader === this.holder.brokerId))
       return false
-    return holdingOf(this.image, { topic, partition }, this.holder) === 'none'
+    return replicaRoleOf(this.image, { topic, partition }, this.holder) === 'none'
   }
 
   private deleteGivenUp(): void {

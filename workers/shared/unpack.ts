@@ -7,7 +7,7 @@ import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { codecNames } from '#core/storage/log/record-batch.js'
-import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { xerialBlocks } from '#core/storage/log/xerial.js'
 
 type Unpack = (bytes: Buffer) => Uint8Array
@@ -37,7 +37,7 @@ export function unpack(codec: number, bytes: Uint8Array, start: number, end: num
   }
   const packed = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start)
   try {
-    if (mostUnpackedBytes(codec, packed, maxBytes + 1) <= maxBytes) return unpacker(packed)
+    if (maxUnpackedBytes(codec, packed, maxBytes + 1) <= maxBytes) return unpacker(packed)
   } catch (cause) {
     throw new StreamBusError('CORRUPT_MESSAGE', `a batch can't be unpacked as ${name}`, { cause })
   }

@@ -22,14 +22,14 @@ export interface SyncMailbox {
 }
 
 /** A file or folder that a shard asked to be synced. */
-interface SyncErrand {
+interface SyncTask {
   readonly token: number
   readonly type: number
   readonly path: string
 }
 
 /** So many are taken out of a mailbox at a time. */
-const mostErrands = 4096
+const maxSyncTasks = 4096
 
 export class SyncLoop {
   private readonly disk: Disk
@@ -59,17 +59,17 @@ export class SyncLoop {
   }
 
   private stepPort(port: SyncPortAdapter): number {
-    const { errands, requests } = port
-    const isOtherNext = port.takeErrands()
-    if (errands.length > 0 && this.manyFiles.sync(errands.map(({ path }) => path))) {
-      for (const { token } of errands) port.answer(token, done)
-      return errands.splice(0).length
+    const { syncTasks, requests } = port
+    const isOtherNext = port.takeSyncTasks()
+    if (syncTasks.length > 0 && this.manyFiles.sync(syncTasks.map(({ path }) => path))) {
+      for (const { token } of syncTasks) port.answer(token, done)
+      return syncTasks.splice(0).length
     }
-    const errand = errands.shift()
-    if (errand !== undefined) {
+    const task = syncTasks.shift()
+    if (task !== undefined) {
       port.answer(
-        errand.token,
-        attempt(() => this.syncIfThere(errand)),
+        task.token,
+        attempt(() => this.syncIfThere(task)),
       )
       return 1
     }
@@ -98,16 +98,16 @@ export class SyncLoop {
   }
 
   /** Retention or a deleted topic may have been faster, or be so just now: what is gone needs no sync. */
-  private syncIfThere(errand: SyncErrand): void {
-    if (!this.disk.exists(errand.path)) return
+  private syncIfThere(task: SyncTask): void {
+    if (!this.disk.exists(task.path)) return
     try {
-      this.syncPath(errand)
+      this.syncPath(task)
     } catch (error) {
       if (systemErrorCode(error) !== 'ENOENT') throw error
     }
   }
 
-  private syncPath({ type, path }: SyncErrand): void {
+  private syncPath({ type, path }: SyncTask): void {
     if (type === SyncType.folder) return this.disk.syncFolder(path)
     const file = this.disk.open(path, 'read-write')
     try {
@@ -143,7 +143,7 @@ function pathIn({ view, bytes, bodyPosition: at }: RingConsumer): string {
 class SyncPortAdapter {
   readonly requests: RingConsumer
   /** Taken out of the ring, not done yet; older than anything in the ring. */
-  readonly errands: SyncErrand[] = []
+  readonly syncTasks: SyncTask[] = []
   private readonly replies: RingProducer
   private readonly doorbell: Doorbell
 
@@ -154,7 +154,7 @@ class SyncPortAdapter {
   }
 
   hasWork(): boolean {
-    return this.errands.length > 0 || !this.requests.isEmpty()
+    return this.syncTasks.length > 0 || !this.requests.isEmpty()
   }
 
   /** Of the request that the ring stands on. */
@@ -163,15 +163,15 @@ class SyncPortAdapter {
   }
 
   /** Takes syncs of files and folders out of the ring, up to a request of another kind; true: one is next in it. */
-  takeErrands(): boolean {
-    const { requests, errands } = this
-    while (errands.length < mostErrands && requests.next()) {
+  takeSyncTasks(): boolean {
+    const { requests, syncTasks } = this
+    while (syncTasks.length < maxSyncTasks && requests.next()) {
       const { type } = requests
       if (type !== SyncType.file && type !== SyncType.folder) {
         requests.retry()
         return true
       }
-      errands.push({ token: this.token, type, path: pathIn(requests) })
+      syncTasks.push({ token: this.token, type, path: pathIn(requests) })
       requests.release()
     }
     return false

@@ -13,7 +13,7 @@ export class ByteReader {
   private at = 0
   private end = 0
   /** Longer arrays are refused. */
-  mostElements = Number.POSITIVE_INFINITY
+  maxElements = Number.POSITIVE_INFINITY
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes
@@ -102,8 +102,8 @@ export class ByteReader {
   /** The count of an array whose elements take at least one byte each. */
   count(): number {
     const count = this.u32()
-    if (count > this.mostElements) {
-      const what = `the array at byte ${this.at - 4} has ${count} elements; expected at most ${this.mostElements}`
+    if (count > this.maxElements) {
+      const what = `the array at byte ${this.at - 4} has ${count} elements; expected at most ${this.maxElements}`
       throw new StreamBusError('INVALID_REQUEST', what)
     }
     if (count > this.remainingBytes) {

@@ -44,13 +44,13 @@ export class FaultBoard {
     return this.has(kind) ? Number(Atomics.load(this.words, endAt(kind) + 1)) : 0
   }
 
-  /** Blocks the thread until the fault ends, or for `mostMs`. */
-  waitOut(kind: FaultKind, mostMs = Number.POSITIVE_INFINITY): void {
+  /** Blocks the thread until the fault ends, or for `maxMs`. */
+  waitOut(kind: FaultKind, maxMs = Number.POSITIVE_INFINITY): void {
     while (this.has(kind)) {
       const endNs = Atomics.load(this.words, endAt(kind))
       const leftMs = Number(endNs - this.nowNs()) / 1e6
-      Atomics.wait(this.words, endAt(kind), endNs, Math.min(leftMs, mostMs))
-      if (mostMs < leftMs) return
+      Atomics.wait(this.words, endAt(kind), endNs, Math.min(leftMs, maxMs))
+      if (maxMs < leftMs) return
     }
   }
 

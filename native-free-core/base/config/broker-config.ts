@@ -250,7 +250,7 @@ export function readReplyRingBytes(requestRingBytes: number): number {
  * Bytes that clients can make the broker hold before they authenticate. uWebSockets.js keeps unfinished frames of any
  * size, so the gateway limits their number.
  */
-export function newcomerBytes({ frontEnd, maxUnauthenticatedConnections }: BrokerConfig): number {
+export function unauthenticatedConnectionBytes({ frontEnd, maxUnauthenticatedConnections }: BrokerConfig): number {
   if (frontEnd === 'uws') return fixedLimits.uwsUnauthenticatedBytes
   return maxUnauthenticatedConnections * fixedLimits.unauthenticatedBytes
 }
@@ -266,7 +266,7 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   const peerRings = config.clusterPeers.length > 0 ? 2 * peerRingBytes : 0
   const rings = (config.requestRingBytes + config.replyRingBytes + peerRings) * shardCount
   const reader = readRequestRingBytes + readReplyRingBytes(config.requestRingBytes)
-  const sockets = connectionCount * (config.maxSendBufferBytes + 4 * config.maxFrameBytes) + newcomerBytes(config)
+  const sockets = connectionCount * (config.maxSendBufferBytes + 4 * config.maxFrameBytes) + unauthenticatedConnectionBytes(config)
   // One batch that is being unpacked, and one that garbage collection has not freed yet.
   const unpacked = 2 * defaultMaxDecompressedBytes
   const kafka = config.kafkaPort < 0 ? 0
@@ -282,9 +282,9 @@ export function kafkaWaitingBytes(config: BrokerConfig): number {
 /** With as many brokers as clusterPeers names. Snapshots of the metadata come on top while they travel. */
 function linkBytes({ clusterPeers }: BrokerConfig): number {
   if (clusterPeers.length === 0) return 0
-  const { queueBytes, heldBytes, newcomers, handshakeFrameBytes } = peerLimits
+  const { queueBytes, heldBytes, pendingConnections, handshakeFrameBytes } = peerLimits
   // Three connections carry records. Each has two buffers for sending and one for receiving.
   const perBroker = 3 * (2 * queueBytes + peerRingBytes / 2)
   const others = Math.max(1, clusterPeers.length - 1)
-  return others * perBroker + heldBytes + 4 * newcomers * handshakeFrameBytes
+  return others * perBroker + heldBytes + 4 * pendingConnections * handshakeFrameBytes
 }

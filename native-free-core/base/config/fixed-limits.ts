@@ -22,7 +22,7 @@ export const fixedLimits = {
   /** For journals, pipes and threads. They come out of the half of the open files that logs leave to connections. */
   ownFiles: 128,
   /** For so long a connection may take to authenticate before newer ones can displace it. */
-  newcomerPatienceMs: 5000,
+  unauthenticatedGraceMs: 5000,
   /** When so much of a request's body waits for its handler, the broker stops reading from the socket. */
   httpUnreadBytes: 256 * KiB,
   /** For all unread HTTP answers. Request bodies get as much again, and so do the WebSockets for streams. */

@@ -11,11 +11,11 @@ export interface KafkaSetting {
   readonly choices?: readonly string[]
 }
 
-const mostLong = '9223372036854775807'
+const maxLong = '9223372036854775807'
 const off = { type: 'boolean', defaultValue: 'false', choices: ['true', 'false'] } as const
 const throttledReplicas = { type: 'list', defaultValue: '' } as const
 /** Every thread keeps a topic's settings in memory. */
-const mostTextLength = 1024
+const maxTextLength = 1024
 
 export const kafkaTopicSettings: Readonly<Record<string, KafkaSetting>> = {
   'cleanup.policy': { type: 'list' },
@@ -29,7 +29,7 @@ export const kafkaTopicSettings: Readonly<Record<string, KafkaSetting>> = {
   'compression.zstd.level': { type: 'int', defaultValue: '3', min: -131_072, max: 22 },
   'delete.retention.ms': { type: 'long', min: 0 },
   'file.delete.delay.ms': { type: 'long', defaultValue: '60000', min: 0 },
-  'flush.messages': { type: 'long', defaultValue: mostLong, min: 1 },
+  'flush.messages': { type: 'long', defaultValue: maxLong, min: 1 },
   'flush.ms': { type: 'long', min: 0 },
   'follower.replication.throttled.replicas': throttledReplicas,
   'index.interval.bytes': { type: 'int', min: 0 },
@@ -64,7 +64,7 @@ export function kafkaSettingOf(name: string): KafkaSetting | undefined {
 
 /** For integers, and for all settings without effect. */
 export function isKafkaValue(setting: KafkaSetting, text: string): boolean {
-  if (text.length > mostTextLength) return false
+  if (text.length > maxTextLength) return false
   if (setting.choices !== undefined) return setting.choices.includes(text.toLowerCase())
   if (setting.type === 'list') return /^[\d:,* ]*$/.test(text)
   const [least, most] = rangeOf(setting)
@@ -72,11 +72,11 @@ export function isKafkaValue(setting: KafkaSetting, text: string): boolean {
 }
 
 export function kafkaExpectationOf(setting: KafkaSetting): string {
-  if (setting.type === 'list') return `* or PARTITION:BROKER,... in up to ${mostTextLength} characters`
+  if (setting.type === 'list') return `* or PARTITION:BROKER,... in up to ${maxTextLength} characters`
   return setting.choices?.join(', ') ?? rangeOf(setting).join(' to ')
 }
 
 function rangeOf({ type, min, max }: KafkaSetting): [bigint, bigint] {
-  const most = BigInt(type === 'long' ? mostLong : 2 ** 31 - 1)
+  const most = BigInt(type === 'long' ? maxLong : 2 ** 31 - 1)
   return [BigInt(min ?? -most - 1n), BigInt(max ?? most)]
 }

@@ -8,8 +8,8 @@ const MiB = 1 << 20
 
 export const peerLimits = {
   /** Connections that have not been admitted yet. */
-  newcomers: 256,
-  newcomersPerAddress: 32,
+  pendingConnections: 256,
+  pendingConnectionsPerAddress: 32,
   handshakeMs: 5000,
   handshakeFrameBytes: 32 * KiB,
   /** The largest frames are snapshots of the metadata. */

@@ -43,8 +43,9 @@ export class StreamBusError extends Error {
     const name = errorNameOf(code)
     const row = errorTable[name]
     // A push and a close have one text for both: the remedy that everybody knows is not said twice.
-    const told = `. ${row.remedy}`
-    const what = remedy === undefined && message.endsWith(told) ? message.slice(0, -told.length) : message
+    const remedySuffix = `. ${row.remedy}`
+    const what =
+      remedy === undefined && message.endsWith(remedySuffix) ? message.slice(0, -remedySuffix.length) : message
     return new StreamBusError(name, what || row.meaning, remedy === undefined ? {} : { remedy })
   }
 

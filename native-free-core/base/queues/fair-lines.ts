@@ -6,39 +6,39 @@
  * Fair queueing: each item begins where its sender's last one ended, counted in cost, and the one that ends first is
  * next. A sender who had nothing waiting begins where the last item that was taken began: nobody saves up turns.
  */
-interface Line<Item> {
+interface SenderQueue<Item> {
   readonly items: { readonly item: Item; readonly cost: number }[]
   /** Of the first item. */
   start: number
 }
 
-export class FairLines<Item> {
-  private readonly lines = new Map<unknown, Line<Item>>()
+export class FairQueue<Item> {
+  private readonly queues = new Map<unknown, SenderQueue<Item>>()
   /** Where the last item began that was taken. */
   private now = 0
 
   push(sender: unknown, item: Item, cost: number): void {
-    const line = this.lines.get(sender)
-    if (line === undefined) this.lines.set(sender, { items: [{ item, cost }], start: this.now })
-    else line.items.push({ item, cost })
+    const queue = this.queues.get(sender)
+    if (queue === undefined) this.queues.set(sender, { items: [{ item, cost }], start: this.now })
+    else queue.items.push({ item, cost })
   }
 
   /** Takes the item whose turn it is, if `mayGo` says so. */
   take(mayGo: (item: Item) => boolean): Item | undefined {
-    let next: [sender: unknown, line: Line<Item>] | undefined
-    for (const entry of this.lines) if (next === undefined || endOf(entry[1]) < endOf(next[1])) next = entry
+    let next: [sender: unknown, queue: SenderQueue<Item>] | undefined
+    for (const entry of this.queues) if (next === undefined || endOf(entry[1]) < endOf(next[1])) next = entry
     if (next === undefined) return undefined
-    const [sender, line] = next
-    const { item, cost } = line.items[0]!
+    const [sender, queue] = next
+    const { item, cost } = queue.items[0]!
     if (!mayGo(item)) return undefined
-    this.now = line.start
-    line.start += cost
-    line.items.shift()
-    if (line.items.length === 0) this.lines.delete(sender)
+    this.now = queue.start
+    queue.start += cost
+    queue.items.shift()
+    if (queue.items.length === 0) this.queues.delete(sender)
     return item
   }
 }
 
-function endOf({ items, start }: Line<unknown>): number {
+function endOf({ items, start }: SenderQueue<unknown>): number {
   return start + items[0]!.cost
 }

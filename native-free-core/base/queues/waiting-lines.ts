@@ -3,7 +3,7 @@
  * that another has sent.
  * Runs on: front-end threads. Touches: nothing.
  */
-interface Line<Item> {
+interface SenderQueue<Item> {
   /** Undefined: it was served. */
   items: (Item | undefined)[]
   head: number
@@ -13,9 +13,9 @@ interface Line<Item> {
 /** A line that was served is cut when so many of its items are over. */
 const cutFrom = 1024
 
-export class WaitingLines<Item> {
+export class RoundRobinQueue<Item> {
   /** By sender; the first is served next. */
-  private readonly lines = new Map<unknown, Line<Item>>()
+  private readonly queues = new Map<unknown, SenderQueue<Item>>()
   private readonly sizeOf: (item: Item) => number
 
   constructor(sizeOf: (item: Item) => number) {
@@ -23,44 +23,44 @@ export class WaitingLines<Item> {
   }
 
   get isEmpty(): boolean {
-    return this.lines.size === 0
+    return this.queues.size === 0
   }
 
   /** Of what one sender has waiting. */
   sizeBytesOf(sender: unknown): number {
-    return this.lines.get(sender)?.sizeBytes ?? 0
+    return this.queues.get(sender)?.sizeBytes ?? 0
   }
 
   push(sender: unknown, item: Item): void {
-    const line = this.lines.get(sender)
+    const queue = this.queues.get(sender)
     const sizeBytes = this.sizeOf(item)
-    if (line === undefined) this.lines.set(sender, { items: [item], head: 0, sizeBytes })
+    if (queue === undefined) this.queues.set(sender, { items: [item], head: 0, sizeBytes })
     else {
-      line.items.push(item)
-      line.sizeBytes += sizeBytes
+      queue.items.push(item)
+      queue.sizeBytes += sizeBytes
     }
   }
 
   /** The item whose turn it is; undefined: none waits. */
   peek(): Item | undefined {
-    for (const line of this.lines.values()) return line.items[line.head]
+    for (const queue of this.queues.values()) return queue.items[queue.head]
     return undefined
   }
 
   /** Removes what `peek` gives; its sender is the last now. */
   shift(): void {
-    for (const [sender, line] of this.lines) {
-      line.sizeBytes -= this.sizeOf(line.items[line.head]!)
+    for (const [sender, queue] of this.queues) {
+      queue.sizeBytes -= this.sizeOf(queue.items[queue.head]!)
       // A request of a megabyte is not kept until the line is cut.
-      line.items[line.head] = undefined
-      line.head++
-      this.lines.delete(sender)
-      if (line.head === line.items.length) return
-      if (line.head >= cutFrom) {
-        line.items = line.items.slice(line.head)
-        line.head = 0
+      queue.items[queue.head] = undefined
+      queue.head++
+      this.queues.delete(sender)
+      if (queue.head === queue.items.length) return
+      if (queue.head >= cutFrom) {
+        queue.items = queue.items.slice(queue.head)
+        queue.head = 0
       }
-      this.lines.set(sender, line)
+      this.queues.set(sender, queue)
       return
     }
   }

@@ -45,9 +45,9 @@ export class JsonScanner {
   /** The arrays and objects around the current position: how each of them ends. */
   private readonly closers: Uint8Array
 
-  /** `mostLevels`: how many arrays and objects of a value may lie in each other. */
-  constructor(mostLevels: number) {
-    this.closers = new Uint8Array(mostLevels)
+  /** `maxLevels`: how many arrays and objects of a value may lie in each other. */
+  constructor(maxLevels: number) {
+    this.closers = new Uint8Array(maxLevels)
   }
 
   over(bytes: Uint8Array, start: number, end: number): this {

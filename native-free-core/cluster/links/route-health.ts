@@ -47,7 +47,7 @@ export class RouteHealth {
   }
 
   /** When `isSound` turns false, the caller must have every connection proved again. */
-  judge({ hasControl, isProved, stalledMs }: RouteFacts, nowMs: number): Health {
+  evaluate({ hasControl, isProved, stalledMs }: RouteFacts, nowMs: number): Health {
     if (isProved) this.provedMs = nowMs
     const lateMs = Math.max(nowMs - this.heardMs, nowMs - this.beatMs - heartbeatMs)
     const stuckMs = Math.max(stalledMs, nowMs - this.provedMs)

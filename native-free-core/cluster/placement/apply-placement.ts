@@ -6,8 +6,8 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataChange } from '../metadata/metadata-change.js'
 import type { BrokerImage, MetadataImage, PartitionImage, PartitionPlace } from '../metadata/metadata-image.js'
-import { restsAt, whyNotAssignable, withAssignedHome } from './assignments.js'
-import { Census } from './census.js'
+import { isPlacedAt, whyNotAssignable, withAssignedHome } from './assignments.js'
+import { PlacementIndex } from './census.js'
 import { brokerOfCopy, type ClusterImage, type SetImage, type SetMember } from './cluster-image.js'
 import { checkCopies } from './copy-rules.js'
 import { isLocalTopic, memberOf } from './holding.js'
@@ -70,7 +70,7 @@ function keepingAssignmentsOf(factor: number, { assigned, wanted, ...row }: Part
 class Draft {
   private readonly image: MetadataImage
   private readonly version: number
-  private readonly census: Census
+  private readonly placementIndex: PlacementIndex
   private cluster: ClusterImage
   private readonly rows = new Map<number, PartitionPlace>()
   private readonly setsWithNewMoves = new Set<number>()
@@ -78,7 +78,7 @@ class Draft {
   constructor(image: MetadataImage, version: number) {
     this.image = image
     this.version = version
-    this.census = Census.of(image)
+    this.placementIndex = PlacementIndex.of(image)
     this.cluster = image.cluster!
   }
 
@@ -110,7 +110,7 @@ class Draft {
     demand(problem === undefined, problem ?? '')
     demand(!isLocalTopic(topic) && partition.isLost !== true, `partition ${partition.partitionId} can't move`)
     checkCopies(topic, brokerIds.length)
-    return restsAt(this.cluster, row, brokerIds) ? { ...row, assigned: brokerIds } : { ...row, wanted: brokerIds }
+    return isPlacedAt(this.cluster, row, brokerIds) ? { ...row, assigned: brokerIds } : { ...row, wanted: brokerIds }
   }
 
   private addPinnedSet(partitionId: number): void {
@@ -150,7 +150,7 @@ class Draft {
       return member
     }
     if (step.do === 'recover') return this.recovered(set, memberIn(step.raftId, 'joining', 'voting', 'leaving'))
-    demand(this.census.movingThrough(setId).length === 0, `partitions of set ${setId} are moving`)
+    demand(this.placementIndex.movingThrough(setId).length === 0, `partitions of set ${setId} are moving`)
     switch (step.do) {
       case 'join':
         return { ...set, members: [...members, this.newCopy(set, step.brokerId)] }
@@ -161,7 +161,7 @@ class Draft {
       case 'forget':
         return { ...set, members: members.filter((one) => one !== memberIn(step.raftId, 'leaving')) }
       case 'retire':
-        demand(this.census.at({ setId }).length === 0, `set ${setId} has partitions`)
+        demand(this.placementIndex.at({ setId }).length === 0, `set ${setId} has partitions`)
         return { ...set, members: [] }
     }
   }
@@ -176,8 +176,9 @@ class Draft {
 
   private recovered(set: SetImage, survivor: SetMember): SetImage {
     const { setId } = set
-    for (const { partition } of this.census.movingThrough(setId)) this.changeRow(partition.partitionId, withoutMove)
-    for (const { partition } of this.census.at({ setId })) {
+    for (const { partition } of this.placementIndex.movingThrough(setId))
+      this.changeRow(partition.partitionId, withoutMove)
+    for (const { partition } of this.placementIndex.at({ setId })) {
       this.changeRow(partition.partitionId, (row) => ({ ...row, leaderEpoch: row.leaderEpoch + epochsAfterLoss }))
     }
     return {
@@ -218,7 +219,7 @@ class Draft {
         demand(wanted !== undefined, problem)
         return {
           ...this.reassigned(partition, []),
-          ...(restsAt(this.cluster, partition, wanted) && { assigned: wanted }),
+          ...(isPlacedAt(this.cluster, partition, wanted) && { assigned: wanted }),
         }
       case 'finish':
         demand(move?.phase === 'closing' && step.leaderEpoch > leaderEpoch, problem)

@@ -9,12 +9,12 @@ import { pinnedSetKey } from './assignments.js'
 import { homeOf } from './partition-load.js'
 import { brokersAt, placesOf } from './placement-change.js'
 import type { Assignment } from './placement-commands.js'
-import { Tally } from './tally.js'
+import { CountMap } from './tally.js'
 
 /** Throws TOO_MANY_PARTITIONS. The partitions may be new. Whatever doesn't make things worse passes. */
 export function checkAssignmentLimits(image: MetadataImage, asked: readonly Assignment[], maxPartitions: number): void {
   const cluster = image.cluster!
-  const copies = new Tally()
+  const copies = new CountMap()
   const setKeys = new Set<string>()
   const count = ({ partitionId, brokerIds }: Assignment, holders: readonly number[]): number[] => {
     if (brokerIds.length > 1) setKeys.add(pinnedSetKey(partitionId % cluster.slotCount, brokerIds))

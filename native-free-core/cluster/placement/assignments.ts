@@ -59,7 +59,7 @@ export function withAssignedHome(
   return withPinnedSet(cluster, partitionId % cluster.slotCount, brokers)
 }
 
-export function restsAt(cluster: ClusterImage, partition: PartitionImage, brokerIds: readonly number[]): boolean {
+export function isPlacedAt(cluster: ClusterImage, partition: PartitionImage, brokerIds: readonly number[]): boolean {
   if (partition.setId !== undefined) return fits(cluster.sets[partition.setId]!, brokerIds)
   return brokerIds.length === 1 && brokerIds[0] === partition.leader
 }

@@ -6,9 +6,9 @@ import type { MetadataImage, PartitionPlace, TopicImage } from '../metadata/meta
 import { factorOf, type Home, homeOf } from './partition-load.js'
 import { homesOf, placesOf } from './placement-change.js'
 
-const counted = new WeakMap<readonly TopicImage[], Census>()
+const counted = new WeakMap<readonly TopicImage[], PlacementIndex>()
 
-export class Census {
+export class PlacementIndex {
   readonly moving: PartitionPlace[] = []
   readonly lost: PartitionPlace[] = []
   /** Their topic wants another number of copies, and their move has not begun. */
@@ -18,8 +18,8 @@ export class Census {
   private readonly bySet: PartitionPlace[][] = []
   private readonly byBroker: PartitionPlace[][] = []
 
-  static of(image: MetadataImage): Census {
-    if (!counted.has(image.topics)) counted.set(image.topics, new Census(image))
+  static of(image: MetadataImage): PlacementIndex {
+    if (!counted.has(image.topics)) counted.set(image.topics, new PlacementIndex(image))
     return counted.get(image.topics)!
   }
 

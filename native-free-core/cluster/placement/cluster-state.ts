@@ -63,7 +63,7 @@ export class ClusterState {
     return this.image.brokers.map(({ brokerId }) => brokerId).filter((brokerId) => !this.isWorking(brokerId))
   }
 
-  troubleOf(brokerId: number): ShardReport['trouble'] {
+  diskProblemOf(brokerId: number): ShardReport['trouble'] {
     return this.reportOf(brokerId)?.shards.find(({ trouble }) => trouble !== undefined)?.trouble
   }
 

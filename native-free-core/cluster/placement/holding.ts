@@ -12,7 +12,7 @@ export interface Holder {
 }
 
 /** `incoming`: the partition moves here, and this broker copies its records meanwhile. */
-export type Holding = 'only' | 'member' | 'incoming' | 'none'
+export type ReplicaRole = 'only' | 'member' | 'incoming' | 'none'
 
 /** Every broker has its own records in this topic. */
 export function isLocalTopic({ name, isInternal }: TopicImage): boolean {
@@ -23,7 +23,11 @@ export function memberOf({ members }: SetImage, { brokerId, storageId }: Holder)
   return members.find((member) => brokerOfCopy(member.raftId) === brokerId && member.storageId === storageId)
 }
 
-export function holdingOf({ cluster }: MetadataImage, { topic, partition }: PartitionPlace, holder: Holder): Holding {
+export function replicaRoleOf(
+  { cluster }: MetadataImage,
+  { topic, partition }: PartitionPlace,
+  holder: Holder,
+): ReplicaRole {
   if (cluster === undefined || isLocalTopic(topic)) return 'only'
   const { setId, leader, move, isLost } = partition
   const isIn = (id: number): boolean => memberOf(cluster.sets[id]!, holder) !== undefined

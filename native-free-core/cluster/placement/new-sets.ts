@@ -6,7 +6,7 @@
  */
 import type { BrokerImage } from '../metadata/metadata-image.js'
 import { type ClusterImage, copyIdOf, type SetImage, type SetMember } from './cluster-image.js'
-import { cheapest, Tally } from './tally.js'
+import { cheapest, CountMap } from './tally.js'
 
 /** Partitions can move between the sets of one kind without any other change. */
 export type SetKind = Pick<SetImage, 'slot' | 'replicationFactor'>
@@ -79,7 +79,7 @@ function withSet(cluster: ClusterImage, slot: number, founders: readonly BrokerI
 /** The first broker of each rack, then the second of each, and so on. */
 function alternateRacks(brokers: readonly BrokerImage[]): BrokerImage[] {
   const racks = [...new Set(brokers.map(({ rack }) => rack))]
-  const seen = new Tally<string | undefined>()
+  const seen = new CountMap<string | undefined>()
   const placed = brokers.map((broker) => {
     seen.add(broker.rack)
     return { broker, place: seen.of(broker.rack) * racks.length + racks.indexOf(broker.rack) }

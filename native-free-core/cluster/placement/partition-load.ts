@@ -5,7 +5,7 @@
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.js'
 import type { ClusterImage, PartitionMove } from './cluster-image.js'
 import { isLocalTopic } from './holding.js'
-import { Tally } from './tally.js'
+import { CountMap } from './tally.js'
 
 /** A set, or the broker that has the only copy. */
 export type Home = PartitionMove['to']
@@ -56,9 +56,9 @@ const countsByImage = new WeakMap<MetadataImage, HomeCounts>()
 /** Of the partitions with one replication factor. A partition that moves counts where it is going. */
 export class PartitionLoad {
   private readonly cluster: ClusterImage
-  private readonly byLeader = new Tally()
-  private readonly byLeaderAndSlot = new Tally()
-  private readonly bySet = new Tally()
+  private readonly byLeader = new CountMap()
+  private readonly byLeaderAndSlot = new CountMap()
+  private readonly bySet = new CountMap()
 
   /** `cluster` may have sets that the image doesn't have yet. */
   static ofImage(cluster: ClusterImage, image: MetadataImage, factor: number): PartitionLoad {
@@ -91,12 +91,12 @@ export class PartitionLoad {
   /** Spreads the topic first, then all partitions over brokers, their shards and their sets. The first wins a tie. */
   best(homes: readonly Home[], partitionId: number, ofTopic: PartitionLoad): Home | undefined {
     let best: Home | undefined
-    let leastOfTopic = Number.POSITIVE_INFINITY
+    let minOfTopic = Number.POSITIVE_INFINITY
     for (const home of homes) {
       const led = ofTopic.ledWith(home)
-      if (led > leastOfTopic || (led === leastOfTopic && this.compare(home, best!, partitionId) >= 0)) continue
+      if (led > minOfTopic || (led === minOfTopic && this.compare(home, best!, partitionId) >= 0)) continue
       best = home
-      leastOfTopic = led
+      minOfTopic = led
     }
     return best
   }

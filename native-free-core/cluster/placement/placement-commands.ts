@@ -55,7 +55,7 @@ export type PlacementCommand =
   | { readonly type: 'wantCopies'; readonly version: 1; readonly topicId: Uuid; readonly replicationFactor: number }
 
 /** So many fit into one command. */
-export const mostSteps = 256
+export const maxSteps = 256
 
 const isHome: Shape = (value) =>
   (objectOf({ setId: isCount })(value) || objectOf({ brokerId: isCount })(value)) &&

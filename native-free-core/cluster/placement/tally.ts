@@ -3,7 +3,7 @@
  * Runs on: every thread. Touches: nothing.
  */
 
-export class Tally<Key = number> {
+export class CountMap<Key = number> {
   private readonly counts = new Map<Key, number>()
 
   constructor(keys: Iterable<Key> = []) {

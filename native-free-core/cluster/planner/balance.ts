@@ -3,13 +3,13 @@
  * Runs on: main. Touches: nothing. It reads the image alone, so a preview can use it, too.
  */
 import type { BrokerImage, MetadataImage, TopicImage } from '../metadata/metadata-image.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import { brokerOfCopy, type ClusterImage, type SetImage } from '../placement/cluster-image.js'
 import { isLocalTopic } from '../placement/holding.js'
 import { inSameRack, openBrokers, type SetKind, setsOfKind } from '../placement/new-sets.js'
 import { factorOf, type Home, homeOf, PartitionLoad } from '../placement/partition-load.js'
 import type { Step } from '../placement/placement-commands.js'
-import { cheapest, Tally } from '../placement/tally.js'
+import { cheapest, CountMap } from '../placement/tally.js'
 
 export interface Swap {
   readonly set: SetImage
@@ -25,7 +25,7 @@ export interface NewMove {
 
 /** The kinds of sets that hold partitions, without pinned sets. */
 export function kindsInUse(image: MetadataImage): SetKind[] {
-  const used = image.cluster!.sets.filter((set) => set.isPinned !== true && Census.of(image).at(set).length > 0)
+  const used = image.cluster!.sets.filter((set) => set.isPinned !== true && PlacementIndex.of(image).at(set).length > 0)
   const kinds = used.map(({ slot, replicationFactor }) => ({ slot, replicationFactor }))
   return [...new Map(kinds.map((kind) => [JSON.stringify(kind), kind])).values()]
 }
@@ -38,13 +38,13 @@ export function holdersOf(image: MetadataImage, { members }: SetImage): BrokerIm
   })
 }
 
-export function copiesByBroker(image: MetadataImage, kind: SetKind): Tally {
+export function copiesByBroker(image: MetadataImage, kind: SetKind): CountMap {
   const holders = setsOfKind(image.cluster!, kind).flatMap((set) => holdersOf(image, set))
-  return new Tally(holders.map(({ brokerId }) => brokerId))
+  return new CountMap(holders.map(({ brokerId }) => brokerId))
 }
 
-export function leadsByBroker(cluster: ClusterImage, kind: SetKind): Tally {
-  return new Tally(setsOfKind(cluster, kind).map(({ preferredLeader }) => preferredLeader))
+export function leadsByBroker(cluster: ClusterImage, kind: SetKind): CountMap {
+  return new CountMap(setsOfKind(cluster, kind).map(({ preferredLeader }) => preferredLeader))
 }
 
 /** The costs of taking a broker's copy away: lowest in a crowded rack, then on a crowded broker. */
@@ -52,7 +52,7 @@ export function costsOfLeaving(
   set: SetImage,
   broker: BrokerImage,
   all: readonly BrokerImage[],
-  copies: Tally,
+  copies: CountMap,
 ): number[] {
   const others = all.filter((other) => other !== broker)
   return [-inSameRack(broker, others), -copies.of(broker.brokerId), Number(broker.brokerId === set.preferredLeader)]
@@ -123,7 +123,7 @@ function* balancingMovesOf(image: MetadataImage, factor: number): Generator<NewM
   const leastLoaded = new Map<number, Home[]>()
   const moved = new Set<number>()
   // First the moves that also spread their own topic, then those that leave it as even as it was, then any.
-  for (const leastGain of [2, 1, Number.NEGATIVE_INFINITY]) {
+  for (const minGain of [2, 1, Number.NEGATIVE_INFINITY]) {
     for (const topic of topics) {
       for (const partition of topic.partitions) {
         const { partitionId, move, isLost } = partition
@@ -138,7 +138,7 @@ function* balancingMovesOf(image: MetadataImage, factor: number): Generator<NewM
         if (!topicLoads.has(topic)) topicLoads.set(topic, PartitionLoad.ofTopic(cluster, topic, factor))
         const ofTopic = topicLoads.get(topic)!
         const to = load.best(homes, partitionId, ofTopic)!
-        if (ofTopic.ledWith(from) - ofTopic.ledWith(to) < leastGain) continue
+        if (ofTopic.ledWith(from) - ofTopic.ledWith(to) < minGain) continue
         for (const counted of [load, ofTopic]) {
           counted.add(from, partitionId, -1)
           counted.add(to, partitionId, 1)

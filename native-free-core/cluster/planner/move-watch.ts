@@ -3,7 +3,7 @@
  * ended a moment ago. A new metadata leader starts with nothing, which only delays a move.
  * Runs on: main. Touches: nothing.
  */
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 
 export interface MoveHistory {
@@ -23,7 +23,7 @@ const sampleEveryMs = 500
 export function watchMoves(state: ClusterState, before: MoveHistories): MoveHistories {
   const { nowMs } = state
   const histories = new Map<number, MoveHistory>()
-  for (const { partition } of Census.of(state.image).moving) {
+  for (const { partition } of PlacementIndex.of(state.image).moving) {
     const { version } = partition.move!
     const sample = { sampledEnd: state.progressOf(partition).source?.endOffset, sampledMs: nowMs }
     let history = before.get(partition.partitionId)

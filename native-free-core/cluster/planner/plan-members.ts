@@ -2,7 +2,7 @@
  * The next change of one set's members. A new copy joins and catches up first; only then does an old one leave.
  * Runs on: main. Touches: nothing.
  */
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import { memberOf } from '../placement/holding.js'
@@ -37,7 +37,7 @@ export class MemberPlan {
     if (this.lead === undefined) return this.state.lacksMajority(this.set) ? this.retirement() : []
     const noted = this.bookkeeping(this.lead)
     if (noted.length > 0) return noted
-    const surplus = this.voters.length > this.set.replicationFactor ? this.leastNeeded() : undefined
+    const surplus = this.voters.length > this.set.replicationFactor ? this.minNeeded() : undefined
     if (surplus !== undefined && this.canSpare(surplus)) return this.leave(surplus)
     if (this.missingCopies() <= 0) return []
     const brokerId = this.freeBroker()
@@ -81,7 +81,7 @@ export class MemberPlan {
   }
 
   /** The voter that leaves when there is one too many. */
-  leastNeeded(): SetMember | undefined {
+  minNeeded(): SetMember | undefined {
     const { image } = this.state
     const holders = holdersOf(image, this.set)
     const copies = copiesByBroker(image, this.set)
@@ -126,8 +126,8 @@ export class MemberPlan {
   /** An empty set that can't be repaired must not keep a broker in the cluster, or get new partitions. */
   private retirement(): SetStep[] {
     const { setId } = this.set
-    const census = Census.of(this.state.image)
-    const isEmpty = census.at({ setId }).length === 0 && census.movingThrough(setId).length === 0
+    const placementIndex = PlacementIndex.of(this.state.image)
+    const isEmpty = placementIndex.at({ setId }).length === 0 && placementIndex.movingThrough(setId).length === 0
     return isEmpty && this.set.members.some((member) => this.mustGo(member)) ? [{ do: 'retire', setId }] : []
   }
 

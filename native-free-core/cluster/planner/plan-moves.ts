@@ -4,7 +4,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { MetadataImage, PartitionImage, PartitionPlace, TopicImage } from '../metadata/metadata-image.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import { type SetKind, withSetsOfKind } from '../placement/new-sets.js'
 import { factorOf, type Home, homeOf, PartitionLoad } from '../placement/partition-load.js'
@@ -17,21 +17,21 @@ import { assignedMoves } from './plan-assignments.js'
 /** Producers wait while a partition is closing. Each retry comes later and gets longer, for the sake of slow disks. */
 const closingMs = 3000
 const retryAfterMs = 5000
-const mostCountedRetries = 4
+const maxCountedRetries = 4
 /** A quick restart doesn't waste what was copied. */
 const cancelAfterMs = 10_000
 
 /** The partitions that have to move and have not begun. */
 export function waitingToMove(image: MetadataImage): PartitionPlace[] {
-  const census = Census.of(image)
+  const placementIndex = PlacementIndex.of(image)
   const onDraining = image.brokers.flatMap(({ brokerId, isDraining }) =>
-    isDraining === true ? census.at({ brokerId }) : [],
+    isDraining === true ? placementIndex.at({ brokerId }) : [],
   )
   return [
     ...new Set([
       ...onDraining.filter(({ partition }) => partition.move === undefined),
-      ...census.misfits,
-      ...census.reassigned,
+      ...placementIndex.misfits,
+      ...placementIndex.reassigned,
     ]),
   ]
 }
@@ -56,7 +56,7 @@ export class MovePlan {
   constructor(state: ClusterState, changingSets: ReadonlySet<number>) {
     this.state = state
     this.changingSets = changingSets
-    this.moving = Census.of(state.image).moving
+    this.moving = PlacementIndex.of(state.image).moving
     const steady = state.cluster.sets.filter((set) => !changingSets.has(set.setId) && state.leadOf(set) !== undefined)
     this.steadySets = new Set(steady.map(({ setId }) => setId))
   }
@@ -155,7 +155,7 @@ export class MovePlan {
     if ('setId' in to && state.cluster.sets[to.setId]!.isPinned === true && partition.wanted === undefined) return true
     if ('brokerId' in to && state.image.brokerById(to.brokerId)?.isDraining === true) return true
     const isGone = (brokerId: number) => state.downForMs(brokerId) >= cancelAfterMs
-    if (brokersAt(state.cluster, to).some((id) => isGone(id) || state.troubleOf(id) !== undefined)) return true
+    if (brokersAt(state.cluster, to).some((id) => isGone(id) || state.diskProblemOf(id) !== undefined)) return true
     return homesOf(partition).some((home) => {
       if ('brokerId' in home) return isGone(home.brokerId)
       if (this.changingSets.has(home.setId)) return true
@@ -166,7 +166,7 @@ export class MovePlan {
   private nextPhase(partition: PartitionImage, { sinceMs, earlierEnd }: MoveHistory): Step[] {
     const { partitionId } = partition
     const { source, targets } = this.state.progressOf(partition)
-    const retries = Math.min(partition.move!.retries ?? 0, mostCountedRetries)
+    const retries = Math.min(partition.move!.retries ?? 0, maxCountedRetries)
     const ageMs = this.state.nowMs - sinceMs
     if (partition.move!.phase === 'copying') {
       if (source === undefined || ageMs < retries * retryAfterMs) return []

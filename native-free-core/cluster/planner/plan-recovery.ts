@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { PartitionPlace } from '../metadata/metadata-image.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import { memberOf } from '../placement/holding.js'
@@ -38,7 +38,7 @@ export function planRecoveries(state: ClusterState): Recovery[] {
 function isAccountedFor(state: ClusterState, member: SetMember): boolean {
   const brokerId = brokerOfCopy(member.raftId)
   if (state.isLost(member) || state.copyOf(member) !== undefined) return true
-  return state.downForMs(brokerId) >= certainAfterMs || state.troubleOf(brokerId) === 'disk failed'
+  return state.downForMs(brokerId) >= certainAfterMs || state.diskProblemOf(brokerId) === 'disk failed'
 }
 
 function receivers(state: ClusterState) {
@@ -47,7 +47,7 @@ function receivers(state: ClusterState) {
 
 function setRecovery(state: ClusterState, set: SetImage): Recovery {
   const { setId } = set
-  const places = Census.of(state.image).at({ setId })
+  const places = PlacementIndex.of(state.image).at({ setId })
   const copies = set.members.flatMap((member) => state.copyOf(member) ?? [])
   // As in an election: an old leader's log may be longer, and still lack what its successor acknowledged.
   const best = cheapest(copies, ({ lastTerm, lastIndex, records }) => [-lastTerm, -lastIndex, -records])
@@ -70,13 +70,13 @@ function setRecovery(state: ClusterState, set: SetImage): Recovery {
 
 /** Draining a broker that is down is how an operator says that it won't return. */
 function topicRecoveries(state: ClusterState): Recovery[] {
-  const census = Census.of(state.image)
-  const stranded = state.image.brokers
+  const placementIndex = PlacementIndex.of(state.image)
+  const onDeadDrainingBrokers = state.image.brokers
     .filter(({ brokerId, isDraining }) => isDraining === true && state.downForMs(brokerId) >= certainAfterMs)
-    .flatMap(({ brokerId }) => census.at({ brokerId }))
+    .flatMap(({ brokerId }) => placementIndex.at({ brokerId }))
     .filter(({ partition }) => partition.move === undefined)
   const byKey = new Map<string, PartitionPlace[]>()
-  for (const place of [...census.lost, ...stranded]) {
+  for (const place of [...placementIndex.lost, ...onDeadDrainingBrokers]) {
     const key = `topic:${place.topic.topicId}:${place.partition.leader}`
     if (!byKey.has(key)) byKey.set(key, [])
     byKey.get(key)!.push(place)

@@ -4,10 +4,10 @@
  * Runs on: main of the metadata leader. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import { brokerOfCopy } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
-import { type ChangePlacement, mostSteps, type SetStep, type Step } from '../placement/placement-commands.js'
+import { type ChangePlacement, maxSteps, type SetStep, type Step } from '../placement/placement-commands.js'
 import { balancingMoves, evenLeaders, kindsInUse, nextSwap } from './balance.js'
 import type { MoveHistories } from './move-watch.js'
 import { assignmentSteps } from './plan-assignments.js'
@@ -39,7 +39,7 @@ export function plan(
     () => (state.cluster.isRebalancing === true && changing.size === 0 ? rebalance(state, moves) : []),
   ]
   for (const stage of stages) {
-    const steps = stage().slice(0, mostSteps)
+    const steps = stage().slice(0, maxSteps)
     if (steps.length > 0) return { type: 'changePlacement', version: 1, placementVersion, steps }
   }
   return undefined
@@ -47,7 +47,7 @@ export function plan(
 
 /** One copy joins in each command, so that the choice of the next broker takes it into account. */
 function allowedNow(state: ClusterState, wanted: readonly SetStep[]): Step[] {
-  const resting = wanted.filter(({ setId }) => Census.of(state.image).movingThrough(setId).length === 0)
+  const resting = wanted.filter(({ setId }) => PlacementIndex.of(state.image).movingThrough(setId).length === 0)
   const others = resting.filter((step) => step.do !== 'join')
   const catchingUp = state.cluster.sets
     .filter((set) => state.leadOf(set) !== undefined)
@@ -60,7 +60,7 @@ function allowedNow(state: ClusterState, wanted: readonly SetStep[]): Step[] {
 
 function rebalance(state: ClusterState, moves: MovePlan): Step[] {
   const { image } = state
-  if (Census.of(image).moving.length > 0 || waitingToMove(image).length > 0) return []
+  if (PlacementIndex.of(image).moving.length > 0 || waitingToMove(image).length > 0) return []
   if (!image.brokers.every(({ brokerId, isDraining }) => isDraining === true || isReady(state, brokerId))) return []
   const kinds = kindsInUse(image)
   const newSets = kinds.flatMap((kind) => missingSets(state, kind))

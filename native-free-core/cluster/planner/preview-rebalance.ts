@@ -4,7 +4,7 @@
  */
 import { MetadataImage } from '../metadata/metadata-image.js'
 import { applyPlacement } from '../placement/apply-placement.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import type { MoveStatus } from '../status/cluster-document.js'
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { SetKind } from '../placement/new-sets.js'
@@ -21,7 +21,7 @@ export interface RebalancePreview {
   readonly moveCount: number
 }
 
-const mostListed = 1000
+const maxListed = 1000
 
 /** No partition may be moving, and no set may be changing its members. */
 export function previewRebalance(present: MetadataImage): RebalancePreview {
@@ -30,7 +30,7 @@ export function previewRebalance(present: MetadataImage): RebalancePreview {
   const moves: MoveStatus[] = []
   for (const { setId } of present.cluster!.sets) {
     const [from, to] = [brokersAt(present.cluster!, { setId }), brokersAt(image.cluster!, { setId })]
-    const matters = String(from) !== String(to) && Census.of(image).at({ setId }).length > 0
+    const matters = String(from) !== String(to) && PlacementIndex.of(image).at({ setId }).length > 0
     if (matters) moves.push({ what: `set ${setId}`, from, to, progress: 0 })
   }
   const steps = [...balancingMoves(image)].flatMap((move): Step[] => {
@@ -51,7 +51,7 @@ export function previewRebalance(present: MetadataImage): RebalancePreview {
     before: shareOf(present, brokerId, preferred),
     after: shareOf(image, brokerId, preferred),
   }))
-  return { brokers, moves: moves.slice(0, mostListed), moveCount: moves.length }
+  return { brokers, moves: moves.slice(0, maxListed), moveCount: moves.length }
 }
 
 function balanceSets(image: MetadataImage, kind: SetKind): void {

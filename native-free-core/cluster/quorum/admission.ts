@@ -15,7 +15,7 @@ export interface Identity extends Registration, FolderFacts {
 }
 
 /** What the judging broker knows. It may be behind, so it refuses for good only what no newer image would admit. */
-export interface Knowledge {
+export interface AdmissionContext {
   readonly own: Identity
   readonly image: MetadataImage | undefined
   readonly voters: readonly number[]
@@ -43,7 +43,7 @@ export function isBan(reason: string, brokerId: number): boolean {
 }
 
 /** The reason and the remedy; undefined: the broker is admitted. */
-export function refusalOf(peer: Identity, { own, image, voters }: Knowledge): string | undefined {
+export function refusalOf(peer: Identity, { own, image, voters }: AdmissionContext): string | undefined {
   if (peer.raftId !== 0 && own.raftId !== 0 && peer.clusterId !== own.clusterId) {
     return (
       `broker ${peer.brokerId} belongs to cluster ${peer.clusterId}, and broker ${own.brokerId} to cluster ` +

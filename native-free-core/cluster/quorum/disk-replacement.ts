@@ -3,7 +3,7 @@
  * registered folder may be intact, on a volume that is not mounted yet.
  * Runs on: main. Touches: nothing.
  */
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import type { PartitionPlace } from '../metadata/metadata-image.js'
@@ -16,9 +16,9 @@ export function hasQuorumWithout(state: ClusterState, voters: readonly number[],
 
 /** The partitions that have their only copy in the broker's registered folder, or no majority without it. */
 export function partitionsThatNeed(state: ClusterState, brokerId: number): PartitionPlace[] {
-  const census = Census.of(state.image)
+  const placementIndex = PlacementIndex.of(state.image)
   const sets = state.cluster.sets.filter((set) => needs(state, set, brokerId))
-  return [{ brokerId }, ...sets].flatMap((home) => census.at(home))
+  return [{ brokerId }, ...sets].flatMap((home) => placementIndex.at(home))
 }
 
 function needs(state: ClusterState, set: SetImage, brokerId: number): boolean {

@@ -33,7 +33,7 @@ export class Quorum {
   private readonly node: MetadataNode
   private readonly post: (brokerId: number, bytes: Uint8Array) => void
   /** By raft id, in ticks; only while this node leads. */
-  private readonly heardAt = new Map<number, number>()
+  private readonly lastContactAt = new Map<number, number>()
   private readonly caughtUpAt = new Map<number, number>()
   private readonly snapshotSentAt = new Map<number, number>()
   private now = 0
@@ -95,9 +95,9 @@ export class Quorum {
     const type = readRaftMessage(message)?.type
     if (type === undefined) return
     // A follower that woke for another's vote would forget for how long its leader has been silent.
-    const isNews = type !== MessageType.heartbeatReply && (this.node.isLeader || type !== MessageType.preVote)
-    if (isNews) this.wake(0)
-    if (this.node.voters.includes(from) || this.registered.includes(from)) this.heardAt.set(from, this.now)
+    const shouldWake = type !== MessageType.heartbeatReply && (this.node.isLeader || type !== MessageType.preVote)
+    if (shouldWake) this.wake(0)
+    if (this.node.voters.includes(from) || this.registered.includes(from)) this.lastContactAt.set(from, this.now)
     this.node.step([message])
   }
 
@@ -119,7 +119,7 @@ export class Quorum {
     if (this.node.isLeader) {
       const silent = this.idleWith?.find((id) => brokerOfCopy(id) === brokerId)
       if (silent === undefined) return
-      this.heardAt.set(silent, this.now - ticksPerElection)
+      this.lastContactAt.set(silent, this.now - ticksPerElection)
       this.idleWith = undefined
       this.wake(clusterHeartbeatTicks)
     } else if (this.quiescence.isQuiet && this.status.leader === brokerId) {
@@ -153,7 +153,7 @@ export class Quorum {
     if (++this.now === this.campaignAt && node.leaderId === 0) node.campaign()
     if (node.isLeader) return this.lead()
     this.leadsSince = this.now
-    this.heardAt.clear()
+    this.lastContactAt.clear()
     this.caughtUpAt.clear()
     this.snapshotSentAt.clear()
   }
@@ -161,7 +161,7 @@ export class Quorum {
   contactWith(raftId: number, tickMs: number): Contact {
     const agoMs = (tick: number | undefined): number =>
       tick === undefined ? -1 : Math.round((this.now - tick) * tickMs)
-    return { heardAgoMs: agoMs(this.heardAt.get(raftId)), caughtUpAgoMs: agoMs(this.caughtUpAt.get(raftId)) }
+    return { heardAgoMs: agoMs(this.lastContactAt.get(raftId)), caughtUpAgoMs: agoMs(this.caughtUpAt.get(raftId)) }
   }
 
   private get registered(): number[] {
@@ -173,7 +173,7 @@ export class Quorum {
     this.expireSnapshots()
     const { progress, commit, lastIndex, transferee } = raft.status()
     for (const { id, match } of progress) {
-      if (match >= commit && this.heardAt.has(id)) this.caughtUpAt.set(id, this.heardAt.get(id)!)
+      if (match >= commit && this.lastContactAt.has(id)) this.caughtUpAt.set(id, this.lastContactAt.get(id)!)
     }
     if (lastIndex !== this.lastEntry.index) this.lastEntry = { index: lastIndex, at: this.now }
     if (transferee !== 0) return
@@ -202,7 +202,7 @@ export class Quorum {
 
   private healthOf({ id, match }: RaftProgress, commit: number): QuorumMember['health'] {
     if (id === this.node.raft.id) return 'active'
-    const silentTicks = this.now - (this.heardAt.get(id) ?? this.leadsSince)
+    const silentTicks = this.now - (this.lastContactAt.get(id) ?? this.leadsSince)
     if (silentTicks > goneTicks) return 'gone'
     return silentTicks < ticksPerElection && match > 0 && match + closeEntries >= commit ? 'active' : 'behind'
   }

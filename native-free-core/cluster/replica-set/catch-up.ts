@@ -3,7 +3,7 @@
  * back, pulls what its partitions lack, and hands it to raft only when they hold everything up to its index.
  * Runs on: shard worker. Touches: nothing.
  */
-import { Pulling } from './pulling.js'
+import { RecordPuller } from './pulling.js'
 
 export interface HeldSnapshot {
   readonly from: number
@@ -15,8 +15,8 @@ const abandonedAfterMs = 3000
 /** A leader repeats its snapshot message this often, until the copy has taken it. */
 export const snapshotRepeatMs = 200
 
-export class CatchUp {
-  readonly pulling = new Pulling()
+export class FollowerCatchUp {
+  readonly pulling = new RecordPuller()
   snapshot: HeldSnapshot
   private offeredMs: number
   private completeIndex = 0

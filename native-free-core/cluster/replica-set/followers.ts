@@ -3,13 +3,13 @@
  * Runs on: shard worker. Touches: nothing.
  */
 import { brokerOfCopy } from '../placement/cluster-image.js'
-import type { Quiesce, Standing } from './peer-message.js'
+import type { Quiesce, FollowerStatus } from './peer-message.js'
 
 /** A copy is in sync while it is less than this behind. */
 export const inSyncMs = 1000
 
 interface Follower {
-  standing: Standing | Quiesce | undefined
+  standing: FollowerStatus | Quiesce | undefined
   /** When the leader had nothing that this copy lacks now. */
   caughtUpMs: number
   hasCaughtUp: boolean
@@ -31,7 +31,7 @@ export class Followers {
     return follower
   }
 
-  note(raftId: number, standing: Standing | Quiesce, own: Standing, nowMs: number): void {
+  note(raftId: number, standing: FollowerStatus | Quiesce, own: FollowerStatus, nowMs: number): void {
     const follower = this.of(raftId, own.appliedIndex, nowMs)
     follower.standing = standing
     follower.behindRecords = Math.max(0, own.records - standing.records)
@@ -65,7 +65,7 @@ export class Followers {
   }
 
   /** Of the voters that are in sync and have this wish, the one that was level last. */
-  bestWith(wish: Standing['wish'], voters: readonly number[], nowMs: number): number | undefined {
+  bestWith(wish: FollowerStatus['wish'], voters: readonly number[], nowMs: number): number | undefined {
     const able = voters.filter((id) => this.isInSync(id, nowMs) && this.byId.get(id)!.standing!.wish === wish)
     return able.sort((one, other) => this.byId.get(other)!.caughtUpMs - this.byId.get(one)!.caughtUpMs)[0]
   }

@@ -17,7 +17,7 @@ import {
 import { encodeMarker } from '#core/storage/transactions/marker.js'
 
 /** A batch's last offset delta is an i32. */
-const mostOffsets = 2 ** 30
+const maxOffsets = 2 ** 30
 const nobody = { producerId: -1, epoch: -1, baseSequence: -1 }
 
 /**
@@ -60,8 +60,8 @@ function standInsOf(producers: ProducerState, producerId: number): StandIn[] {
 }
 
 export function* anonymousGaps(startOffset: number, endOffset: number): Generator<Uint8Array> {
-  for (let offset = startOffset; offset < endOffset; offset += mostOffsets) {
-    yield emptyBatch(offset, Math.min(offset + mostOffsets, endOffset), nobody)
+  for (let offset = startOffset; offset < endOffset; offset += maxOffsets) {
+    yield emptyBatch(offset, Math.min(offset + maxOffsets, endOffset), nobody)
   }
 }
 

@@ -8,7 +8,7 @@ import type { LeadReport, MemberProgress } from '../reports/shard-report.js'
 import { ConfChangeType } from '../metadata/raft/raft-types.js'
 import { Followers } from './followers.js'
 import { changeOf, type MemberChange, nextMemberStep } from './membership.js'
-import type { Standing } from './peer-message.js'
+import type { FollowerStatus } from './peer-message.js'
 import type { SetLog } from './set-log.js'
 import type { SetNode } from './set-node.js'
 
@@ -40,15 +40,15 @@ export class LeaderDuties {
   }
 
   /** Hands over to a copy that claims the lead, or to any that accepts it if this one declines. */
-  considerHandover(wish: Standing['wish'], nowMs: number): void {
+  considerHandover(wish: FollowerStatus['wish'], nowMs: number): void {
     if (this.handover !== undefined || nowMs < this.nextHandoverMs) return
     const to = this.heirOf(wish, nowMs)
     if (to !== undefined) this.handover = { to, untilMs: nowMs + drainMs, isBegun: false }
   }
 
-  private heirOf(wish: Standing['wish'], nowMs: number): number | undefined {
+  private heirOf(wish: FollowerStatus['wish'], nowMs: number): number | undefined {
     if (wish === 'claims') return undefined
-    const best = (theirs: Standing['wish']) => this.followers.bestWith(theirs, this.node.members.voters, nowMs)
+    const best = (theirs: FollowerStatus['wish']) => this.followers.bestWith(theirs, this.node.members.voters, nowMs)
     return best('claims') ?? (wish === 'declines' ? best('accepts') : undefined)
   }
 
@@ -58,7 +58,7 @@ export class LeaderDuties {
   }
 
   /** Every copy has applied everything, and the lead stays here. */
-  isDone(wish: Standing['wish'], nowMs: number): boolean {
+  isDone(wish: FollowerStatus['wish'], nowMs: number): boolean {
     if (this.isHandingOver || this.heirOf(wish, nowMs) !== undefined) return false
     return this.others.every((id) => this.followers.isLevel(id, this.log.lastIndex, nowMs))
   }

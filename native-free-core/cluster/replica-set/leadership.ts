@@ -41,7 +41,7 @@ export class Leadership {
   }
 
   /** Whether the next entry can take a change of this size. */
-  roomFor(payloadBytes: number, nowMs: number): 'now' | 'soon' | 'stalled' {
+  capacityFor(payloadBytes: number, nowMs: number): 'now' | 'soon' | 'stalled' {
     const { body, limits, unagreedBytes } = this
     const bodyBytes = body.sizeBytes + changeHeaderBytes + payloadBytes
     // Under steady writes something is always unagreed, and a batch far above the limit would wait for ever.
@@ -53,9 +53,9 @@ export class Leadership {
   }
 
   /** Waits for the next entry, and so for all before it. */
-  push(completion: Completion, ticket: number, replica: Replica, offset: number): void {
+  push(completion: Completion, requestId: number, replica: Replica, offset: number): void {
     this.completions ??= new Completions()
-    this.completions.push(completion, ticket, replica, offset)
+    this.completions.push(completion, requestId, replica, offset)
   }
 
   get hasProposal(): boolean {

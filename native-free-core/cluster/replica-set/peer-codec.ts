@@ -7,7 +7,7 @@
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { type PartitionBounds, type PeerContent, type PeerMessage, wishes } from './peer-message.js'
+import { type PartitionBounds, type PeerContent, type PeerMessage, leadershipPreferences } from './peer-message.js'
 
 const kinds = ['raft', 'pull', 'pulled', 'standing', 'inSync', 'expired', 'quiesce'] as const
 const head = new ByteWriter()
@@ -42,7 +42,7 @@ function writeContent(content: PeerContent): readonly Uint8Array[] {
     case 'quiesce':
       head.i64(content.appliedIndex)
       head.i64(content.records)
-      head.u8(wishes.indexOf(content.wish))
+      head.u8(leadershipPreferences.indexOf(content.wish))
       return []
     case 'expired':
       head.i64(content.placementVersion)
@@ -93,7 +93,12 @@ function readContent(kind: PeerContent['kind'], reader: ByteReader, bytes: Uint8
     }
     case 'standing':
     case 'quiesce':
-      return { kind, appliedIndex: reader.i64(), records: reader.i64(), wish: wishes[reader.u8()] ?? 'declines' }
+      return {
+        kind,
+        appliedIndex: reader.i64(),
+        records: reader.i64(),
+        wish: leadershipPreferences[reader.u8()] ?? 'declines',
+      }
     case 'expired': {
       const one = () => ({ partitionId: reader.u32(), offset: reader.i64() })
       return { kind, placementVersion: reader.i64(), offsets: Array.from({ length: reader.count() }, one) }

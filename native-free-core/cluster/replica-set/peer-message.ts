@@ -3,7 +3,7 @@
  * Runs on: shard worker. Touches: types only.
  */
 
-export interface RaftParcel {
+export interface RaftEnvelope {
   readonly kind: 'raft'
   /** raftpb.Message; its entries hold references. */
   readonly bytes: Uint8Array
@@ -38,20 +38,20 @@ export interface PullAnswer {
   readonly completeIndex: number
 }
 
-export const wishes = ['declines', 'accepts', 'claims'] as const
+export const leadershipPreferences = ['declines', 'accepts', 'claims'] as const
 
 /** From each copy to its leader, as often as heartbeats. */
-export interface Standing {
+export interface FollowerStatus {
   readonly kind: 'standing'
   readonly appliedIndex: number
   /** The sum of its high watermarks. */
   readonly records: number
   /** Whether it wants to lead. */
-  readonly wish: (typeof wishes)[number]
+  readonly wish: (typeof leadershipPreferences)[number]
 }
 
 /** A leader's offer to stop ticking, or a follower's acceptance. Releases before 0.11 ignore it. */
-export interface Quiesce extends Omit<Standing, 'kind'> {
+export interface Quiesce extends Omit<FollowerStatus, 'kind'> {
   readonly kind: 'quiesce'
 }
 
@@ -65,10 +65,10 @@ export interface ExpiredTombstones {
 
 /** `inSync` is the leader's answer to the standing of a copy that is. */
 export type PeerContent =
-  | RaftParcel
+  | RaftEnvelope
   | PullRequest
   | PullAnswer
-  | Standing
+  | FollowerStatus
   | Quiesce
   | ExpiredTombstones
   | { readonly kind: 'inSync' }

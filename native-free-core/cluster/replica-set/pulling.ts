@@ -9,7 +9,7 @@ const lostAfterMs = 500
 /** After an answer without records. */
 const pauseMs = 40
 
-export class Pulling {
+export class RecordPuller {
   private nextRequestMs = 0
   private source = 0
   private hasHelped = true

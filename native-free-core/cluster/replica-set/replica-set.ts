@@ -10,7 +10,7 @@ import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { CopyReport } from '../reports/shard-report.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { MessageType } from '../metadata/raft/raft-types.js'
-import { CatchUp } from './catch-up.js'
+import { FollowerCatchUp } from './catch-up.js'
 import { InSyncLease } from './in-sync-lease.js'
 import { LeaderDuties } from './leader-duties.js'
 import { Leadership } from './leadership.js'
@@ -20,8 +20,8 @@ import type {
   PeerMessage,
   PullAnswer,
   PullRequest,
-  RaftParcel,
-  Standing,
+  RaftEnvelope,
+  FollowerStatus,
 } from './peer-message.js'
 import type { RaftRound } from './raft-round.js'
 import type { PlacedEntry, SetLog } from './set-log.js'
@@ -47,7 +47,7 @@ export interface ReplicatedPartitions {
 }
 
 /** What a set needs to know of its shard. */
-export interface SetSurroundings {
+export interface ReplicaSetHost {
   readonly placementVersion: number
   /** False: the broker is about to stop, or its disk is nearly full. */
   readonly mayLead: boolean
@@ -58,7 +58,7 @@ export interface SetSurroundings {
 
 export interface ReplicaSetOptions extends SetNodeOptions {
   readonly partitions: ReplicatedPartitions
-  readonly around: SetSurroundings
+  readonly host: ReplicaSetHost
 }
 
 /** The preferred leader claims the lead once it has been in sync for this long. */
@@ -83,7 +83,7 @@ export class ReplicaSet {
   /** From the moment that this copy has applied an entry of its own term: it knows all that was agreed before. */
   private leadership: Leadership | undefined
   private duties: LeaderDuties | undefined
-  private catchUp: CatchUp | undefined
+  private catchUp: FollowerCatchUp | undefined
   /** In the open commit. */
   private pulled: PlacedEntry | undefined
   private readonly ticker = new SetTicker()
@@ -125,7 +125,7 @@ export class ReplicaSet {
   /** A round that is left over waits for the settler or for metadata, and both wake the shard. */
   get hasWork(): boolean {
     if (this.round !== undefined) return false
-    if (this.node.hasNews || this.inbox.length > 0 || this.quiet.hasNewPlan) return true
+    if (this.node.mayHaveReady || this.inbox.length > 0 || this.quiet.hasNewPlan) return true
     return this.leadership?.hasProposal === true && !this.duties!.isHandingOver
   }
 
@@ -260,7 +260,7 @@ export class ReplicaSet {
     duties.continueHandover(nowMs)
     if (duties.isHandingOver) return
     const index = this.log.lastIndex + 1
-    const { placementVersion } = this.options.around
+    const { placementVersion } = this.options.host
     // The open entry comes first: whoever applies a placement version must have all that was accepted before it.
     const count = leadership.hasProposal ? 1 : 0
     if (count > 0) {
@@ -287,15 +287,15 @@ export class ReplicaSet {
     this.node.repeatHeartbeats()
   }
 
-  private standing(nowMs: number): Standing {
+  private standing(nowMs: number): FollowerStatus {
     const { appliedIndex } = this.log
     return { kind: 'standing', appliedIndex, records: this.partitions.records, wish: this.wish(nowMs) }
   }
 
-  private wish(nowMs: number): Standing['wish'] {
+  private wish(nowMs: number): FollowerStatus['wish'] {
     const { plan, log } = this
     const isLeaving = plan.members.some(({ raftId, state }) => raftId === log.raftId && state === 'leaving')
-    if (isLeaving || !this.options.around.mayLead) return 'declines'
+    if (isLeaving || !this.options.host.mayLead) return 'declines'
     const isSteady = this.inSync.hasHeldFor(claimAfterMs, nowMs)
     const isPreferred = plan.preferredLeader === brokerOfCopy(log.raftId)
     return isPreferred && (isSteady || this.leadership !== undefined) ? 'claims' : 'accepts'
@@ -329,9 +329,9 @@ export class ReplicaSet {
     }
   }
 
-  private step(from: number, parcel: RaftParcel, nowMs: number): void {
+  private step(from: number, parcel: RaftEnvelope, nowMs: number): void {
     // A new leader's first entries hold no records. Without them, a cluster with full disks would have no leaders.
-    if (!this.options.around.mayStore && parcel.bodies.some(({ length }) => length > recordlessBytes)) return
+    if (!this.options.host.mayStore && parcel.bodies.some(({ length }) => length > recordlessBytes)) return
     const facts = this.node.unpack(parcel)
     if (facts === undefined) return
     // A follower that woke for another's vote would forget for how long its leader has been silent.
@@ -343,7 +343,7 @@ export class ReplicaSet {
     const isBehind = facts.type === MessageType.snapshot && facts.snapshotIndex > this.log.appliedIndex
     if (!isBehind) return this.node.step(parcel.bytes)
     const snapshot = { from, index: facts.snapshotIndex, message: parcel.bytes.slice() }
-    if (this.catchUp === undefined) this.catchUp = new CatchUp(snapshot, nowMs)
+    if (this.catchUp === undefined) this.catchUp = new FollowerCatchUp(snapshot, nowMs)
     else this.catchUp.offer(snapshot, nowMs)
   }
 
@@ -401,16 +401,16 @@ export class ReplicaSet {
     const catchUp = this.catchUp!
     this.pulled = undefined
     this.partitions.apply(pulled)
-    this.options.around.budget.pulled(pulled.body.length, nowMs)
+    this.options.host.budget.pulled(pulled.body.length, nowMs)
     catchUp.applied(nowMs)
     if (!catchUp.isComplete) return this.askForMore(catchUp, nowMs)
     this.catchUp = undefined
     this.node.step(catchUp.snapshot.message)
   }
 
-  private askForMore({ pulling, snapshot }: CatchUp, nowMs: number): void {
-    const { around, send } = this.options
-    if (!around.budget.mayPull(nowMs)) return
+  private askForMore({ pulling, snapshot }: FollowerCatchUp, nowMs: number): void {
+    const { host, send } = this.options
+    if (!host.budget.mayPull(nowMs)) return
     // The leader has a turn after each of the others, which may be down.
     const others = this.plan.members.map(({ raftId }) => raftId).filter((id) => id !== this.log.raftId)
     const source = pulling.takeRequest(

@@ -23,7 +23,7 @@ import { BodyWriter, emptyBody, isBodyOf, memberChangeOf, referenceScale, refere
 import type { SetLimits } from './leadership.js'
 import { encodeMembership, type MemberChange, type Membership } from './membership.js'
 import { Outbox } from './outbox.js'
-import type { PeerContent, RaftParcel } from './peer-message.js'
+import type { PeerContent, RaftEnvelope } from './peer-message.js'
 import { encodeConfChange, type RaftMessageFacts, readRaftMessage } from './raft-message.js'
 import { RaftRound } from './raft-round.js'
 import type { SetLog } from './set-log.js'
@@ -68,7 +68,7 @@ export class SetNode {
   leader = 0
   private role: number = RaftRole.follower
   /** Raft may have a Ready. */
-  hasNews = true
+  mayHaveReady = true
   /** Sent as the leader. */
   heartbeatCount = 0
 
@@ -141,7 +141,7 @@ export class SetNode {
   propose(index: number, body: Uint8Array): void {
     this.bodies.set(`${index}/${this.term}`, body)
     this.node.propose([referenceTo(body)])
-    this.hasNews = true
+    this.mayHaveReady = true
   }
 
   /** As `propose`; the change before it must be applied. */
@@ -149,7 +149,7 @@ export class SetNode {
     const body = new BodyWriter().members(change).take()
     this.bodies.set(`${index}/${this.term}`, body)
     this.node.proposeConfChange({ changes: [change], context: referenceTo(body) })
-    this.hasNews = true
+    this.mayHaveReady = true
   }
 
   /** The log has just passed this entry. */
@@ -162,7 +162,7 @@ export class SetNode {
 
   transferTo(raftId: number): void {
     this.node.transferLeader(raftId)
-    this.hasNews = true
+    this.mayHaveReady = true
   }
 
   /** The leader's process is gone. Call `tick` next. */
@@ -187,7 +187,7 @@ export class SetNode {
   }
 
   /** Keeps the message's bodies. Undefined: drop it, because it is a proposal or a body is missing or wrong. */
-  unpack({ bytes, bodies }: RaftParcel): RaftMessageFacts | undefined {
+  unpack({ bytes, bodies }: RaftEnvelope): RaftMessageFacts | undefined {
     const facts = readRaftMessage(bytes)
     if (facts === undefined || facts.type === MessageType.proposal || facts.type === MessageType.transferLeader)
       return undefined
@@ -200,14 +200,14 @@ export class SetNode {
 
   step(message: Uint8Array): void {
     this.node.step([message])
-    this.hasNews = true
+    this.mayHaveReady = true
   }
 
   tick(): void {
     this.node.tick()
     this.outbox.tick()
     this.hurryElection()
-    this.hasNews = true
+    this.mayHaveReady = true
     // Raft sends a member nothing until it learns what became of the snapshot.
     for (const [id, ticks] of this.snapshotTicks) {
       this.snapshotTicks.set(id, ticks - 1)
@@ -236,8 +236,8 @@ export class SetNode {
 
   /** A leader's entries leave at once, so its own write and those of its followers overlap. */
   beginRound(): RaftRound | undefined {
-    const ready = this.hasNews ? this.node.ready() : undefined
-    this.hasNews = false
+    const ready = this.mayHaveReady ? this.node.ready() : undefined
+    this.mayHaveReady = false
     if (ready === undefined) {
       this.bodies.clear()
       return undefined
@@ -259,7 +259,7 @@ export class SetNode {
 
   /** The round is written and applied. */
   endRound(): void {
-    this.hasNews = this.node.advance()
+    this.mayHaveReady = this.node.advance()
     // Raft ignores a snapshot that doesn't name its receiver.
     if (this.hasNewMembers) this.renewSnapshot()
   }

@@ -5,7 +5,7 @@
 import { brokerOfCopy } from '../placement/cluster-image.js'
 import type { InSyncLease } from './in-sync-lease.js'
 import type { LeaderDuties } from './leader-duties.js'
-import type { Quiesce, Standing } from './peer-message.js'
+import type { Quiesce, FollowerStatus } from './peer-message.js'
 import { leaseMsOf } from './quiescence.js'
 import { heartbeatTicks, type SetNode, type SetNodeOptions, tickMs } from './set-node.js'
 import type { SetTicker } from './set-ticker.js'
@@ -17,15 +17,15 @@ export interface QuietCopy {
   /** Undefined: it doesn't lead. */
   duties(): LeaderDuties | undefined
   isCatchingUp(): boolean
-  wish(nowMs: number): Standing['wish']
-  standing(nowMs: number): Standing
+  wish(nowMs: number): FollowerStatus['wish']
+  standing(nowMs: number): FollowerStatus
 }
 
 export class SetQuiescence {
   private readonly copy: QuietCopy
   private readonly options: SetNodeOptions
   /** The wish that it went quiet with. Another one wakes it. */
-  private quietWish: Standing['wish'] = 'accepts'
+  private quietWish: FollowerStatus['wish'] = 'accepts'
   private isPlanNew = false
   /** Ticks that this copy has skipped since a peer stopped answering pings. It is 0 while all peers answer. */
   private missedTicks = 0

@@ -41,7 +41,7 @@ export interface BrokerReport {
 }
 
 /** What one broker knows about another, or about itself. */
-export interface Sighting {
+export interface LatestReport {
   /** Undefined: the broker is down. */
   readonly report: BrokerReport | undefined
   /** When its last report arrived. Without any: when this broker began to expect one. */
@@ -49,7 +49,7 @@ export interface Sighting {
 }
 
 /** By broker id. */
-export type Reports = ReadonlyMap<number, Sighting>
+export type Reports = ReadonlyMap<number, LatestReport>
 
 const progress = objectOf({
   raftId: isCount,

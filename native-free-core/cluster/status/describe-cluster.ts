@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerImage, PartitionPlace } from '../metadata/metadata-image.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import type { BrokerStatus, ClusterDocument, CopyStatus, MoveStatus, SetStatus } from './cluster-document.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
@@ -37,7 +37,7 @@ export function describeCluster(
     sets: sets.map((set) => setStatus(state, set)),
     moves: [
       ...sets.flatMap((set) => memberMove(state, set, replaceAfterMs) ?? []),
-      ...Census.of(image).moving.map((place) => partitionMove(state, place)),
+      ...PlacementIndex.of(image).moving.map((place) => partitionMove(state, place)),
     ],
     waitingMoves: waitingToMove(image).length,
     isRebalancing: cluster.isRebalancing === true,
@@ -78,10 +78,10 @@ function brokerStatus(state: ClusterState, broker: BrokerImage, links: readonly 
 function setStatus(state: ClusterState, set: SetImage): SetStatus {
   const { brokerId: leader, term } = state.leaderOf(set)
   const copies = set.members.map((member) => copyStatus(state, set, member)).sort((a, b) => a.brokerId - b.brokerId)
-  return { setId: set.setId, leader, term, partitions: Census.of(state.image).at(set).length, copies }
+  return { setId: set.setId, leader, term, partitions: PlacementIndex.of(state.image).at(set).length, copies }
 }
 
-function mostRecords(state: ClusterState, { members }: SetImage): number {
+function maxRecords(state: ClusterState, { members }: SetImage): number {
   return Math.max(0, ...members.map((member) => state.copyOf(member)?.records ?? 0))
 }
 
@@ -89,7 +89,7 @@ function copyStatus(state: ClusterState, set: SetImage, member: SetMember): Copy
   const brokerId = brokerOfCopy(member.raftId)
   const copy = state.copyOf(member)
   const progress = state.leadOf(set)?.members.find(({ raftId }) => raftId === member.raftId)
-  const behindRecords = progress?.behindRecords ?? (copy === undefined ? 0 : mostRecords(state, set) - copy.records)
+  const behindRecords = progress?.behindRecords ?? (copy === undefined ? 0 : maxRecords(state, set) - copy.records)
   const behind = {
     brokerId,
     behindRecords,
@@ -107,7 +107,7 @@ function memberMove(state: ClusterState, set: SetImage, replaceAfterMs: number):
   if (members.length <= replicationFactor && members.every((member) => member.state === 'voting')) return undefined
   const staying = members.filter((member) => member.state !== 'leaving')
   const surplus =
-    staying.length > replicationFactor ? new MemberPlan(state, set, replaceAfterMs).leastNeeded() : undefined
+    staying.length > replicationFactor ? new MemberPlan(state, set, replaceAfterMs).minNeeded() : undefined
   const joining = members.filter((member) => member.state === 'joining')
   const brokers = (some: readonly SetMember[]) => some.map(({ raftId }) => brokerOfCopy(raftId))
   return {
@@ -116,7 +116,7 @@ function memberMove(state: ClusterState, set: SetImage, replaceAfterMs: number):
     to: brokers(staying.filter((member) => member !== surplus)),
     progress: slowest(
       joining.map((member) => state.copyOf(member)?.records),
-      mostRecords(state, set),
+      maxRecords(state, set),
     ),
   }
 }

@@ -10,7 +10,7 @@ import { faultOf } from './link-faults.js'
 import { listed, spanText } from './shares.js'
 
 /** Beyond this, one problem stands for the other links. */
-const mostLinks = 6
+const maxLinks = 6
 
 interface Words {
   /** Follows "Broker 1". */
@@ -72,7 +72,7 @@ export function cutOffProblem(state: ClusterState, { brokers }: Minority): Clust
 }
 
 export function linkProblems(state: ClusterState, links: readonly BrokenLink[]): ClusterProblem[] {
-  const problems = links.slice(0, mostLinks).map(({ from, to, fault, via }): ClusterProblem => {
+  const problems = links.slice(0, maxLinks).map(({ from, to, fault, via }): ClusterProblem => {
     const relay = via === undefined ? 'No broker relays their traffic.' : `Broker ${via} relays their traffic.`
     const cause = `From broker ${from}, broker ${to} ${words[fault].what}.`
     return {
@@ -81,7 +81,7 @@ export function linkProblems(state: ClusterState, links: readonly BrokenLink[]):
       remedy: `${cause} ${words[fault].remedy(addressOf(state, to))} Stop no broker meanwhile.`,
     }
   })
-  if (links.length <= mostLinks) return problems
+  if (links.length <= maxLinks) return problems
   const what = `${links.length} links are broken in all.`
   return [...problems, { severity: 'warning', what, remedy: 'To list them: streambus cluster status --json' }]
 }

@@ -4,7 +4,7 @@
  */
 import type { BrokerImage } from '../metadata/metadata-image.js'
 import { displacedBrokers } from '../placement/assignments.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import type { BrokenLink, ClusterProblem } from './cluster-document.js'
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
@@ -22,7 +22,7 @@ const critical = (what: string, remedy: string): ClusterProblem => ({ severity: 
 const warning = (what: string, remedy: string): ClusterProblem => ({ severity: 'warning', what, remedy })
 const note = (what: string, remedy: string): ClusterProblem => ({ severity: 'note', what, remedy })
 
-interface Situation {
+interface ProblemInputs {
   readonly metadataLeader: number
   readonly replaceAfterMs: number
   readonly brokenLinks: readonly BrokenLink[]
@@ -30,7 +30,7 @@ interface Situation {
 }
 
 /** The worst first. A remedy that has a command ends with it. */
-export function problemsOf(state: ClusterState, situation: Situation): ClusterProblem[] {
+export function problemsOf(state: ClusterState, situation: ProblemInputs): ClusterProblem[] {
   const { metadataLeader, replaceAfterMs, brokenLinks, minority } = situation
   if (minority?.mayOthersWork === true) return [cutOffProblem(state, minority)]
   const all = [
@@ -54,7 +54,7 @@ function setsText(sets: readonly SetImage[]): string {
 }
 
 function usedSets({ cluster, image }: ClusterState): SetImage[] {
-  return cluster.sets.filter((set) => Census.of(image).at(set).length > 0)
+  return cluster.sets.filter((set) => PlacementIndex.of(image).at(set).length > 0)
 }
 
 /** Whether each of them is up, or known not to run. Any other may be working with a majority that we can't see. */
@@ -75,10 +75,10 @@ function* metadataProblems(state: ClusterState, metadataLeader: number): Problem
   yield critical("The metadata has no leader: topics can't be created, and copies can't be replaced.", remedy)
 }
 
-function* leaderProblems(state: ClusterState, { brokenLinks }: Situation): Problems {
-  const census = Census.of(state.image)
+function* leaderProblems(state: ClusterState, { brokenLinks }: ProblemInputs): Problems {
+  const placementIndex = PlacementIndex.of(state.image)
   const affected = (sets: SetImage[]) =>
-    `${setsText(sets)}: no writes to ${partitionsText(sets.flatMap((set) => census.at(set)))}.`
+    `${setsText(sets)}: no writes to ${partitionsText(sets.flatMap((set) => placementIndex.at(set)))}.`
   const leaderless = usedSets(state).filter((set) => state.leaderOf(set).brokerId < 0)
   const isOut = (brokerId: number) => !state.isWorking(brokerId)
   const stuck = leaderless.filter(
@@ -107,21 +107,21 @@ function* leaderProblems(state: ClusterState, { brokenLinks }: Situation): Probl
         : 'An election takes about a second. If this lasts, check the network between the brokers, and their logs.',
     )
   }
-  if (census.lost.length > 0) {
+  if (placementIndex.lost.length > 0) {
     yield critical(
-      `The only copy of ${partitionsText(census.lost)} was on a disk that is gone.`,
+      `The only copy of ${partitionsText(placementIndex.lost)} was on a disk that is gone.`,
       'To accept the loss and continue without those records: streambus cluster recover-set',
     )
   }
 }
 
-function* brokerProblems(state: ClusterState, broker: BrokerImage, situation: Situation): Problems {
+function* brokerProblems(state: ClusterState, broker: BrokerImage, situation: ProblemInputs): Problems {
   const { brokerId, isDraining } = broker
   const name = `Broker ${brokerId}`
-  const only = Census.of(state.image).at({ brokerId })
+  const only = PlacementIndex.of(state.image).at({ brokerId })
   const outage = only.length > 0 ? critical : warning
   const offline = only.length > 0 ? ` It has the only copy of ${partitionsText(only)}.` : ''
-  const trouble = state.troubleOf(brokerId)
+  const trouble = state.diskProblemOf(brokerId)
   const brokenLinks = situation.brokenLinks.filter(({ from, to }) => from === brokerId || to === brokerId)
   if (isDraining === true && !holdsAnything(state.image, brokerId)) {
     yield note(`${name} is drained.`, `To take it out for good, stop it and run: streambus cluster remove ${brokerId}`)
@@ -181,14 +181,14 @@ function setsOn({ cluster }: ClusterState, brokerId: number): SetImage[] {
 /** Whether the broker may hold records that no running broker has. */
 function isNeeded(state: ClusterState, brokerId: number): boolean {
   return (
-    Census.of(state.image).at({ brokerId }).length > 0 ||
+    PlacementIndex.of(state.image).at({ brokerId }).length > 0 ||
     setsOn(state, brokerId).some((set) => state.lacksMajority(set))
   )
 }
 
 function downRemedy(state: ClusterState, broker: BrokerImage, replaceAfterMs: number): string {
   const { brokerId, isDraining } = broker
-  if (isDraining === true && Census.of(state.image).at({ brokerId }).length > 0) {
+  if (isDraining === true && PlacementIndex.of(state.image).at({ brokerId }).length > 0) {
     return 'Start it, so that the drain can finish. To give up those records instead: streambus cluster recover-set'
   }
   if (isNeeded(state, brokerId)) {
@@ -249,7 +249,7 @@ function* kafkaProblems(state: ClusterState, listener: 'internal' | 'external', 
 function* notes(state: ClusterState): Problems {
   const { brokers } = state.image
   const single = brokers
-    .flatMap(({ brokerId }) => Census.of(state.image).at({ brokerId }))
+    .flatMap(({ brokerId }) => PlacementIndex.of(state.image).at({ brokerId }))
     .filter(
       ({ topic, partition }) => ((partition.wanted ?? partition.assigned)?.length ?? topic.wantedFactor ?? 1) === 1,
     )
@@ -261,7 +261,7 @@ function* notes(state: ClusterState): Problems {
     )
   }
   const displaced = usedSets(state)
-    .flatMap((set) => (set.isPinned === true ? Census.of(state.image).at(set) : []))
+    .flatMap((set) => (set.isPinned === true ? PlacementIndex.of(state.image).at(set) : []))
     .filter(({ partition }) => displacedBrokers(state.cluster, partition).length > 0)
   if (displaced.length > 0) {
     const left = listed(

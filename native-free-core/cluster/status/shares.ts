@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { MetadataImage, PartitionPlace } from '../metadata/metadata-image.js'
-import { Census } from '../placement/census.js'
+import { PlacementIndex } from '../placement/census.js'
 import type { SetImage } from '../placement/cluster-image.js'
 import { brokersAt } from '../placement/placement-change.js'
 
@@ -13,9 +13,9 @@ export interface Share {
 }
 
 export function shareOf(image: MetadataImage, brokerId: number, leaderOf: (set: SetImage) => number): Share {
-  const census = Census.of(image)
+  const placementIndex = PlacementIndex.of(image)
   const count = (sets: readonly SetImage[]) =>
-    sets.reduce((sum, set) => sum + census.at(set).length, census.at({ brokerId }).length)
+    sets.reduce((sum, set) => sum + placementIndex.at(set).length, placementIndex.at({ brokerId }).length)
   const held = image.cluster!.sets.filter((set) => brokersAt(image.cluster!, set).includes(brokerId))
   return { leads: count(held.filter((set) => leaderOf(set) === brokerId)), holds: count(held) }
 }

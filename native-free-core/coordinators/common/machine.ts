@@ -15,7 +15,7 @@ import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 
 export interface MachineRequest {
   /** The host's name for the request; its reply has the same. */
-  readonly ticket: number
+  readonly callId: number
   /** The message's number in the protocol table. */
   readonly api: number
   /** The message's body, encoded as on the wire. Valid during the step only. */
@@ -36,7 +36,7 @@ export interface MachineRecord {
 }
 
 export interface MachineReply {
-  readonly ticket: number
+  readonly callId: number
   /** Of the error table; 0: it worked. */
   readonly code: number
   /** What is wrong; empty if it worked. */

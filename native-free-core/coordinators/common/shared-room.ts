@@ -9,7 +9,7 @@ export const anybody = 'anonymous'
 /** Takes what belongs to no principal, or to none that is known. */
 export const nobodyKnown = ''
 
-export class SharedRoom {
+export class SharedBudget {
   readonly size: number
   private readonly onFull: () => void
   private taken = 0

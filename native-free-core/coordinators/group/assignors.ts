@@ -21,7 +21,7 @@ export type Assignor = (memberCount: number, topics: readonly TopicToAssign[]) =
 
 const nobody = -1
 /** Each pass makes the group more even; two or three are usual. */
-const mostPasses = 20
+const maxPasses = 20
 
 /**
  * Gives members equal numbers of partitions, and moves no partition that needs no move. Where members read different
@@ -33,7 +33,7 @@ export function* uniform(memberCount: number, topics: readonly TopicToAssign[]):
   const classes = classesOf(topics, owners)
   const pace = new Pace()
   for (const { readers, parts } of classes) yield* dropStrangers(readers, parts, loads, pace)
-  for (let pass = 0; pass < mostPasses; pass++) {
+  for (let pass = 0; pass < maxPasses; pass++) {
     let isMoved = false
     for (const { readers, parts } of classes) isMoved = (yield* level(readers, parts, loads, pace)) || isMoved
     if (!isMoved || classes.length === 1) break
@@ -134,11 +134,11 @@ function quotasOf(readers: Int32Array, total: number, counts: Int32Array, loads:
   let extra = water % below
   const quotas = new Int32Array(loads.length)
   for (const reader of readers) quotas[reader] = Math.max(0, surface - floorOf(reader))
-  for (const isKeeper of [true, false]) {
+  for (const keepsExtra of [true, false]) {
     for (const reader of readers) {
       if (extra === 0) return quotas
       const hasMore = counts[reader]! > surface - floorOf(reader)
-      if (floorOf(reader) > surface || quotas[reader]! > surface - floorOf(reader) || hasMore !== isKeeper) continue
+      if (floorOf(reader) > surface || quotas[reader]! > surface - floorOf(reader) || hasMore !== keepsExtra) continue
       quotas[reader]!++
       extra--
     }

@@ -32,7 +32,7 @@ import type { PatternCache } from './pattern-cache.js'
 import type { RecordJournal } from './record-journal.js'
 
 /** What a group needs of its coordinator. */
-export interface Surroundings {
+export interface GroupHost {
   readonly journal: RecordJournal
   /** Counts who uses which pattern. */
   readonly patterns: Pick<PatternCache, 'add' | 'remove'>
@@ -52,7 +52,7 @@ export class EpochMembership {
   readonly groupId: string
   readonly members = new Map<string, Member>()
   readonly votes = new ProtocolVotes()
-  private readonly surroundings: Surroundings
+  private readonly host: GroupHost
   private readonly instances = new Map<string, Member>()
   /** Who may commit: the member that has the partition assigned or is giving it up. */
   private readonly owners = new PartitionMap<Member>()
@@ -66,9 +66,9 @@ export class EpochMembership {
   private isStale = false
   private membersHeapBytes = 0
 
-  constructor(groupId: string, surroundings: Surroundings) {
+  constructor(groupId: string, host: GroupHost) {
     this.groupId = groupId
-    this.surroundings = surroundings
+    this.host = host
   }
 
   /** 0: the group never had members. */
@@ -169,7 +169,7 @@ export class EpochMembership {
     const freed = this.drop(predecessor)
     if (!isSame) {
       this.forget(predecessor)
-      this.surroundings.notify(predecessor)
+      this.host.notify(predecessor)
     }
     this.add(member)
     this.setTarget(member, target)
@@ -187,7 +187,7 @@ export class EpochMembership {
     const freed = this.releaseAll(member)
     member.epoch = awayEpoch
     member.giveUpByMs = never
-    member.hasNews = false
+    member.hasAssignmentChange = false
     this.saveAssignment(member)
     this.offer(freed)
   }
@@ -210,13 +210,13 @@ export class EpochMembership {
   private count(member: Member): void {
     this.membersHeapBytes += member.heapBytes
     this.votes.add(member.facts.protocols)
-    this.surroundings.patterns.add(member.facts)
+    this.host.patterns.add(member.facts)
   }
 
   private uncount(member: Member): void {
     this.membersHeapBytes -= member.heapBytes
     this.votes.remove(member.facts.protocols)
-    this.surroundings.patterns.remove(member.facts)
+    this.host.patterns.remove(member.facts)
   }
 
   /** Takes the member and all that it has out of the maps; returns its partitions. */
@@ -243,7 +243,7 @@ export class EpochMembership {
   private change(): void {
     this.currentEpoch++
     this.isStale = true
-    this.lastMemberLeftMs = this.members.size === 0 ? this.surroundings.clock.nowMs : -1
+    this.lastMemberLeftMs = this.members.size === 0 ? this.host.clock.nowMs : -1
     this.saveGroup()
     if (this.members.size === 0) this.finishTarget(this.currentEpoch)
   }
@@ -316,7 +316,7 @@ export class EpochMembership {
     if (this.members.get(member.id) !== member || member.isAway) return
     const hasSurplus = hasMore(member.assigned, member.target)
     if (hasSurplus) this.expectRelease(member)
-    if (hasSurplus || this.couldHaveMore(member)) this.surroundings.notify(member)
+    if (hasSurplus || this.couldHaveMore(member)) this.host.notify(member)
   }
 
   /** The member has something to give up, or could take more right now. */
@@ -336,12 +336,12 @@ export class EpochMembership {
 
   /** Its session counts from now on. */
   watch(member: Member): void {
-    this.surroundings.watch(member)
+    this.host.watch(member)
   }
 
   private expectRelease(member: Member): void {
     if (member.giveUpByMs !== never) return
-    member.giveUpByMs = this.surroundings.clock.steadyMs + member.facts.rebalanceTimeoutMs
+    member.giveUpByMs = this.host.clock.steadyMs + member.facts.rebalanceTimeoutMs
     this.watch(member)
   }
 
@@ -419,7 +419,7 @@ export class EpochMembership {
   private offer(freed: PartitionSet): void {
     freed.forEach((topicId, partition) => {
       const next = this.wanted.get(topicId, partition)
-      if (next !== undefined && !next.isAway) this.surroundings.notify(next)
+      if (next !== undefined && !next.isAway) this.host.notify(next)
     })
   }
 
@@ -443,7 +443,7 @@ export class EpochMembership {
   // ---- records
 
   private put(record: GroupRecord): void {
-    this.surroundings.journal.put(record)
+    this.host.journal.put(record)
   }
 
   private get state(): LoadedGroup {
@@ -501,7 +501,7 @@ export class EpochMembership {
       }
     }
     for (const member of members) {
-      member.lastSeenMs = this.surroundings.clock.steadyMs
+      member.lastSeenMs = this.host.clock.steadyMs
       this.watch(member)
       if (member.revoking.size > 0) this.expectRelease(member)
       this.lookAt(member)

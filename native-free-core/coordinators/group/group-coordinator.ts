@@ -22,7 +22,7 @@ import { type GroupProgress, groupProgressApi, writeGroupProgress } from '../com
 import type { Effects, Machine, MachineReply, MachineRequest, TopicView, WalkedSlice } from '../common/machine.js'
 import { partialDescriptionApi, partialDescriptionRequest } from '../common/partial-description.js'
 import { encode } from '../common/shapes.js'
-import type { SharedRoom } from '../common/shared-room.js'
+import type { SharedBudget } from '../common/shared-room.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
@@ -38,7 +38,7 @@ import { answerKafkaRequest, KafkaRequests } from './kafka/kafka-requests.js'
 import { LongWork, type Work } from './long-work.js'
 import { type Member, never } from './member.js'
 import { MemberRequests } from './member-requests.js'
-import { News } from './news.js'
+import { AssignmentNotifier } from './news.js'
 import { OffsetRequests } from './offset-requests.js'
 import { Pace } from './pace.js'
 import { PatternCache } from './pattern-cache.js'
@@ -48,7 +48,7 @@ import { sweep, sweepIntervalMs } from './sweep.js'
 import { TransactionRequests } from './transaction-requests.js'
 
 const { commitOffsets, endOffsets, fetchStableOffsets: stableOffsets } = transactionMessages
-const mostListedGroups = 1000
+const maxListedGroups = 1000
 const nothing = new Uint8Array(0)
 /** An empty array. */
 const noProblems = new Uint8Array(4)
@@ -60,7 +60,7 @@ export class GroupCoordinator implements Machine {
   private readonly journal = new RecordJournal()
   private readonly deadlines = new Deadlines<Member>()
   private readonly classicDeadlines = new Deadlines<ClassicMembership>()
-  private readonly news = new News()
+  private readonly notifier = new AssignmentNotifier()
   private readonly clock = { nowMs: 0, steadyMs: 0 }
   private readonly store: GroupStore
   private readonly work: LongWork
@@ -73,32 +73,31 @@ export class GroupCoordinator implements Machine {
   private replies: MachineReply[] = []
   private nextSweepMs = never
 
-  /** `room`: bytes of heap, roughly, which all coordinators of groups on a shard share. */
+  /** `budget`: bytes of heap, roughly, which all coordinators of groups on a shard share. */
   constructor(
     topics: TopicView,
-    room: SharedRoom,
+    budget: SharedBudget,
     { offsetsRetentionMs }: Pick<BrokerConfig, 'offsetsRetentionMs'>,
     largestBatchBytes = () => Number.POSITIVE_INFINITY,
   ) {
-    const { journal, clock, news, deadlines } = this
+    const { journal, clock, notifier, deadlines } = this
     this.topics = topics
     this.retentionMs = offsetsRetentionMs
     this.patterns = new PatternCache(topics, clock)
-    this.store = new GroupStore(topics, journal, room, (id) => ({
+    this.store = new GroupStore(topics, journal, budget, (id) => ({
       journal,
       patterns: this.patterns,
       clock,
-      notify: (member) => news.tell(id, member),
+      notify: (member) => notifier.markChanged(id, member),
       watch: (member) => deadlines.watch(member, id),
       watchClassic: (classic, atMs) => this.classicDeadlines.watch(classic, id, atMs),
     }))
     this.work = new LongWork(this.store, journal, { topics, patterns: this.patterns }, clock)
     // Other steps share the batch.
-    const mostClassicBytes = (): number => Math.min(fixedLimits.classicGroupBytes, Math.floor(largestBatchBytes() / 2))
-    const mostStepBytes = (): number =>
-      Math.floor(Math.max(largestBatchBytes() * 0.75, largestBatchBytes() - 64 * 1024))
+    const maxClassicBytes = (): number => Math.min(fixedLimits.classicGroupBytes, Math.floor(largestBatchBytes() / 2))
+    const maxStepBytes = (): number => Math.floor(Math.max(largestBatchBytes() * 0.75, largestBatchBytes() - 64 * 1024))
     const { patterns, store, work } = this
-    const parts = { topics, patterns, store, work, news, clock, mostClassicBytes, mostStepBytes }
+    const parts = { topics, patterns, store, work, notifier, clock, maxClassicBytes, maxStepBytes }
     this.members = new MemberRequests(parts)
     this.offsets = new OffsetRequests(parts, this.members)
     this.kafka = new KafkaRequests(parts, this.members, this.offsets)
@@ -109,16 +108,16 @@ export class GroupCoordinator implements Machine {
 
   step(request: MachineRequest, nowMs: number, steadyMs: number): void {
     this.setClock(nowMs, steadyMs)
-    const { ticket } = request
+    const { callId } = request
     try {
       const body = this.answer(request)
-      if (body !== undefined) this.replies.push({ ticket, code: 0, message: '', body })
+      if (body !== undefined) this.replies.push({ callId, code: 0, message: '', body })
     } catch (error) {
       // Anything else is a mistake of ours that may have left half a change: the host must not go on.
       if (!StreamBusError.is(error)) throw error
       // Front ends have read the frame: only a body that some other program made up gets here malformed.
       const { code } = error.name === 'MALFORMED_FRAME' ? errorTable.INVALID_REQUEST : error
-      this.replies.push({ ticket, code, message: error.message, body: nothing })
+      this.replies.push({ callId, code, message: error.message, body: nothing })
     }
   }
 
@@ -130,7 +129,7 @@ export class GroupCoordinator implements Machine {
       if (due === undefined) break
       const { subject: member, groupId } = due
       // If it is still there, it learns that it is out.
-      this.news.tell(groupId, member)
+      this.notifier.markChanged(groupId, member)
       this.members.remove(this.store.get(groupId)!, member)
     }
     if (steadyMs >= this.nextSweepMs) {
@@ -191,7 +190,7 @@ export class GroupCoordinator implements Machine {
   takeEffects(): Effects {
     const { replies } = this
     this.replies = []
-    return { records: this.journal.take(), replies, events: this.news.take() }
+    return { records: this.journal.take(), replies, events: this.notifier.take() }
   }
 
   close(): void {
@@ -246,13 +245,13 @@ export class GroupCoordinator implements Machine {
       }
       case codecs.Api.DescribeGroup: {
         const group = this.store.named(codecs.readDescribeGroupRequest(body).group)
-        this.work.doInTurn(this.describeAndReply(group, request.ticket))
+        this.work.doSerially(this.describeAndReply(group, request.callId))
         return undefined
       }
       case partialDescriptionApi: {
         const { group, prefixes } = partialDescriptionRequest.read(body)
         const viewer = { principal: request.principal, prefixes }
-        this.work.doInTurn(this.describeAndReply(this.store.named(group), request.ticket, viewer))
+        this.work.doSerially(this.describeAndReply(this.store.named(group), request.callId, viewer))
         return undefined
       }
       case groupProgressApi:
@@ -260,7 +259,7 @@ export class GroupCoordinator implements Machine {
       case codecs.Api.ListGroups:
         return this.encoded(codecs.writeListGroupsResponse, this.list(codecs.readListGroupsRequest(body)))
       case codecs.Api.DeleteGroup:
-        return this.delete(request.ticket, codecs.readDeleteGroupRequest(body).group)
+        return this.delete(request.callId, codecs.readDeleteGroupRequest(body).group)
       case commitOffsets.api:
         return encode(commitOffsets.response, transactions.commitOffsets(commitOffsets.request.read(body), request))
       case endOffsets.api:
@@ -279,7 +278,7 @@ export class GroupCoordinator implements Machine {
   }
 
   private list({ prefix, after, limit }: codecs.ListGroupsRequest): codecs.ListGroupsResponse {
-    const most = limit === 0 ? mostListedGroups : Math.min(limit, mostListedGroups)
+    const most = limit === 0 ? maxListedGroups : Math.min(limit, maxListedGroups)
     const groups = this.store.namesAfter(after, prefix, most + 2).map((name) => {
       const group = this.store.get(name)!
       return { group: name, state: stateOf(group), members: group.memberCount, kind: kindOf(group) }
@@ -297,22 +296,22 @@ export class GroupCoordinator implements Machine {
     return { offsets: this.offsets.fetch({ group: id, topicIds: [] }), members }
   }
 
-  private *describeAndReply(group: Group, ticket: number, viewer?: Viewer): Work {
+  private *describeAndReply(group: Group, callId: number, viewer?: Viewer): Work {
     const json = yield* describeGroup(group, this.topics, this.clock.steadyMs, new Pace(), viewer)
     const body = this.encoded(codecs.writeDescribeGroupResponse, { json })
-    this.replies.push({ ticket, code: 0, message: '', body })
+    this.replies.push({ callId, code: 0, message: '', body })
   }
 
-  private delete(ticket: number, id: string): undefined {
+  private delete(callId: number, id: string): undefined {
     const group = this.store.named(id)
     const count = group.presentCount
     if (count > 0) throw refusals.groupInUse(id, count)
     group.isDeleting = true
-    this.work.doSoon(this.deleteAndReply(group, ticket))
+    this.work.doSoon(this.deleteAndReply(group, callId))
   }
 
-  private *deleteAndReply(group: Group, ticket: number): Work {
+  private *deleteAndReply(group: Group, callId: number): Work {
     yield* this.store.delete(group)
-    this.replies.push({ ticket, code: 0, message: '', body: nothing })
+    this.replies.push({ callId, code: 0, message: '', body: nothing })
   }
 }

@@ -4,8 +4,8 @@
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { MachineRecord, TopicView, WalkedSlice } from '../common/machine.js'
-import { nobodyKnown, type SharedRoom } from '../common/shared-room.js'
-import type { Surroundings } from './epoch-membership.js'
+import { nobodyKnown, type SharedBudget } from '../common/shared-room.js'
+import type { GroupHost } from './epoch-membership.js'
 import { Group } from './group.js'
 import { MembershipLoader } from './group-loader.js'
 import { encodeRecord, type GroupRecord } from './group-records.js'
@@ -19,25 +19,20 @@ export class GroupStore {
   readonly pending: PendingOffsets
   private readonly topics: TopicView
   private readonly journal: RecordJournal
-  private readonly surroundingsOf: (id: string) => Surroundings
+  private readonly hostOf: (id: string) => GroupHost
   private readonly groups = new Map<string, Group>()
   private readonly loaders = new Map<string, MembershipLoader>()
   /** Bytes of heap, which all coordinators of the shard share. */
-  private readonly room: SharedRoom
+  private readonly budget: SharedBudget
   /** Until groups come or go. */
   private sortedNames: string[] | undefined
 
-  constructor(
-    topics: TopicView,
-    journal: RecordJournal,
-    room: SharedRoom,
-    surroundingsOf: (id: string) => Surroundings,
-  ) {
+  constructor(topics: TopicView, journal: RecordJournal, budget: SharedBudget, hostOf: (id: string) => GroupHost) {
     this.topics = topics
     this.journal = journal
-    this.room = room
-    this.pending = new PendingOffsets(journal, room)
-    this.surroundingsOf = surroundingsOf
+    this.budget = budget
+    this.pending = new PendingOffsets(journal, budget)
+    this.hostOf = hostOf
   }
 
   get size(): number {
@@ -81,7 +76,7 @@ export class GroupStore {
   ensure(id: string): Group {
     const known = this.groups.get(id)
     if (known !== undefined) return known
-    const group = new Group(id, this.surroundingsOf(id))
+    const group = new Group(id, this.hostOf(id))
     this.groups.set(id, group)
     this.sortedNames = undefined
     return group
@@ -91,28 +86,28 @@ export class GroupStore {
 
   /** The group may not grow, or not be created by the principal. */
   isFullFor(id: string, principal: string): boolean {
-    return this.room.isFullFor(this.groups.get(id)?.payer || principal)
+    return this.budget.isFullFor(this.groups.get(id)?.payer || principal)
   }
 
-  get roomBytes(): number {
-    return this.room.size
+  get capacityBytes(): number {
+    return this.budget.size
   }
 
   /** Throws GROUP_MAX_SIZE_REACHED. */
   refuseWhenFull(id: string, principal: string): void {
-    if (this.isFullFor(id, principal)) throw refusals.noRoomForMember(this.roomBytes)
+    if (this.isFullFor(id, principal)) throw refusals.budgetExceededForMember(this.capacityBytes)
   }
 
   /** Adds to its payer's share what the group has grown by. The principal pays if nobody does yet. */
   count(group: Group, principal = nobodyKnown): void {
     if (this.groups.get(group.id) !== group) return
     if (group.payer === nobodyKnown && principal !== nobodyKnown) {
-      this.room.take(nobodyKnown, -group.countedBytes)
-      this.room.take(principal, group.countedBytes)
+      this.budget.take(nobodyKnown, -group.countedBytes)
+      this.budget.take(principal, group.countedBytes)
       group.payer = principal
     }
     const { heapBytes } = group
-    this.room.take(group.payer, heapBytes - group.countedBytes)
+    this.budget.take(group.payer, heapBytes - group.countedBytes)
     group.countedBytes = heapBytes
   }
 
@@ -123,7 +118,7 @@ export class GroupStore {
   }
 
   private giveBack(group: Group): void {
-    this.room.take(group.payer, -group.countedBytes)
+    this.budget.take(group.payer, -group.countedBytes)
     group.countedBytes = 0
   }
 

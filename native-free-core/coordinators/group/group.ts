@@ -5,7 +5,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { excessBytes } from '../common/names.js'
 import { nobodyKnown } from '../common/shared-room.js'
-import { EpochMembership, type Surroundings } from './epoch-membership.js'
+import { EpochMembership, type GroupHost } from './epoch-membership.js'
 import { subscribedTopics } from './kafka/classic-consumers.js'
 import type { ClassicMember } from './kafka/classic-member.js'
 import { ClassicMembership } from './kafka/classic-membership.js'
@@ -23,7 +23,7 @@ export class Group {
   /** Without members and records while the group is classic. */
   readonly membership: EpochMembership
   private classicMembership: ClassicMembership | undefined
-  private readonly surroundings: Surroundings
+  private readonly host: GroupHost
   /** A new target is being made. */
   isAssigning = false
   /** Its records are being deleted, a few at a time. */
@@ -37,11 +37,11 @@ export class Group {
   /** As of the coordinator's last count. */
   countedBytes = 0
 
-  constructor(id: string, surroundings: Surroundings) {
+  constructor(id: string, host: GroupHost) {
     this.id = id
     this.longNameBytes = excessBytes(id)
-    this.surroundings = surroundings
-    this.membership = new EpochMembership(id, surroundings)
+    this.host = host
+    this.membership = new EpochMembership(id, host)
   }
 
   get classic(): ClassicMembership | undefined {
@@ -82,28 +82,28 @@ export class Group {
   }
 
   restoreClassic(loaded: LoadedClassic): ClassicMembership {
-    this.classicMembership = new ClassicMembership(this.id, this.surroundings, loaded)
+    this.classicMembership = new ClassicMembership(this.id, this.host, loaded)
     return this.classicMembership
   }
 
   /** Begins with a rebalance. Generations continue from the highest epoch, so that old requests stay fenced. */
   becomeClassic(protocolType: string, members: readonly ClassicMember[]): ClassicMembership {
-    const { membership, surroundings } = this
+    const { membership, host } = this
     const generation = Math.max(membership.epoch, ...members.map((member) => member.generation))
     const state = { protocolType, generation, protocol: membership.votes.winner(members), leader: '' }
     membership.delete()
-    const sinceMs = surroundings.clock.nowMs
+    const sinceMs = host.clock.nowMs
     const classic = this.restoreClassic({ state: { ...state, phase: 'joining', sinceMs }, members })
-    surroundings.journal.put(classic.record)
+    host.journal.put(classic.record)
     return classic
   }
 
   becomeEpoch(members: readonly Member[]): void {
-    const { membership, surroundings } = this
+    const { membership, host } = this
     const epoch = this.classic!.state.generation + 1
     this.classic!.delete()
     this.classicMembership = undefined
     membership.restore({ epoch, targetEpoch: epoch, emptySinceMs: -1, neverExpires: false }, members)
-    for (const records of membership.liveRecords()) for (const record of records) surroundings.journal.put(record)
+    for (const records of membership.liveRecords()) for (const record of records) host.journal.put(record)
   }
 }

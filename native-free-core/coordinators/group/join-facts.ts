@@ -16,8 +16,8 @@ import { mayRead, type MemberFacts } from './member.js'
 import { refusals } from './refusals.js'
 
 const maxLabels = 20
-const leastTimeoutMs = 100
-const mostTimeoutMs = 2 ** 31 - 1
+const minTimeoutMs = 100
+const maxTimeoutMs = 2 ** 31 - 1
 
 /** Throws INVALID_GROUP_ID. */
 export function checkGroupName(group: string): void {
@@ -56,8 +56,8 @@ function checkFacts(memberId: string, join: Omit<JoinGroupRequest, 'group' | 'me
   checkText('instanceId', instanceId, 0, fixedLimits.nameBytes)
   for (const topic of topics) checkText('a name in topics', topic, 1, maxTopicNameLength)
   if (!Object.hasOwn(assignors, assignor)) throw refusals.unknownAssignor(assignor)
-  checkTimeout('sessionTimeoutMs', join.sessionTimeoutMs, leastTimeoutMs, fixedLimits.longestSessionMs)
-  checkTimeout('rebalanceTimeoutMs', join.rebalanceTimeoutMs, leastTimeoutMs)
+  checkTimeout('sessionTimeoutMs', join.sessionTimeoutMs, minTimeoutMs, fixedLimits.longestSessionMs)
+  checkTimeout('rebalanceTimeoutMs', join.rebalanceTimeoutMs, minTimeoutMs)
   checkTimeout('leaseMs', join.leaseMs, 0)
   if (topics.length > fixedLimits.topicsPerMember) {
     throw refusals.tooMany(`topics of one member: ${topics.length}`, fixedLimits.topicsPerMember)
@@ -86,15 +86,15 @@ export function clientFactsOf(
 
 /** Kafka accepts any value, and many programs send the largest integer. */
 export function rebalanceTimeoutOf(askedMs: number): number {
-  return Math.min(Math.max(askedMs, leastTimeoutMs), fixedLimits.longestRebalanceMs)
+  return Math.min(Math.max(askedMs, minTimeoutMs), fixedLimits.longestRebalanceMs)
 }
 
 /** Throws INVALID_REQUEST, INVALID_SESSION_TIMEOUT or INCONSISTENT_GROUP_PROTOCOL. */
 export function classicFactsOf(join: Asked<'classicJoin'>, request: MachineRequest): ClassicFacts {
-  const { shortestClassicSessionMs: leastMs, longestSessionMs: mostMs, protocolsPerMember } = fixedLimits
+  const { shortestClassicSessionMs: minMs, longestSessionMs: maxMs, protocolsPerMember } = fixedLimits
   const { sessionTimeoutMs, protocols: offered } = join
-  if (sessionTimeoutMs < leastMs || sessionTimeoutMs > mostMs) {
-    const message = `the session timeout is ${sessionTimeoutMs} ms; use ${leastMs} to ${mostMs}`
+  if (sessionTimeoutMs < minMs || sessionTimeoutMs > maxMs) {
+    const message = `the session timeout is ${sessionTimeoutMs} ms; use ${minMs} to ${maxMs}`
     throw new StreamBusError('INVALID_SESSION_TIMEOUT', message)
   }
   if (join.protocolType === '' || offered.length === 0 || offered.length > protocolsPerMember) {
@@ -124,9 +124,9 @@ function checkText(field: string, text: string, least: number, most: number): vo
   throw invalid(`${field} has ${sizeBytes} bytes; use ${least} to ${most}`)
 }
 
-function checkTimeout(field: string, timeoutMs: number, leastMs: number, mostMs = mostTimeoutMs): void {
-  if (timeoutMs >= leastMs && timeoutMs <= mostMs) return
-  throw invalid(`${field} is ${timeoutMs}; use ${leastMs} to ${mostMs}`)
+function checkTimeout(field: string, timeoutMs: number, minMs: number, maxMs = maxTimeoutMs): void {
+  if (timeoutMs >= minMs && timeoutMs <= maxMs) return
+  throw invalid(`${field} is ${timeoutMs}; use ${minMs} to ${maxMs}`)
 }
 
 function invalid(message: string): StreamBusError {

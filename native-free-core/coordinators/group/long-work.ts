@@ -37,10 +37,10 @@ export class LongWork {
   private readonly clock: { readonly steadyMs: number }
   /** Each gets a piece in turn, so that a large group doesn't hold up small ones. */
   private readonly assignments: Task[] = []
-  private readonly chores: Task[] = []
+  private readonly backgroundTasks: Task[] = []
   /** Only the first of these has begun. */
-  private readonly line: Work[] = []
-  private isChoreNext = false
+  private readonly serialJobs: Work[] = []
+  private isBackgroundNext = false
   private itemsLeft = itemsAtOnce
   private refilledMs = 0
 
@@ -52,7 +52,7 @@ export class LongWork {
   }
 
   get isWaiting(): boolean {
-    return this.assignments.length + this.chores.length > 0
+    return this.assignments.length + this.backgroundTasks.length > 0
   }
 
   /** The host has enough to write for now. */
@@ -77,27 +77,27 @@ export class LongWork {
   }
 
   /** At once if it is short and there is time. */
-  doSoon(chore: Work): void {
-    const task = { work: chore }
-    if (!this.isDoneNow(task)) this.chores.push(task)
+  doSoon(job: Work): void {
+    const task = { work: job }
+    if (!this.isDoneNow(task)) this.backgroundTasks.push(task)
   }
 
   /** `doSoon` for a chore that may hold megabytes until it ends. These run one after the other. */
-  doInTurn(chore: Work): void {
-    if (this.line.push(chore) === 1) this.doSoon(this.workOffLine())
+  doSerially(job: Work): void {
+    if (this.serialJobs.push(job) === 1) this.doSoon(this.runSerialJobs())
   }
 
-  private *workOffLine(): Work {
-    const { line } = this
-    while (line.length > 0) {
-      yield* line[0]!
-      line.shift()
-      if (line.length > 0) yield
+  private *runSerialJobs(): Work {
+    const { serialJobs } = this
+    while (serialJobs.length > 0) {
+      yield* serialJobs[0]!
+      serialJobs.shift()
+      if (serialJobs.length > 0) yield
     }
   }
 
-  doLater(chore: Work): void {
-    this.chores.push({ work: chore })
+  doLater(job: Work): void {
+    this.backgroundTasks.push({ work: job })
   }
 
   /** Begins the task, unless requests have done too much at once lately. */
@@ -117,10 +117,10 @@ export class LongWork {
   }
 
   goOn(): void {
-    const { assignments, chores } = this
+    const { assignments, backgroundTasks } = this
     for (let items = 0; items < itemsPerCall && this.isWaiting && !this.hasWrittenMuch; ) {
-      this.isChoreNext = chores.length > 0 && (!this.isChoreNext || assignments.length === 0)
-      const queue = this.isChoreNext ? chores : assignments
+      this.isBackgroundNext = backgroundTasks.length > 0 && (!this.isBackgroundNext || assignments.length === 0)
+      const queue = this.isBackgroundNext ? backgroundTasks : assignments
       const task = queue.shift()!
       const isDone = task.work.next().done === true
       if (!isDone) queue.push(task)

@@ -15,7 +15,7 @@ import { upgrade } from './kafka/migration.js'
 import type { MemberName } from './kafka/named-member.js'
 import type { LongWork } from './long-work.js'
 import { longIdBytesOf, mayRead, type Member, type MemberFacts, textBytesOf } from './member.js'
-import type { News } from './news.js'
+import type { AssignmentNotifier } from './news.js'
 import { PartitionMap } from './partition-map.js'
 import type { PatternCache } from './pattern-cache.js'
 import { refusals } from './refusals.js'
@@ -23,7 +23,7 @@ import { PatternProblem } from './topic-pattern.js'
 
 /** Consumers of a name join with this instance id: the newest takes over, and the offsets are kept. */
 const onlyInstance = '@name'
-const mostHeartbeatMs = 3000
+const maxHeartbeatMs = 3000
 /** New partitions in one answer, and the texts with their offsets. What is beyond comes with the next one. */
 const partitionsPerAnswer = 2000
 const textLengthPerAnswer = 1024 * 1024
@@ -37,12 +37,12 @@ export interface CoordinatorParts {
   readonly patterns: PatternCache
   readonly store: GroupStore
   readonly work: LongWork
-  readonly news: News
+  readonly notifier: AssignmentNotifier
   readonly clock: { readonly nowMs: number; readonly steadyMs: number }
   /** The limit for a classic group, all of which is stored in one step. */
-  readonly mostClassicBytes: () => number
+  readonly maxClassicBytes: () => number
   /** The limit for all records of one step. */
-  readonly mostStepBytes: () => number
+  readonly maxStepBytes: () => number
 }
 
 interface MemberNamed {
@@ -100,7 +100,7 @@ export class MemberRequests {
   }
 
   join(request: MachineRequest, join: codecs.JoinGroupRequest): codecs.JoinGroupResponse {
-    const { store, news } = this.parts
+    const { store, notifier } = this.parts
     checkGroupName(join.group)
     const facts = factsOf(join, request)
     const { group, member } = this.admit(join, facts)
@@ -108,9 +108,9 @@ export class MemberRequests {
     member.owner = request.owner
     const { assigned } = this.reconcile(group, member, undefined)
     // Only SyncGroup says what to give up.
-    if (member.revoking.size > 0) news.tell(group.id, member)
+    if (member.revoking.size > 0) notifier.markChanged(group.id, member)
     store.count(group, request.principal)
-    const heartbeatMs = Math.min(mostHeartbeatMs, Math.floor(facts.sessionTimeoutMs / 3))
+    const heartbeatMs = Math.min(maxHeartbeatMs, Math.floor(facts.sessionTimeoutMs / 3))
     return { memberEpoch: member.epoch, heartbeatMs, assigned }
   }
 
@@ -121,7 +121,7 @@ export class MemberRequests {
     const known = store.get(name.group)
     if (known?.isDeleting === true) throw refusals.beingDeleted(name.group)
     this.checkNames(known, name, facts)
-    this.checkRoom(known, name, facts)
+    this.checkCapacity(known, name, facts)
     checkOwners(known?.classic ?? known?.membership, name, facts.principal)
     // An upgrade may leave no room for a new target in this step's batch.
     const mayAssignNow = (known?.classic?.members.size ?? 0) === 0
@@ -153,10 +153,10 @@ export class MemberRequests {
 
   /** A step repeats a member's names in up to a dozen records, and a description holds those of all members. */
   private checkNames(group: Group | undefined, name: MemberName, facts: MemberFacts): void {
-    const mostBytes = this.parts.mostClassicBytes()
+    const maxBytes = this.parts.maxClassicBytes()
     const nameBytes = textBytes(name.group) + textBytes(name.memberId) + textBytes(facts.instanceId)
-    if (6 * nameBytes > mostBytes) {
-      throw refusals.tooMany(`bytes of group name, member id and instance id: ${nameBytes}`, Math.floor(mostBytes / 6))
+    if (6 * nameBytes > maxBytes) {
+      throw refusals.tooMany(`bytes of group name, member id and instance id: ${nameBytes}`, Math.floor(maxBytes / 6))
     }
     let idBytes = longIdBytesOf(name.memberId, facts)
     if (idBytes === 0 || group === undefined) return
@@ -164,10 +164,10 @@ export class MemberRequests {
       const isReplaced = id === name.memberId || (facts.instanceId !== '' && other.instanceId === facts.instanceId)
       if (!isReplaced) idBytes += longIdBytesOf(id, other)
     }
-    if (idBytes > mostBytes) throw refusals.tooMany(`bytes of long ids in group ${shown(name.group)}`, mostBytes)
+    if (idBytes > maxBytes) throw refusals.tooMany(`bytes of long ids in group ${shown(name.group)}`, maxBytes)
   }
 
-  private checkRoom(group: Group | undefined, join: MemberName, facts: MemberFacts): void {
+  private checkCapacity(group: Group | undefined, join: MemberName, facts: MemberFacts): void {
     const earlier = group?.membership.members.get(join.memberId) ?? group?.membership.withInstance(join.instanceId)
     // Whoever comes back finds its place, unless it says much more than before.
     const free = earlier === undefined ? -1 : Math.max(textBytesOf(earlier.facts), shortFactsBytes)
@@ -205,8 +205,8 @@ export class MemberRequests {
     held: PartitionMap<true> | undefined,
     heldEpoch = -1,
   ): { readonly assigned: codecs.AssignedPartition[]; readonly isWhole: boolean } {
-    const { store, topics, news } = this.parts
-    const room = new AnswerRoom(
+    const { store, topics, notifier } = this.parts
+    const budget = new AnswerBudget(
       (topicId, partition) => store.committed(group, topicId, partition)?.metadata.length ?? 0,
     )
     const isKnown = (topicId: Uuid, partition: number): boolean => held?.has(topicId, partition) === true
@@ -217,13 +217,13 @@ export class MemberRequests {
       return !isPending
     }
     const mayTake = (topicId: Uuid, partition: number): boolean =>
-      isKnown(topicId, partition) || (isSettled(topicId, partition) && room.take(topicId, partition))
+      isKnown(topicId, partition) || (isSettled(topicId, partition) && budget.take(topicId, partition))
     group.awaitingOffsets.delete(member)
     const mayGet = (topicId: Uuid, partition: number): boolean =>
       this.mayRead(member, topicId) && mayTake(topicId, partition)
     // A member that missed an answer doesn't know what it should hold: only what it lists counts.
     group.membership.reconcile(member, heldEpoch === member.epoch ? held : undefined, mayGet)
-    room.clear()
+    budget.clear()
     const assigned: codecs.AssignedPartition[] = []
     for (const { topicId, partitions } of member.assigned.rows()) {
       // Deleted, and about to be taken away: there is nothing to read.
@@ -235,10 +235,10 @@ export class MemberRequests {
         assigned.push({ topicId, partition, offset, leaderEpoch, metadata: text })
       }
     }
-    member.hasNews = false
+    member.hasAssignmentChange = false
     // It need not wait for a heartbeat to ask for the rest.
-    if (room.wasShort) news.tell(group.id, member)
-    return { assigned, isWhole: !room.wasShort && !group.awaitingOffsets.has(member) }
+    if (budget.wasShort) notifier.markChanged(group.id, member)
+    return { assigned, isWhole: !budget.wasShort && !group.awaitingOffsets.has(member) }
   }
 
   heartbeat(request: MachineRequest, heartbeat: codecs.GroupHeartbeatRequest): codecs.GroupHeartbeatResponse {
@@ -249,9 +249,9 @@ export class MemberRequests {
       this.remove(group, member)
       throw refusals.noProgress(heartbeat.group, member.id, heartbeat.idleMs, leaseMs)
     }
-    const { epoch: memberEpoch, hasNews, revoking } = member
+    const { epoch: memberEpoch, hasAssignmentChange, revoking } = member
     // An answer with its last assignment may have been lost, or nobody read it.
-    const mustSync = hasNews || revoking.size > 0 || heartbeat.memberEpoch !== memberEpoch
+    const mustSync = hasAssignmentChange || revoking.size > 0 || heartbeat.memberEpoch !== memberEpoch
     return { memberEpoch, mustSync }
   }
 
@@ -283,7 +283,7 @@ function isSameList(one: readonly string[], other: readonly string[]): boolean {
 }
 
 /** Counts new partitions of an answer, and the texts with their offsets. */
-class AnswerRoom {
+class AnswerBudget {
   /** Some partition found no room. */
   wasShort = false
   private readonly textLengthOf: (topicId: Uuid, partition: number) => number

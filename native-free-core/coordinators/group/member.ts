@@ -66,7 +66,7 @@ export class Member {
   /** Its next entry among the coordinator's deadlines. */
   wakeAtMs = never
   /** Its assignment has changed since it last heard of it. */
-  hasNews = false
+  hasAssignmentChange = false
   /** Its number in the assignment that is being made. */
   index = 0
 

@@ -1,18 +1,18 @@
 /**
  * Members whose assignment has changed since they last heard of it.
- * Runs on: shard workers. Touches: their `hasNews`.
+ * Runs on: shard workers. Touches: their `hasAssignmentChange`.
  */
 import type { MachineEvent } from '../common/machine.js'
 import type { Member } from './member.js'
 
-export type Listener = Pick<Member, 'id' | 'owner' | 'hasNews'>
+export type Listener = Pick<Member, 'id' | 'owner' | 'hasAssignmentChange'>
 
-export class News {
+export class AssignmentNotifier {
   private waiting: { readonly group: string; readonly member: Listener }[] = []
 
-  tell(group: string, member: Listener): void {
-    if (member.hasNews) return
-    member.hasNews = true
+  markChanged(group: string, member: Listener): void {
+    if (member.hasAssignmentChange) return
+    member.hasAssignmentChange = true
     this.waiting.push({ group, member })
   }
 
@@ -22,7 +22,7 @@ export class News {
     return (
       waiting
         // Whoever asked meanwhile knows.
-        .filter(({ member }) => member.hasNews && member.owner !== 0)
+        .filter(({ member }) => member.hasAssignmentChange && member.owner !== 0)
         .map(({ group, member }) => ({ owner: member.owner, group, memberId: member.id }))
     )
   }

@@ -66,13 +66,13 @@ export class OffsetRequests {
   }
 
   private checkSize(id: string, rows: readonly { readonly topicId: string; readonly metadata?: string }[]): void {
-    const { topics, mostStepBytes } = this.parts
+    const { topics, maxStepBytes } = this.parts
     let sizeBytes = rows.length * (recordBytes + textBytes(id))
     for (const { topicId, metadata = '' } of rows) {
       sizeBytes += (topics.topicById(topicId)?.name.length ?? 0) + (metadata === '' ? 0 : textBytes(metadata))
     }
-    if (sizeBytes <= mostStepBytes()) return
-    throw refusals.tooMany(`bytes that ${rows.length} offsets take at once: ${sizeBytes}`, mostStepBytes())
+    if (sizeBytes <= maxStepBytes()) return
+    throw refusals.tooMany(`bytes that ${rows.length} offsets take at once: ${sizeBytes}`, maxStepBytes())
   }
 
   /** Whoever is no member may set offsets while nobody reads. */
@@ -120,7 +120,7 @@ export class OffsetRequests {
     const problem = checkText(metadata, earlier?.metadata.length ?? 0, known?.offsets.metadataLength ?? 0)
     if (problem !== undefined) return problem
     const isMore = earlier === undefined || metadata.length > Math.max(earlier.metadata.length, shortTextLength)
-    return isMore && store.isFullFor(id, principal) ? refusals.noRoom(store.roomBytes) : undefined
+    return isMore && store.isFullFor(id, principal) ? refusals.budgetExceeded(store.capacityBytes) : undefined
   }
 
   /** Kafka clients commit negative offsets to say that there is no position. */

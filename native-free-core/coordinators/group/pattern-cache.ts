@@ -140,7 +140,7 @@ export class PatternCache {
     const longer = new Uint8Array(Math.max(64, 2 * number))
     if (known !== undefined) longer.set(known)
     // Those that nobody uses any more are among the oldest.
-    if (known === undefined && this.known.size >= fixedLimits.patternsPerCoordinator) forgetOldest(this.known)
+    if (known === undefined && this.known.size >= fixedLimits.patternsPerCoordinator) evictOldest(this.known)
     this.known.set(pattern, longer)
     return longer
   }
@@ -160,13 +160,13 @@ export class PatternCache {
     const known = this.compiled.get(pattern)
     if (known !== undefined) return known
     const compiled = new TopicPattern(pattern)
-    if (this.compiled.size >= maxCompiled) forgetOldest(this.compiled)
+    if (this.compiled.size >= maxCompiled) evictOldest(this.compiled)
     this.compiled.set(pattern, compiled)
     return compiled
   }
 }
 
-function forgetOldest(map: Map<string, unknown>): void {
+function evictOldest(map: Map<string, unknown>): void {
   const [oldest] = map.keys()
   map.delete(oldest!)
 }

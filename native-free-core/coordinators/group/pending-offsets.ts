@@ -10,7 +10,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { MachineRecord } from '../common/machine.js'
 import { textBytes } from '../common/names.js'
 import { bool, encode, i16, i32, i64, list, struct, text, uuid, type ValueOf } from '../common/shapes.js'
-import type { SharedRoom } from '../common/shared-room.js'
+import type { SharedBudget } from '../common/shared-room.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { isSerialAfter } from '#core/storage/transactions/marker.js'
 import type { RecordJournal } from './record-journal.js'
@@ -50,14 +50,14 @@ export interface TransactionOfProducer {
 
 export class PendingOffsets {
   private readonly journal: RecordJournal
-  private readonly room: SharedRoom
+  private readonly budget: SharedBudget
   private readonly byProducer = new Map<number, Pending>()
   /** By group, then by partition: how many producers have an offset pending. */
   private readonly counts = new Map<string, Map<string, number>>()
 
-  constructor(journal: RecordJournal, room: SharedRoom) {
+  constructor(journal: RecordJournal, budget: SharedBudget) {
     this.journal = journal
-    this.room = room
+    this.budget = budget
   }
 
   has(group: string, topicId: Uuid, partition: number): boolean {
@@ -76,7 +76,7 @@ export class PendingOffsets {
     { producerId, serial }: TransactionOfProducer,
     added: readonly PendingOffset[],
     principal: string,
-    { nowMs, mostBytes }: { readonly nowMs: number; readonly mostBytes: number },
+    { nowMs, maxBytes }: { readonly nowMs: number; readonly maxBytes: number },
   ): void {
     const known = this.byProducer.get(producerId)
     const isSame = known?.isOpen === true && known.serial === serial
@@ -84,8 +84,8 @@ export class PendingOffsets {
       throw new StreamBusError('INVALID_TXN_STATE', 'the transaction of these offsets has ended')
     }
     const offsets = [...new Map([...(isSame ? known.offsets : []), ...added].map((one) => [nameOf(one), one])).values()]
-    if (bytesOfAll(offsets) > mostBytes) {
-      const what = `the transaction's ${offsets.length} offsets would take more than ${mostBytes} bytes`
+    if (bytesOfAll(offsets) > maxBytes) {
+      const what = `the transaction's ${offsets.length} offsets would take more than ${maxBytes} bytes`
       throw new StreamBusError('TRANSACTION_ABORTABLE', `${what}; commit fewer partitions at a time`)
     }
     this.save(producerId, { principal, serial, isOpen: true, changedMs: Math.floor(nowMs), offsets })
@@ -102,10 +102,11 @@ export class PendingOffsets {
 
   end({ producerId, serial }: TransactionOfProducer, nowMs: number): void {
     const known = this.byProducer.get(producerId)
-    const isNews =
+    const isChanged =
       known === undefined || isSerialAfter(serial, known.serial) || (known.isOpen && known.serial === serial)
     const principal = known?.principal ?? ''
-    if (isNews) this.save(producerId, { principal, serial, isOpen: false, changedMs: Math.floor(nowMs), offsets: [] })
+    if (isChanged)
+      this.save(producerId, { principal, serial, isOpen: false, changedMs: Math.floor(nowMs), offsets: [] })
   }
 
   /** The group is being deleted. This is also the way out if the coordinator of a transaction has lost its state. */
@@ -168,11 +169,11 @@ export class PendingOffsets {
 
   private put(producerId: number, pending: Pending | undefined): void {
     const earlier = this.byProducer.get(producerId)
-    if (earlier !== undefined) this.room.take(earlier.principal, -200 - bytesOfAll(earlier.offsets))
+    if (earlier !== undefined) this.budget.take(earlier.principal, -200 - bytesOfAll(earlier.offsets))
     for (const one of earlier?.offsets ?? []) this.count(one, -1)
     if (pending === undefined) return void this.byProducer.delete(producerId)
     this.byProducer.set(producerId, pending)
-    this.room.take(pending.principal, 200 + bytesOfAll(pending.offsets))
+    this.budget.take(pending.principal, 200 + bytesOfAll(pending.offsets))
     for (const one of pending.offsets) this.count(one, 1)
   }
 

@@ -20,7 +20,7 @@ function problem(name: ErrorName, message: string): Problem {
   return { code: errorTable[name].code, message }
 }
 
-const noRoom = (limit: number): string =>
+const budgetExceeded = (limit: number): string =>
   `bytes of groups on this shard: at most ${limit}, and half of that for one principal`
 
 export const refusals = {
@@ -96,9 +96,10 @@ export const refusals = {
   beingDeleted: (group: string): StreamBusError =>
     new StreamBusError('COORDINATOR_NOT_AVAILABLE', `group ${shown(group)} is being deleted`),
 
-  noRoom: (limit: number): Problem => problem('GROUP_MAX_SIZE_REACHED', noRoom(limit)),
+  budgetExceeded: (limit: number): Problem => problem('GROUP_MAX_SIZE_REACHED', budgetExceeded(limit)),
 
-  noRoomForMember: (limit: number): StreamBusError => new StreamBusError('GROUP_MAX_SIZE_REACHED', noRoom(limit)),
+  budgetExceededForMember: (limit: number): StreamBusError =>
+    new StreamBusError('GROUP_MAX_SIZE_REACHED', budgetExceeded(limit)),
 
   topicInUse: (group: string): Problem => problem('NON_EMPTY_GROUP', `members of group ${shown(group)} read the topic`),
 

@@ -49,13 +49,13 @@ export class TransactionRequests {
     }
     if (accepted.length > fewOffsets) store.refuseWhenFull(group, request.principal)
     // Their records have to fit into one batch at the end.
-    const mostBytes = Math.min(fixedLimits.transactionOffsetsBytes, this.parts.mostClassicBytes())
-    if (accepted.length > 0) store.pending.add(asked, accepted, request.principal, { nowMs: clock.nowMs, mostBytes })
+    const maxBytes = Math.min(fixedLimits.transactionOffsetsBytes, this.parts.maxClassicBytes())
+    if (accepted.length > 0) store.pending.add(asked, accepted, request.principal, { nowMs: clock.nowMs, maxBytes })
     return { problems }
   }
 
   endOffsets(asked: Asked<'endOffsets'>): Answered<'endOffsets'> {
-    const { store, clock, news } = this.parts
+    const { store, clock, notifier } = this.parts
     const { offsets = [], principal = '', serial = -1 } = store.pending.endedBy(asked) ?? {}
     const groups = new Set(offsets.map(({ group }) => group))
     for (const id of groups) if (store.get(id)?.isDeleting === true) throw refusals.beingDeleted(id)
@@ -63,7 +63,7 @@ export class TransactionRequests {
     store.pending.end(asked, clock.nowMs)
     for (const group of [...groups].flatMap((id) => store.get(id) ?? [])) {
       store.count(group, principal)
-      for (const member of group.awaitingOffsets) news.tell(group.id, member)
+      for (const member of group.awaitingOffsets) notifier.markChanged(group.id, member)
       group.awaitingOffsets.clear()
     }
     return {}

@@ -11,8 +11,8 @@ import { renewalDueMs, type Stream, type StreamState } from './stream-state.js'
 /** Up to so many producers and forks are written with every change. */
 const shortListEntries = 2
 /** Longer lists are written again after this much, which bounds what loading has to read. */
-const mostBatchesSinceLists = 64
-const mostBytesSinceLists = 512 * 1024
+const maxBatchesSinceLists = 64
+const maxBytesSinceLists = 512 * 1024
 const rememberedAppends = 16
 
 export class HotStream {
@@ -53,7 +53,7 @@ export class HotStream {
   headerFor({ state, producers, forks }: Stream): StreamHeader {
     const { stream, listsOffset } = this
     const isShort = producers.length + forks.length <= shortListEntries
-    const isDue = this.batchesSinceLists >= mostBatchesSinceLists || this.bytesSinceLists >= mostBytesSinceLists
+    const isDue = this.batchesSinceLists >= maxBatchesSinceLists || this.bytesSinceLists >= maxBytesSinceLists
     if (isShort || isDue || listsOffset === undefined || forks !== stream?.forks || state.life !== 'live') {
       return { version: 0, state, listsOffset: undefined, producers, forks }
     }

@@ -83,15 +83,15 @@ export const blob: Layout<Uint8Array> = {
   read: (input) => input.bytes.subarray(input.skip(input.int32()), input.position),
 }
 
-export function text(name: string, mostBytes: number): Layout<string> {
+export function text(name: string, maxBytes: number): Layout<string> {
   const what = `the length in bytes of ${name}`
   return {
     write(output, value) {
       const bytes = encodeUtf8(value)
-      within(bytes.length, mostBytes, what)
+      within(bytes.length, maxBytes, what)
       output.field(bytes)
     },
-    read: (input) => decodeUtf8(input.bytes, input.skip(within(input.int32(), mostBytes, what)), input.position),
+    read: (input) => decodeUtf8(input.bytes, input.skip(within(input.int32(), maxBytes, what)), input.position),
   }
 }
 

@@ -6,7 +6,7 @@
 import type { EndSweep } from './stream-commands.js'
 import { expiryMs, type StreamState } from './stream-state.js'
 
-class Tally {
+class SweepTotals {
   readonly counts = new Map<number, number>()
   dueMs = Number.POSITIVE_INFINITY
 
@@ -16,49 +16,49 @@ class Tally {
   }
 }
 
-export class StreamCensus {
+export class StreamCounts {
   /** No record below this offset belongs to a stream that exists. */
   deadBelow = 0
-  private tally = new Tally()
+  private totals = new SweepTotals()
   /** The changes since the running sweep began. */
-  private sweep: { readonly ticket: number; readonly changes: Tally } | undefined
+  private sweep: { readonly ticket: number; readonly changes: SweepTotals } | undefined
 
   constructor(endOffset: number) {
-    if (endOffset > 0) this.tally.dueMs = 0
+    if (endOffset > 0) this.totals.dueMs = 0
   }
 
   get dueMs(): number {
-    return this.tally.dueMs
+    return this.totals.dueMs
   }
 
   get total(): number {
     let total = 0
-    for (const streams of this.tally.counts.values()) total += Math.max(0, streams)
+    for (const streams of this.totals.counts.values()) total += Math.max(0, streams)
     return total
   }
 
   /** Never too high. It is too low before the first sweep, and by streams that were deleted during the last one. */
   countOf(owner: number): number {
-    return this.tally.counts.get(owner) ?? 0
+    return this.totals.counts.get(owner) ?? 0
   }
 
   written(state: StreamState, baseOffset: number): void {
     const streams = state.life === 'gone' ? -1 : Number(baseOffset === state.firstOffset)
     const dueMs = state.life === 'live' ? expiryMs(state) : 0
-    this.tally.add(state.owner, streams, dueMs)
+    this.totals.add(state.owner, streams, dueMs)
     this.sweep?.changes.add(state.owner, streams, dueMs)
   }
 
   begin(ticket: number): void {
-    this.sweep = { ticket, changes: new Tally() }
+    this.sweep = { ticket, changes: new SweepTotals() }
   }
 
   end({ ticket, counts, dueMs, deadBelow }: EndSweep): void {
     if (this.sweep?.ticket !== ticket) return
-    this.tally = this.sweep.changes
+    this.totals = this.sweep.changes
     this.sweep = undefined
-    for (const { owner, streams } of counts) this.tally.add(owner, streams)
-    this.tally.add(0, 0, dueMs)
+    for (const { owner, streams } of counts) this.totals.add(owner, streams)
+    this.totals.add(0, 0, dueMs)
     this.deadBelow = deadBelow
   }
 }

@@ -71,7 +71,7 @@ export type Verdict =
   | 'epochNotAtZero'
   | 'gap'
 
-export interface Judged {
+export interface StreamVerdict {
   readonly kind: Verdict
   /** After the command. All of it is agreed. */
   readonly state: StreamState
@@ -83,7 +83,7 @@ export interface Judged {
   readonly seek?: Seek | undefined
 }
 
-export type StreamOutcome = Judged | { readonly kind: 'missing' | 'sourceMissing' | 'sourceDeleted' }
+export type StreamOutcome = StreamVerdict | { readonly kind: 'missing' | 'sourceMissing' | 'sourceDeleted' }
 
 // ---- between the proxy and the machine
 

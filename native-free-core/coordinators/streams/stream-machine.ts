@@ -12,7 +12,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { HotStream } from './hot-stream.js'
 import type { StreamCache, StreamHolder } from './stream-cache.js'
-import { StreamCensus } from './stream-census.js'
+import { StreamCounts } from './stream-census.js'
 import type * as commands from './stream-commands.js'
 import { writeStreamBatch } from './stream-record.js'
 import * as rules from './stream-rules.js'
@@ -56,7 +56,7 @@ const generationRanges = 8000
 const builder = new RecordBatchBuilder(1024)
 
 export class StreamMachine implements StreamHolder {
-  readonly census: StreamCensus
+  readonly streamCounts: StreamCounts
   private readonly log: StreamLog
   private readonly context: MachineContext
   private readonly keys = new Map<string, HotStream>()
@@ -69,7 +69,7 @@ export class StreamMachine implements StreamHolder {
     this.log = log
     this.context = context
     this.coldBelow = log.logEndOffset
-    this.census = new StreamCensus(log.logEndOffset)
+    this.streamCounts = new StreamCounts(log.logEndOffset)
   }
 
   step({ key, command }: commands.StreamRequest): commands.StreamReply {
@@ -96,18 +96,18 @@ export class StreamMachine implements StreamHolder {
 
   private outcomeOf(key: string, command: commands.MachineCommand): Outcome {
     if (command.kind === 'beginSweep') return this.beginSweep()
-    if (command.kind === 'endSweep') this.census.end(command)
+    if (command.kind === 'endSweep') this.streamCounts.end(command)
     else if (command.kind !== 'load') return this.serve(key, command)
     else if (!this.keys.has(key) && command.endOffset >= this.coldBelow) this.keep(new HotStream(key, command.headers))
     return ok
   }
 
   private beginSweep(): Outcome {
-    const { census, context, log } = this
-    if (census.dueMs > context.nowMs) return ok
+    const { streamCounts, context, log } = this
+    if (streamCounts.dueMs > context.nowMs) return ok
     const ticket = context.newId()
-    census.begin(ticket)
-    const deadBelow = Math.max(census.deadBelow, log.logStartOffset)
+    streamCounts.begin(ticket)
+    const deadBelow = Math.max(streamCounts.deadBelow, log.logStartOffset)
     return { kind: 'sweep', ticket, endOffset: log.logEndOffset, deadBelow }
   }
 
@@ -157,21 +157,25 @@ export class StreamMachine implements StreamHolder {
     const isLive = state.life === 'live'
     switch (command.kind) {
       case 'create':
-        return this.judged(state, { kind: isLive && rules.isSameConfiguration(state, command) ? 'found' : 'conflict' })
+        return this.verdictOf(state, {
+          kind: isLive && rules.isSameConfiguration(state, command) ? 'found' : 'conflict',
+        })
       case 'append':
         if ((command.firstOffset ?? state.firstOffset) !== state.firstOffset) return missing
-        return isLive ? this.append(hot, stream, command) : this.judged(state, { kind: 'deleted' })
+        return isLive ? this.append(hot, stream, command) : this.verdictOf(state, { kind: 'deleted' })
       case 'head': {
         const now = isLive && command.touches ? this.touch(hot, stream) : state
         const seek = command.position === undefined ? undefined : hot.seek(now, command.position)
-        return this.judged(now, { kind: isLive ? 'found' : 'deleted', seek })
+        return this.verdictOf(now, { kind: isLive ? 'found' : 'deleted', seek })
       }
       case 'delete':
-        return isLive ? this.change(hot, rules.afterDelete(stream), 'upkeep') : this.judged(state, { kind: 'deleted' })
+        return isLive
+          ? this.change(hot, rules.afterDelete(stream), 'upkeep')
+          : this.verdictOf(state, { kind: 'deleted' })
       case 'countFork':
         if (command.firstOffset !== state.firstOffset) return missing
-        if (!isLive) return this.judged(state, { kind: 'deleted' })
-        if (forks.some(({ forkId }) => forkId === command.fork.forkId)) return this.judged(state, { kind: 'done' })
+        if (!isLive) return this.verdictOf(state, { kind: 'deleted' })
+        if (forks.some(({ forkId }) => forkId === command.fork.forkId)) return this.verdictOf(state, { kind: 'done' })
         return this.change(hot, rules.withFork(stream, command.fork, command.position), 'data')
       case 'uncountFork': {
         const index = forks.findIndex(({ forkId }) => forkId === command.forkId)
@@ -180,7 +184,7 @@ export class StreamMachine implements StreamHolder {
       case 'oldestFork':
         return isLive ? missing : { kind: 'fork', fork: forks[0]! }
       case 'fenceFork':
-        return state.source?.forkId === command.forkId ? this.judged(state, { kind: 'found' }) : missing
+        return state.source?.forkId === command.forkId ? this.verdictOf(state, { kind: 'found' }) : missing
     }
   }
 
@@ -188,7 +192,7 @@ export class StreamMachine implements StreamHolder {
     const { contentType, messages, fork, grant, owner } = command
     const { partitionId, config } = this.log
     const replaced = hot.stream
-    if (this.census.countOf(owner) - Number(replaced?.state.owner === owner) >= config.maxStreamsPerPrincipal) {
+    if (this.streamCounts.countOf(owner) - Number(replaced?.state.owner === owner) >= config.maxStreamsPerPrincipal) {
       const what = `this token has reached max.streams.per.principal (${config.maxStreamsPerPrincipal}) in a partition`
       throw new StreamBusError('TOO_MANY_STREAMS', what)
     }
@@ -213,7 +217,7 @@ export class StreamMachine implements StreamHolder {
     const state = this.write(hot, { state: first, producers: [], forks: [] }, 'data', messages)
     if (grant !== undefined) this.reserved.delete(grant.forkId)
     hot.usedMs = state.writtenMs
-    return this.judged(state, { kind: 'created' })
+    return this.verdictOf(state, { kind: 'created' })
   }
 
   private reserve(): Outcome {
@@ -225,11 +229,11 @@ export class StreamMachine implements StreamHolder {
   }
 
   private append(hot: HotStream, stream: Stream, command: commands.AppendToStream): Outcome {
-    const objection = rules.objectionTo(command, stream)
-    if (objection !== undefined) return this.judged(this.touch(hot, stream), objection)
+    const refusal = rules.checkAppend(command, stream)
+    if (refusal !== undefined) return this.verdictOf(this.touch(hot, stream), refusal)
     const state = this.write(hot, rules.afterAppend(stream, command, this.context.nowMs), 'data', command.messages)
     hot.usedMs = state.writtenMs
-    return this.judged(state, { kind: 'appended', producer: command.producer })
+    return this.verdictOf(state, { kind: 'appended', producer: command.producer })
   }
 
   private touch(hot: HotStream, stream: Stream): StreamState {
@@ -240,10 +244,10 @@ export class StreamMachine implements StreamHolder {
   }
 
   private change(hot: HotStream, next: Stream, cause: WriteCause): Outcome {
-    return this.judged(this.write(hot, next, cause), { kind: 'done' })
+    return this.verdictOf(this.write(hot, next, cause), { kind: 'done' })
   }
 
-  private judged(state: StreamState, { kind, producer, seek }: rules.Ruling): Outcome {
+  private verdictOf(state: StreamState, { kind, producer, seek }: rules.PartialVerdict): Outcome {
     return { kind, state, endOffset: this.log.logEndOffset, producer, seek }
   }
 
@@ -261,20 +265,20 @@ export class StreamMachine implements StreamHolder {
     const batch = writeStreamBatch(builder, key, messages, header)
     this.log.append(batch, cause)
     hot.written(next, header, baseOffset, batch.length)
-    this.census.written(state, baseOffset)
+    this.streamCounts.written(state, baseOffset)
     if (state.life === 'gone') this.released = state.source
     return state
   }
 }
 
 /** Each further record repeats the key, so a small request could otherwise become a huge batch. */
-function checkMessages(key: Uint8Array, messages: readonly Uint8Array[], mostBytes: number): void {
+function checkMessages(key: Uint8Array, messages: readonly Uint8Array[], maxBytes: number): void {
   let sizeBytes = (messages.length - 1) * (key.length + recordBytes)
   for (const { length } of messages) {
     if (length === 0) throw new StreamBusError('INVALID_REQUEST', 'a message of a stream is empty')
     sizeBytes += length
   }
-  if (sizeBytes <= mostBytes) return
-  const what = `the append takes ${sizeBytes} bytes as records; the topic's max.message.bytes is ${mostBytes}`
+  if (sizeBytes <= maxBytes) return
+  const what = `the append takes ${sizeBytes} bytes as records; the topic's max.message.bytes is ${maxBytes}`
   throw new StreamBusError('MESSAGE_TOO_LARGE', what)
 }

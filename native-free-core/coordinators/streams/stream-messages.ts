@@ -8,7 +8,7 @@ import type * as commands from './stream-commands.js'
 import * as record from './stream-record.js'
 import type { ForkOrigin, ProducerClaim } from './stream-state.js'
 
-const mostItems = 100_000
+const maxItems = 100_000
 const content = { closes: flag, messages: list('messages', streamLimits.messages, blob) }
 
 export const requestLayout = struct<commands.StreamRequest>({
@@ -35,18 +35,18 @@ export const requestLayout = struct<commands.StreamRequest>({
     uncountFork: { forkId: count },
     oldestFork: {},
     fenceFork: { forkId: count },
-    load: { endOffset: count, headers: list('headers', mostItems, blob) },
+    load: { endOffset: count, headers: list('headers', maxItems, blob) },
     beginSweep: {},
     endSweep: {
       ticket: count,
-      counts: list('owners', mostItems, struct<commands.OwnerCount>({ owner: count, streams: count })),
+      counts: list('owners', maxItems, struct<commands.OwnerCount>({ owner: count, streams: count })),
       dueMs: optional(count),
       deadBelow: count,
     },
   }),
 })
 
-const judged = {
+const verdictFields = {
   state: record.stateLayout,
   endOffset: count,
   producer: optional(struct<Omit<ProducerClaim, 'id'>>({ epoch: count, seq: count })),
@@ -55,19 +55,19 @@ const judged = {
 
 export const replyLayout = struct<commands.StreamReply>({
   outcome: union<commands.MachineOutcome>({
-    created: judged,
-    found: judged,
-    appended: judged,
-    repeated: judged,
-    done: judged,
-    deleted: judged,
-    conflict: judged,
-    closed: judged,
-    wrongType: judged,
-    staleSeq: judged,
-    staleEpoch: judged,
-    epochNotAtZero: judged,
-    gap: judged,
+    created: verdictFields,
+    found: verdictFields,
+    appended: verdictFields,
+    repeated: verdictFields,
+    done: verdictFields,
+    deleted: verdictFields,
+    conflict: verdictFields,
+    closed: verdictFields,
+    wrongType: verdictFields,
+    staleSeq: verdictFields,
+    staleEpoch: verdictFields,
+    epochNotAtZero: verdictFields,
+    gap: verdictFields,
     missing: {},
     sourceMissing: {},
     sourceDeleted: {},

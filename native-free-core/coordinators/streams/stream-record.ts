@@ -39,7 +39,7 @@ export interface StreamBatch {
 const headerName = 'stream'
 const headerNameBytes = encodeUtf8(headerName)
 const noData = new Uint8Array(0)
-const mostEntries = streamLimits.listBytes / streamLimits.entryBytes
+const maxEntries = streamLimits.listBytes / streamLimits.entryBytes
 const records = new RecordReader()
 
 export const keyLayout = text("the stream's path", streamLimits.keyBytes)
@@ -72,8 +72,8 @@ const headerLayout = struct<StreamHeader>({
   version: oneOf('the version', [0]),
   state: stateLayout,
   listsOffset: optional(count),
-  producers: list('producers', mostEntries, producerLayout),
-  forks: list('forks', mostEntries, forkLayout),
+  producers: list('producers', maxEntries, producerLayout),
+  forks: list('forks', maxEntries, forkLayout),
 })
 
 /** A change without data has an empty value, and the end of a stream is a tombstone. */

@@ -7,10 +7,10 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { streamLimits } from '#core/base/config/stream-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { AppendToStream, CreateStream, Judged } from './stream-commands.js'
+import type { AppendToStream, CreateStream, StreamVerdict } from './stream-commands.js'
 import {
   type CountedFork,
-  essenceOf,
+  mediaTypeOf,
   extentOf,
   type ProducerClaim,
   type Stream,
@@ -18,11 +18,11 @@ import {
   type StreamState,
 } from './stream-state.js'
 
-export type Ruling = Pick<Judged, 'kind' | 'producer' | 'seek'>
+export type PartialVerdict = Pick<StreamVerdict, 'kind' | 'producer' | 'seek'>
 
 export function isSameConfiguration(state: StreamState, wanted: CreateStream): boolean {
   return (
-    essenceOf(state.contentType) === essenceOf(wanted.contentType) &&
+    mediaTypeOf(state.contentType) === mediaTypeOf(wanted.contentType) &&
     state.ttlSeconds === wanted.ttlSeconds &&
     state.expiresAtMs === wanted.expiresAtMs &&
     state.isClosed === wanted.closes &&
@@ -32,21 +32,21 @@ export function isSameConfiguration(state: StreamState, wanted: CreateStream): b
 }
 
 /** Why nothing is appended, if so. */
-export function objectionTo(append: AppendToStream, { state, producers }: Stream): Ruling | undefined {
+export function checkAppend(append: AppendToStream, { state, producers }: Stream): PartialVerdict | undefined {
   const { producer: claim, messages, contentType = '', seq } = append
   if (claim !== undefined) {
     const known = producers.find(({ id }) => id === claim.id)
-    const objection = objectionToProducer(claim, known)
+    const refusal = checkProducer(claim, known)
     const isTheClose = known?.hasClosed === true && known.seq === claim.seq
-    if (objection?.kind === 'repeated' && state.isClosed && !isTheClose) return { kind: 'closed' }
-    if (objection !== undefined) return objection
+    if (refusal?.kind === 'repeated' && state.isClosed && !isTheClose) return { kind: 'closed' }
+    if (refusal !== undefined) return refusal
   }
   if (state.isClosed) return { kind: messages.length > 0 || claim !== undefined ? 'closed' : 'repeated' }
-  if (messages.length > 0 && essenceOf(contentType) !== essenceOf(state.contentType)) return { kind: 'wrongType' }
+  if (messages.length > 0 && mediaTypeOf(contentType) !== mediaTypeOf(state.contentType)) return { kind: 'wrongType' }
   return seq !== undefined && state.seq !== undefined && seq <= state.seq ? { kind: 'staleSeq' } : undefined
 }
 
-function objectionToProducer({ epoch, seq }: ProducerClaim, known: StreamProducer | undefined): Ruling | undefined {
+function checkProducer({ epoch, seq }: ProducerClaim, known: StreamProducer | undefined): PartialVerdict | undefined {
   if (known === undefined) return seq === 0 ? undefined : { kind: 'gap', producer: { epoch, seq: 0 } }
   if (epoch < known.epoch) return { kind: 'staleEpoch', producer: known }
   if (epoch > known.epoch) return seq === 0 ? undefined : { kind: 'epochNotAtZero', producer: known }

@@ -72,13 +72,13 @@ export interface Stream {
 }
 
 /** A content type without case and parameters. */
-export function essenceOf(contentType: string): string {
+export function mediaTypeOf(contentType: string): string {
   const end = contentType.indexOf(';')
   return (end < 0 ? contentType : contentType.slice(0, end)).trim().toLowerCase()
 }
 
 export function isJsonType(contentType: string): boolean {
-  return essenceOf(contentType) === 'application/json'
+  return mediaTypeOf(contentType) === 'application/json'
 }
 
 /** How far the messages move the position of a stream of this type. */

@@ -3,13 +3,13 @@
  * keeps the requests that wait for the end.
  * Runs on: shard workers. Touches: itself.
  */
-import type { Errand } from './messages.js'
+import type { PendingMarkers } from './messages.js'
 import type { Transaction } from './transaction.js'
 
 /** `isOver` false: its patience has run out. */
 export type Waiter = (isOver: boolean) => void
 
-interface Ending {
+interface EndingTransaction {
   readonly sinceMs: number
   /** When its errand is to be handed out. */
   dueMs: number
@@ -18,15 +18,15 @@ interface Ending {
 
 /** Well below the time after which a broker gives up on a forwarded request. */
 const patienceMs = 1000
-const mostWaiters = 16
+const maxWaiters = 16
 const retryMs = 100
 /** An errand without any report is handed out again. */
 const lostAfterMs = 30_000
 const partitionsPerAnswer = 4096
 
-export class Endings {
-  private readonly endings = new Map<Transaction, Ending>()
-  private taker: ((errands: Errand[]) => void) | undefined
+export class EndingTransactions {
+  private readonly endings = new Map<Transaction, EndingTransaction>()
+  private taker: ((dueMarkers: PendingMarkers[]) => void) | undefined
 
   add(transaction: Transaction, steadyMs: number): void {
     this.endings.set(transaction, { sinceMs: steadyMs, dueMs: steadyMs, waiters: [] })
@@ -36,7 +36,7 @@ export class Endings {
   wait(transaction: Transaction, steadyMs: number, wake: Waiter): void {
     const waiters = this.endings.get(transaction)?.waiters
     if (waiters === undefined) wake(true)
-    else if (waiters.length === mostWaiters) wake(false)
+    else if (waiters.length === maxWaiters) wake(false)
     else waiters.push({ untilMs: steadyMs + patienceMs, wake })
   }
 
@@ -51,27 +51,27 @@ export class Endings {
   }
 
   /** `taker` gets the next errands. One that waited before gets none. */
-  takeLater(taker: (errands: Errand[]) => void): void {
+  takeLater(taker: (dueMarkers: PendingMarkers[]) => void): void {
     this.taker?.([])
     this.taker = taker
   }
 
   /** Does what is due, and returns when there is more. */
   review(steadyMs: number): number {
-    const errands: Errand[] = []
+    const dueMarkers: PendingMarkers[] = []
     let [nextMs, partitionCount] = [Number.POSITIVE_INFINITY, 0]
     for (const [transaction, ending] of this.endings) {
       while ((ending.waiters[0]?.untilMs ?? Number.POSITIVE_INFINITY) <= steadyMs) ending.waiters.shift()!.wake(false)
       if (this.taker !== undefined && ending.dueMs <= steadyMs && partitionCount < partitionsPerAnswer) {
-        errands.push(transaction.errand)
+        dueMarkers.push(transaction.pendingMarkers)
         partitionCount += transaction.partitionIds.size + 16 + transaction.id.length / 16
         ending.dueMs = steadyMs + lostAfterMs
       }
       // One that is due already waits for the next taker.
       nextMs = Math.min(nextMs, ending.dueMs > steadyMs ? ending.dueMs : nextMs, ending.waiters[0]?.untilMs ?? nextMs)
     }
-    if (errands.length > 0) {
-      this.taker!(errands)
+    if (dueMarkers.length > 0) {
+      this.taker!(dueMarkers)
       this.taker = undefined
     }
     return nextMs

@@ -39,9 +39,9 @@ const description = struct({
 })
 export type TransactionDescription = ValueOf<typeof description>
 
-const errand = struct({ id: text, ...producer, serial: i32, isCommit: bool, partitionIds: list(i32) })
+const pendingMarkers = struct({ id: text, ...producer, serial: i32, isCommit: bool, partitionIds: list(i32) })
 /** Markers that have to be written. */
-export type Errand = ValueOf<typeof errand>
+export type PendingMarkers = ValueOf<typeof pendingMarkers>
 
 const messages = {
   /** With producer id -1 it fences all earlier producers. Otherwise that producer asks for a new epoch. */
@@ -71,9 +71,9 @@ const messages = {
     response: struct({ transactions: list(description), isComplete: bool }),
   },
   /** Waits until there are some. */
-  takeErrands: { api: 0x1_0205, request: nothing, response: list(errand) },
+  takePendingMarkers: { api: 0x1_0205, request: nothing, response: list(pendingMarkers) },
   /** The errand, with only the partitions that have their marker now. */
-  marked: { api: 0x1_0206, request: errand, response: nothing },
+  marked: { api: 0x1_0206, request: pendingMarkers, response: nothing },
   /** `describe` in pages, and without partitions. `after` is the last page's `next`, or 0; `next` is 0 at the end. */
   list: {
     api: 0x1_0207,

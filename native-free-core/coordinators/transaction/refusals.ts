@@ -48,10 +48,10 @@ export const refusals = {
       'TRANSACTION_ABORTABLE',
       `the transaction of ${shown(id)} would write to more than ${fixedLimits.partitionsPerTransaction} partitions`,
     ),
-  noRoom: (roomBytes: number) =>
+  budgetExceeded: (capacityBytes: number) =>
     new StreamBusError(
       'TOO_MANY_PRODUCERS',
-      `open transactions have used up their ${Math.round(roomBytes / 2 ** 20)} MiB on this shard, ` +
+      `open transactions have used up their ${Math.round(capacityBytes / 2 ** 20)} MiB on this shard, ` +
         'or your half of it. End some of them, or raise shardHeapBytes',
     ),
 }

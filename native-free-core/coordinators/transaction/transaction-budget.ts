@@ -2,11 +2,11 @@
  * The heap that the transactional ids of one shard may take. It is apart from that of groups.
  * Runs on: shard workers. Touches: itself.
  */
-import { SharedRoom } from '../common/shared-room.js'
+import { SharedBudget } from '../common/shared-room.js'
 
 export class TransactionBudget {
   /** For ids whose transaction is open or ending. These are never forgotten. */
-  readonly unfinished: SharedRoom
+  readonly unfinished: SharedBudget
   private readonly sizeBytes: number
   private readonly warn: (message: string) => void
   private coordinatorCount = 0
@@ -18,7 +18,7 @@ export class TransactionBudget {
     const message =
       `open transactions have used up their ${this.sizeText} on this shard, or one principal its half of that; ` +
       'new transactional ids are refused until some end. See `streambus transaction list`, or raise shardHeapBytes'
-    this.unfinished = new SharedRoom(sizeBytes, () => warn(message))
+    this.unfinished = new SharedBudget(sizeBytes, () => warn(message))
   }
 
   /** A coordinator can forget only its own ids, so each gets an equal part. */

@@ -14,14 +14,14 @@ import { decode, encode } from '../common/shapes.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
-import { Endings } from './endings.js'
+import { EndingTransactions } from './endings.js'
 import { type Answered, type Asked, type TransactionDescription, transactionMessages } from './messages.js'
 import { checkTransactionalId, refusals } from './refusals.js'
 import { lastEpoch, nobody, type ProducerEpoch, Transaction } from './transaction.js'
 import type { TransactionBudget } from './transaction-budget.js'
 import { TransactionStore } from './transaction-store.js'
 
-const names = ['init', 'join', 'end', 'abort', 'describe', 'list', 'takeErrands', 'marked'] as const
+const names = ['init', 'join', 'end', 'abort', 'describe', 'list', 'takePendingMarkers', 'marked'] as const
 type Name = (typeof names)[number]
 
 /** A request. Its handler replies now or later, or throws before it has changed anything. */
@@ -42,8 +42,8 @@ const tickMs = 50
 const saveAfterMs = 1000
 const longestExpiryIntervalMs = 3_600_000
 /** Of one tick. */
-const mostSavedBytes = 32 * 1024
-const mostDescribedBytes = 256 * 1024
+const maxSavedBytes = 32 * 1024
+const maxDescribedBytes = 256 * 1024
 /** A transaction may have so many partitions however full the shard is. */
 const fewPartitions = 16
 
@@ -51,7 +51,7 @@ export class TransactionCoordinator implements Machine, Handlers {
   nextDeadlineMs = never
   private readonly store: TransactionStore
   private readonly settings: Settings
-  private readonly endings = new Endings()
+  private readonly endings = new EndingTransactions()
   /** Open transactions with their timeouts, and ended ones with the time to store that. */
   private readonly deadlines = new Map<Transaction, number>()
   private readonly reader = new RecordReader()
@@ -70,7 +70,7 @@ export class TransactionCoordinator implements Machine, Handlers {
 
   step(request: MachineRequest, nowMs: number, steadyMs: number): void {
     this.setClock(nowMs, steadyMs)
-    this.guarded(request.ticket, () => {
+    this.guarded(request.callId, () => {
       const name = names.find((one) => transactionMessages[one].api === request.api)
       if (name === undefined)
         throw new StreamBusError('INVALID_REQUEST', `message ${request.api} is not about transactions`)
@@ -79,15 +79,15 @@ export class TransactionCoordinator implements Machine, Handlers {
     this.wakeAt(this.endings.review(steadyMs))
   }
 
-  private run<Of extends Name>(name: Of, { ticket, body, principal }: MachineRequest): void {
+  private run<Of extends Name>(name: Of, { callId, body, principal }: MachineRequest): void {
     const row = transactionMessages[name]
     const handler: Handlers[Of] = (this as Handlers)[name]
     handler.call(this, decode(row.request, body), {
       principal,
-      reply: (answer) => this.replies.push({ ticket, code: 0, message: '', body: encode(row.response, answer) }),
+      reply: (answer) => this.replies.push({ callId, code: 0, message: '', body: encode(row.response, answer) }),
       after: (transaction, act) =>
         this.endings.wait(transaction, this.steadyMs, (isOver) =>
-          this.guarded(ticket, () => {
+          this.guarded(callId, () => {
             if (!isOver) throw refusals.stillEnding(transaction)
             act()
           }),
@@ -95,13 +95,13 @@ export class TransactionCoordinator implements Machine, Handlers {
     })
   }
 
-  private guarded(ticket: number, act: () => void): void {
+  private guarded(callId: number, act: () => void): void {
     try {
       act()
     } catch (error) {
       if (!StreamBusError.is(error)) throw error
       const { code } = error.name === 'MALFORMED_FRAME' ? errorTable.INVALID_REQUEST : error
-      this.replies.push({ ticket, code, message: error.message, body: new Uint8Array(0) })
+      this.replies.push({ callId, code, message: error.message, body: new Uint8Array(0) })
     }
   }
 
@@ -110,7 +110,7 @@ export class TransactionCoordinator implements Machine, Handlers {
     this.nextDeadlineMs = never
     let savedBytes = 0
     for (const [transaction, deadlineMs] of this.deadlines) {
-      if (deadlineMs > steadyMs || savedBytes >= mostSavedBytes) {
+      if (deadlineMs > steadyMs || savedBytes >= maxSavedBytes) {
         this.wakeAt(deadlineMs)
         continue
       }
@@ -177,9 +177,9 @@ export class TransactionCoordinator implements Machine, Handlers {
     const { maxTransactionTimeoutMs } = this.settings
     if (timeoutMs < 1 || timeoutMs > maxTransactionTimeoutMs) throw refusals.timeout(timeoutMs, maxTransactionTimeoutMs)
     const known = this.store.get(id)
-    if (known === undefined) this.store.requireRoom(call.principal)
+    if (known === undefined) this.store.requireSpace(call.principal)
     if (known === undefined && spareProducerId < 0) return call.reply(null)
-    if (known === undefined) this.store.makeRoomForId()
+    if (known === undefined) this.store.makeSpaceForId()
     const transaction = known ?? new Transaction(id)
     const isNew = known === undefined || asked.producerId < 0
     if (!isNew && !transaction.isCurrent(asked) && !transaction.isPrevious(asked))
@@ -236,7 +236,7 @@ export class TransactionCoordinator implements Machine, Handlers {
   private add(transaction: Transaction, partitionIds: readonly number[]): void {
     const count = transaction.partitionIds.size + partitionIds.length
     if (count > fixedLimits.partitionsPerTransaction) throw refusals.tooManyPartitions(transaction)
-    if (count > fewPartitions) this.store.requireRoom(transaction.principal)
+    if (count > fewPartitions) this.store.requireSpace(transaction.principal)
     if (transaction.state !== 'open') {
       transaction.begin(this.nowMs)
       this.setDeadline(transaction, transaction.timeoutMs)
@@ -304,7 +304,7 @@ export class TransactionCoordinator implements Machine, Handlers {
     let sizeBytes = 0
     for (const transaction of id === '' ? this.store.all() : [this.store.get(id) ?? []].flat()) {
       if (!isWanted(transaction, asked)) continue
-      if (sizeBytes > mostDescribedBytes) return call.reply({ transactions, isComplete: false })
+      if (sizeBytes > maxDescribedBytes) return call.reply({ transactions, isComplete: false })
       sizeBytes += 100 + transaction.id.length + 4 * transaction.partitionIds.size
       transactions.push(transaction.description)
     }
@@ -318,15 +318,15 @@ export class TransactionCoordinator implements Machine, Handlers {
       if (!isWanted(transaction, asked)) continue
       transactions.push({ ...transaction.description, partitionIds: [] })
       sizeBytes += 100 + transaction.id.length
-      if (sizeBytes > mostDescribedBytes) return call.reply({ transactions, next: number })
+      if (sizeBytes > maxDescribedBytes) return call.reply({ transactions, next: number })
     }
     call.reply({ transactions, next: 0 })
   }
 
   // ---- markers
 
-  takeErrands(_asked: Asked<'takeErrands'>, call: Call<Answered<'takeErrands'>>): void {
-    this.endings.takeLater((errands) => call.reply(errands))
+  takePendingMarkers(_asked: Asked<'takePendingMarkers'>, call: Call<Answered<'takePendingMarkers'>>): void {
+    this.endings.takeLater((dueMarkers) => call.reply(dueMarkers))
   }
 
   marked({ id, serial, producerId, partitionIds }: Asked<'marked'>, call: Call<Answered<'marked'>>): void {

@@ -51,9 +51,9 @@ export class TransactionStore {
   }
 
   /** Throws TOO_MANY_PRODUCERS. */
-  requireRoom(principal: string): void {
+  requireSpace(principal: string): void {
     const { unfinished } = this.budget
-    if (unfinished.isFullFor(principal)) throw refusals.noRoom(unfinished.size)
+    if (unfinished.isFullFor(principal)) throw refusals.budgetExceeded(unfinished.size)
   }
 
   /** Call it after each change. */
@@ -93,7 +93,7 @@ export class TransactionStore {
   }
 
   /** Expires idle ids early if they have filled their room. */
-  makeRoomForId(): void {
+  makeSpaceForId(): void {
     const { idle, budget } = this
     let freedBytes = 0
     while (idle.heapBytes >= budget.idleBytesPerCoordinator && freedBytes < expiredBytesPerCall) {

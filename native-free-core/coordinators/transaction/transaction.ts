@@ -11,7 +11,7 @@ import type { MachineRecord } from '../common/machine.js'
 import { choice, encode, i16, i32, i64, list, struct, text, type ValueOf } from '../common/shapes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { nextSerial } from '#core/storage/transactions/marker.js'
-import { type Errand, type TransactionDescription, transactionStates } from './messages.js'
+import { type PendingMarkers, type TransactionDescription, transactionStates } from './messages.js'
 
 export interface ProducerEpoch {
   readonly producerId: number
@@ -127,7 +127,7 @@ export class Transaction {
     if (this.partitionIds.size === 0) this.state = this.isCommit ? 'committed' : 'aborted'
   }
 
-  get errand(): Errand {
+  get pendingMarkers(): PendingMarkers {
     const { id, marker, serial, isCommit } = this
     return { id, ...marker, serial, isCommit, partitionIds: [...this.partitionIds] }
   }

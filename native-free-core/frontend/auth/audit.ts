@@ -6,7 +6,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { isPowerOfTwo, Repeats } from '#core/threads/metrics/repeats.js'
+import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeats.js'
 import type { Principal } from './principal.js'
 
 /** One request, or several equal ones, and its outcome. */
@@ -39,7 +39,7 @@ export interface Requester {
 export class AuditTrail implements AuditSink {
   private readonly sink: AuditSink
   private readonly nowMs: () => number
-  private readonly repeats = new Repeats(fixedLimits.rememberedRefusals, fixedLimits.forgetRepeatsAfterMs)
+  private readonly repeats = new RepeatCounter(fixedLimits.rememberedRefusals, fixedLimits.forgetRepeatsAfterMs)
 
   constructor(sink: AuditSink, nowMs: () => number) {
     this.sink = sink

@@ -5,7 +5,7 @@
  * its answer at once, even from the same address. The broker remembers a bounded number of addresses.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { isPowerOfTwo, Repeats } from '#core/threads/metrics/repeats.js'
+import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeats.js'
 import type { AuditSink } from './audit.js'
 import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
 import { networkOf } from '../connections/addresses.js'
@@ -20,7 +20,7 @@ export class AuthenticationFailures {
   private readonly metrics: FrontEndMetrics
   private readonly audit: AuditSink
   private readonly firstDelayMs: number
-  private readonly repeats = new Repeats(fixedLimits.rememberedAddresses, fixedLimits.forgetRepeatsAfterMs)
+  private readonly repeats = new RepeatCounter(fixedLimits.rememberedAddresses, fixedLimits.forgetRepeatsAfterMs)
 
   constructor(metrics: FrontEndMetrics, audit: AuditSink, firstDelayMs = firstFailureDelayMs) {
     this.metrics = metrics
@@ -33,7 +33,7 @@ export class AuthenticationFailures {
     this.metrics.authenticationFailed(reason)
     const network = networkOf(address)
     const count = this.repeats.add(network, nowMs)
-    this.tell(address, reason, count)
+    this.logFailure(address, reason, count)
     return this.firstDelayMs * Math.min(longestDelayFactor, 2 ** Math.min(count - 1, 16))
   }
 
@@ -42,7 +42,7 @@ export class AuthenticationFailures {
   }
 
   /** The 1st, 2nd, 4th, 8th ... of an address: a flood of failures must not become one of lines. */
-  private tell(address: string, reason: FailureReason, count: number): void {
+  private logFailure(address: string, reason: FailureReason, count: number): void {
     if (!isPowerOfTwo(count)) return
     this.audit.audit({
       principal: '',

@@ -21,7 +21,7 @@ import {
   RecordBatchView,
 } from '#core/storage/log/record-batch.js'
 import { RecordCheck } from '#core/storage/log/record-check.js'
-import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { type Principal, senderOf } from '../auth/principal.js'
 import {
   mayWait,
@@ -31,10 +31,10 @@ import {
   type WaitingBudget,
   waitingOverheadBytes,
 } from '../shards/shard-proxy.js'
-import { UnpackingRoom } from './unpacking-room.js'
+import { UnpackingBudget } from './unpacking-room.js'
 
-/** Rejects for bytes that can't be unpacked, or that unpack to more than `mostBytes` where the codec has a limit. */
-export type Unpack = (bytes: Uint8Array, mostBytes: number) => Promise<Uint8Array>
+/** Rejects for bytes that can't be unpacked, or that unpack to more than `maxBytes` where the codec has a limit. */
+export type Unpack = (bytes: Uint8Array, maxBytes: number) => Promise<Uint8Array>
 
 /** What the thread has for compressed batches. */
 export interface Codecs {
@@ -59,7 +59,7 @@ interface WaitingBatch {
   record: number
 }
 
-interface Line {
+interface SenderQueue {
   readonly batches: WaitingBatch[]
   sizeBytes: number
 }
@@ -68,14 +68,14 @@ interface Line {
 const recordsPerTurn = 50_000
 const headersPerTurn = 10_000
 export class PackedBatches {
-  private readonly lines = new Map<BatchOwner, Line>()
+  private readonly queues = new Map<BatchOwner, SenderQueue>()
   private readonly loop: Pick<EventLoop, 'nextTurn'>
   private readonly budget: WaitingBudget
   private readonly flushShards: () => void
   private readonly codecs: Codecs
   private readonly needsKeys: (partitionId: number) => boolean
   /** Shared by all who unpack on this thread. */
-  readonly room = new UnpackingRoom()
+  readonly unpackingBudget = new UnpackingBudget()
 
   /** `flushShards` wakes the shards that got batches. */
   constructor(
@@ -96,19 +96,19 @@ export class PackedBatches {
   concerns(owner: BatchOwner, { bytes, start, length }: ProducedBatch): boolean {
     const isCompressed =
       length > batchHeaderBytes && (bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask) !== 0
-    return isCompressed || (this.lines.size > 0 && this.lines.has(owner))
+    return isCompressed || (this.queues.size > 0 && this.queues.has(owner))
   }
 
   /** As `ShardProxy.produce`. The owner hears of a refusal later, never during the call. */
   produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch): number {
     const { bytes, start, length } = produced
     if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
-    const line = this.lines.get(owner) ?? { batches: [], sizeBytes: 0 }
+    const queue = this.queues.get(owner) ?? { batches: [], sizeBytes: 0 }
     const cost = length + waitingOverheadBytes
-    if (!mayWait(this.budget, line.sizeBytes, cost)) return errorTable.THROTTLING_QUOTA_EXCEEDED.code
+    if (!mayWait(this.budget, queue.sizeBytes, cost)) return errorTable.THROTTLING_QUOTA_EXCEEDED.code
     this.budget.usedBytes += cost
-    line.sizeBytes += cost
-    this.lines.set(owner, line)
+    queue.sizeBytes += cost
+    this.queues.set(owner, queue)
     const own = new Uint8Array(length)
     own.set(bytes.subarray(start, start + length))
     const batch: WaitingBatch = {
@@ -118,24 +118,24 @@ export class PackedBatches {
       verdict: undefined,
       record: -1,
     }
-    line.batches.push(batch)
+    queue.batches.push(batch)
     void this.check(batch, senderOf(owner)).then((verdict) => {
       batch.verdict = verdict
-      this.release(owner, line)
+      this.release(owner, queue)
     })
     return 0
   }
 
   /** Hands over what is checked, up to the first that is not. */
-  private release(owner: BatchOwner, line: Line): void {
-    while (line.batches[0]?.verdict !== undefined) {
-      const batch = line.batches.shift()!
+  private release(owner: BatchOwner, queue: SenderQueue): void {
+    while (queue.batches[0]?.verdict !== undefined) {
+      const batch = queue.batches.shift()!
       const cost = batch.produced.length + waitingOverheadBytes
       this.budget.usedBytes -= cost
-      line.sizeBytes -= cost
+      queue.sizeBytes -= cost
       this.handOver(owner, batch)
     }
-    if (line.batches.length === 0) this.lines.delete(owner)
+    if (queue.batches.length === 0) this.queues.delete(owner)
     this.flushShards()
   }
 
@@ -161,13 +161,13 @@ export class PackedBatches {
     if (sizeBytes < batch.recordCount * minRecordBytes) return 'packedCount'
     const unpack = this.codecs.unpackerOf(batch.codec)
     if (unpack === undefined) return 'ok'
-    await this.room.enter(sender, sizeBytes)
+    await this.unpackingBudget.enter(sender, sizeBytes)
     try {
       return await checkRecords(waiting, batch, await unpack(packed, sizeBytes), () => this.nextTurn())
     } catch {
       return 'packed'
     } finally {
-      this.room.leave(sizeBytes)
+      this.unpackingBudget.leave(sizeBytes)
     }
   }
 
@@ -179,7 +179,7 @@ export class PackedBatches {
 /** At most what the batch unpacks to, by its codec's headers; -1: they are wrong. */
 function unpackedBytesOf(codec: number, packed: Uint8Array): number {
   try {
-    return mostUnpackedBytes(codec, packed, defaultMaxDecompressedBytes)
+    return maxUnpackedBytes(codec, packed, defaultMaxDecompressedBytes)
   } catch {
     return -1
   }
@@ -193,7 +193,7 @@ async function checkRecords(
 ): Promise<BatchProblem | 'ok'> {
   const check = new RecordCheck()
   check.needsKeys = waiting.needsKeys && !isCopied(batch.view, batch.position, batch.sizeBytes)
-  check.mostMissing = missingRecordsOf(batch.view, batch.position)
+  check.maxMissing = missingRecordsOf(batch.view, batch.position)
   const { recordCount, baseTimestamp } = batch
   for (let from = 0; from < recordCount; from = check.index + 1) {
     if (from > 0) await nextTurn()
@@ -211,7 +211,7 @@ async function checkRecords(
   }
   if (check.position !== records.length) return 'records'
   const maxTimestamp = baseTimestamp + check.largestDelta
-  if (!Number.isSafeInteger(maxTimestamp) || !Number.isSafeInteger(baseTimestamp + check.leastDelta)) return 'number'
+  if (!Number.isSafeInteger(maxTimestamp) || !Number.isSafeInteger(baseTimestamp + check.minDelta)) return 'number'
   if (maxTimestamp !== batch.maxTimestamp) correctMaxTimestamp(batch.bytes, batch.view, batch.position, maxTimestamp)
   return 'ok'
 }

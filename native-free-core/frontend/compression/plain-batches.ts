@@ -13,9 +13,9 @@ import {
   batchSizeBytes,
   codecNames,
 } from '#core/storage/log/record-batch.js'
-import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Codecs } from './packed-batches.js'
-import type { UnpackingRoom } from './unpacking-room.js'
+import type { UnpackingBudget } from './unpacking-room.js'
 
 /** Bits by codec id. */
 export const everyCodec = 0xff
@@ -42,11 +42,11 @@ export function hasUnreadable(view: DataView, from: number, to: number, readable
 export interface PlainOptions {
   readonly readable: number
   readonly codecs: Codecs
-  readonly room: UnpackingRoom
+  readonly unpackingBudget: UnpackingBudget
   /** As `senderOf` returns it. */
   readonly sender: unknown
   /** The largest batch. */
-  readonly mostBytes: number
+  readonly maxBytes: number
 }
 
 /** Some whole batches, one after another. */
@@ -103,7 +103,7 @@ export class PlainBatches {
 
   /** Head and records; undefined: it has to stay packed. */
   private async unpack(batch: Uint8Array): Promise<[Uint8Array, Uint8Array] | undefined> {
-    const { codecs, room, sender, mostBytes } = this.options
+    const { codecs, unpackingBudget, sender, maxBytes } = this.options
     // A copy, also of a Buffer, whose slice is a view.
     const head = Uint8Array.from(batch.subarray(0, batchHeaderBytes))
     const view = new DataView(head.buffer)
@@ -111,10 +111,10 @@ export class PlainBatches {
     const codec = attributes & BatchAttribute.codecMask
     const packed = batch.subarray(batchHeaderBytes)
     const unpacker = codecs.unpackerOf(codec)
-    const unpackedBytes = unpackedBytesOf(codec, packed, mostBytes)
-    if (unpacker === undefined || unpackedBytes < 0 || unpackedBytes > mostBytes) return undefined
+    const unpackedBytes = unpackedBytesOf(codec, packed, maxBytes)
+    if (unpacker === undefined || unpackedBytes < 0 || unpackedBytes > maxBytes) return undefined
     codecs.prepare()
-    await room.enter(sender, unpackedBytes)
+    await unpackingBudget.enter(sender, unpackedBytes)
     try {
       const records = await unpacker(packed, unpackedBytes)
       view.setUint16(BatchLayout.attributesAt, attributes & ~BatchAttribute.codecMask)
@@ -125,15 +125,15 @@ export class PlainBatches {
     } catch {
       return undefined
     } finally {
-      room.leave(unpackedBytes)
+      unpackingBudget.leave(unpackedBytes)
     }
   }
 }
 
 /** At most; -1: the codec's own head is wrong. */
-function unpackedBytesOf(codec: number, packed: Uint8Array, mostBytes: number): number {
+function unpackedBytesOf(codec: number, packed: Uint8Array, maxBytes: number): number {
   try {
-    return mostUnpackedBytes(codec, packed, mostBytes + 1)
+    return maxUnpackedBytes(codec, packed, maxBytes + 1)
   } catch {
     return -1
   }

@@ -65,18 +65,18 @@ function load(codec: number, { loadPackage, zlib, buffers }: UnpackerTools): Unp
  * because zlib allocates another piece as soon as one is full.
  */
 function bounded(inflate: Inflate): Unpack {
-  return (bytes, mostBytes) => {
-    const chunkSize = Math.max(mostBytes + 1, smallestChunkBytes)
+  return (bytes, maxBytes) => {
+    const chunkSize = Math.max(maxBytes + 1, smallestChunkBytes)
     return new Promise((resolve, reject) => {
-      inflate(bytes, { maxOutputLength: mostBytes, chunkSize }, (error, all) => (error ? reject(error) : resolve(all)))
+      inflate(bytes, { maxOutputLength: maxBytes, chunkSize }, (error, all) => (error ? reject(error) : resolve(all)))
     })
   }
 }
 
 function snappyUnpacker({ uncompress }: Snappy): Unpack {
-  return async (bytes, mostBytes) => {
+  return async (bytes, maxBytes) => {
     const blocks = xerialBlocks(bytes)
-    const unpacked = new Uint8Array(mostBytes)
+    const unpacked = new Uint8Array(maxBytes)
     let sizeBytes = 0
     for (let first = 0; first < blocks.length; first += blocksPerTurn) {
       const some = blocks.slice(first, first + blocksPerTurn)

@@ -3,24 +3,24 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
-import { FairLines } from '#core/base/queues/fair-lines.js'
+import { FairQueue } from '#core/base/queues/fair-lines.js'
 
-const mostBytes = defaultMaxDecompressedBytes
+const maxBytes = defaultMaxDecompressedBytes
 /** Starting a codec takes 20 µs, and a frame can hold thousands of batches. libuv has four threads. */
-const mostCount = 16
+const maxCount = 16
 
 interface Waiting {
   readonly sizeBytes: number
   readonly start: () => void
 }
 
-export class UnpackingRoom {
+export class UnpackingBudget {
   private usedBytes = 0
   private count = 0
   /** A few bytes can take as long as a whole batch, so the unpacked size counts. */
-  private readonly waiting = new FairLines<Waiting>()
+  private readonly waiting = new FairQueue<Waiting>()
   private readonly hasRoom = ({ sizeBytes }: Waiting): boolean =>
-    this.count === 0 || (this.count < mostCount && this.usedBytes + sizeBytes <= mostBytes)
+    this.count === 0 || (this.count < maxCount && this.usedBytes + sizeBytes <= maxBytes)
 
   /** Resolves when `sizeBytes` may be unpacked; call `leave` afterwards. `sender` is as `senderOf` returns it. */
   enter(sender: unknown, sizeBytes: number): Promise<void> {

@@ -12,7 +12,7 @@ import { anonymous, type Principal } from '../auth/principal.js'
 import { isLoopbackAddress, networkOf } from './addresses.js'
 import { Usage } from './usage.js'
 
-export type AdmissionLimits = Pick<
+export type ConnectionLimitOptions = Pick<
   BrokerConfig,
   'maxConnections' | 'maxConnectionsPerPrincipal' | 'maxConnectionsPerAddress'
 >
@@ -24,9 +24,9 @@ interface Admitted {
   readonly holder: string
 }
 
-export class Admissions<Connection> {
+export class ConnectionLimits<Connection> {
   /** The broker's configuration, which may change. */
-  private readonly limits: AdmissionLimits
+  private readonly limits: ConnectionLimitOptions
   /** So many leave enough file descriptors for everything else. */
   private readonly byOpenFiles: number
   private readonly admitted = new Map<Connection, Admitted>()
@@ -36,7 +36,7 @@ export class Admissions<Connection> {
   private readonly all = new Usage()
   private readonly byNetwork = new Map<string, number>()
 
-  constructor(limits: AdmissionLimits, byOpenFiles = Number.POSITIVE_INFINITY) {
+  constructor(limits: ConnectionLimitOptions, byOpenFiles = Number.POSITIVE_INFINITY) {
     this.limits = limits
     this.byOpenFiles = byOpenFiles
   }

@@ -9,8 +9,8 @@ export interface TrafficRates {
   readonly writtenBytesPerS: number
 }
 
-const leastSpanMs = 900
-const mostSpanMs = 20_000
+const minSpanMs = 900
+const maxSpanMs = 20_000
 
 export class ConnectionTraffic {
   /** Records to the client. */
@@ -29,13 +29,13 @@ export class ConnectionTraffic {
 
   /** Call it regularly, so that whoever looks next sees rates of the last seconds, not of hours. */
   refresh(nowMs: number): void {
-    if (nowMs - this.lookedMs >= mostSpanMs) this.look(nowMs)
+    if (nowMs - this.lookedMs >= maxSpanMs) this.look(nowMs)
   }
 
   /** Since the last look, if that was a second ago. */
   look(nowMs: number): TrafficRates {
     const spanMs = nowMs - this.lookedMs
-    if (spanMs < leastSpanMs) return this.rates
+    if (spanMs < minSpanMs) return this.rates
     const { before, sentRecords, sentBytes, writtenRecords, receivedBytes } = this
     this.rates = {
       sentPerS: ((sentRecords - before.sentRecords) * 1000) / spanMs,

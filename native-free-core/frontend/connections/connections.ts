@@ -4,10 +4,10 @@
  * Runs on: front-end threads. Touches: the connections that have to go, metrics, logs.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { type AdmissionLimits, Admissions } from './admissions.js'
+import { type ConnectionLimitOptions, ConnectionLimits } from './admissions.js'
 import type { AuditSink } from '../auth/audit.js'
 import type { FrontEndMetrics, RefusalReason } from '../figures/front-end-metrics.js'
-import { Newcomers } from './newcomers.js'
+import { UnauthenticatedConnections } from './newcomers.js'
 import type { Principal } from '../auth/principal.js'
 import { RefusalLog } from './refusal-log.js'
 import type { Usage } from './usage.js'
@@ -23,11 +23,11 @@ export interface Connection {
 
 export interface ConnectionsOptions {
   /** The broker's configuration, which may change. */
-  readonly limits: AdmissionLimits
+  readonly limits: ConnectionLimitOptions
   /** So many leave enough file descriptors for everything else. */
-  readonly mostByOpenFiles: number
+  readonly maxByOpenFiles: number
   /** How many may be open that have not authenticated yet. */
-  readonly mostNewcomers: () => number
+  readonly maxUnauthenticated: () => number
   /** Without tokens there are no logins. */
   readonly hasLogins: () => boolean
   readonly metrics: FrontEndMetrics
@@ -39,13 +39,13 @@ export interface ConnectionsOptions {
 export class Connections<Of extends Connection> {
   private readonly options: ConnectionsOptions
   private readonly open = new Set<Of>()
-  private readonly newcomers = new Newcomers<Of>()
-  private readonly admissions: Admissions<object>
+  private readonly unauthenticated = new UnauthenticatedConnections<Of>()
+  private readonly connectionLimits: ConnectionLimits<object>
   private readonly refusals: RefusalLog
 
   constructor(options: ConnectionsOptions) {
     this.options = options
-    this.admissions = new Admissions(options.limits, options.mostByOpenFiles)
+    this.connectionLimits = new ConnectionLimits(options.limits, options.maxByOpenFiles)
     this.refusals = new RefusalLog(options.log)
   }
 
@@ -56,7 +56,7 @@ export class Connections<Of extends Connection> {
   /** It may end during the call. */
   add(connection: Of): void {
     this.open.add(connection)
-    if (!connection.isAuthenticated) return this.addNewcomer(connection)
+    if (!connection.isAuthenticated) return this.addUnauthenticated(connection)
     const refusal = this.admit(connection, connection.principal)
     if (refusal === undefined) this.logLogin(connection, connection.principal, 'certificate')
     else connection.fail(refusal)
@@ -64,41 +64,41 @@ export class Connections<Of extends Connection> {
 
   delete(connection: Of): void {
     this.open.delete(connection)
-    this.admissions.delete(connection)
+    this.connectionLimits.delete(connection)
     this.authenticated(connection)
   }
 
   /** Counts the connection as the principal's, or returns why it can't stay. */
   admit(connection: Of, principal: Principal): StreamBusError | undefined {
-    const isFirst = !this.admissions.has(connection)
-    const refusal = this.admissions.admit(connection, principal, connection.remoteAddress)
+    const isFirst = !this.connectionLimits.has(connection)
+    const refusal = this.connectionLimits.admit(connection, principal, connection.remoteAddress)
     // What it holds stays with its first principal, even if it authenticates again.
-    if (isFirst && refusal === undefined) connection.usage = this.admissions.usageOf(principal)
+    if (isFirst && refusal === undefined) connection.usage = this.connectionLimits.usageOf(principal)
     if (refusal !== undefined) this.refused('connections', connection.remoteAddress, refusal.message)
     else if (principal.name !== connection.principal.name) this.logLogin(connection, principal, 'token')
     return refusal
   }
 
   /** Counts an HTTP socket or request as a connection of the principal. Throws TOO_MANY_CONNECTIONS. */
-  seat(holder: object, principal: Principal, remoteAddress: string): Usage {
-    const isFirst = !this.admissions.has(holder)
-    const refusal = this.admissions.admit(holder, principal, remoteAddress)
+  takeSlot(holder: object, principal: Principal, remoteAddress: string): Usage {
+    const isFirst = !this.connectionLimits.has(holder)
+    const refusal = this.connectionLimits.admit(holder, principal, remoteAddress)
     if (refusal !== undefined) {
       this.refused('connections', remoteAddress, refusal.message)
       throw refusal
     }
     if (isFirst) this.logLogin({ remoteAddress }, principal, 'http')
-    return this.admissions.usageOf(principal)
+    return this.connectionLimits.usageOf(principal)
   }
 
-  unseat(holder: object): void {
-    this.admissions.delete(holder)
+  releaseSlot(holder: object): void {
+    this.connectionLimits.delete(holder)
   }
 
   /** It is no newcomer any more. */
   authenticated(connection: Of): void {
-    this.newcomers.delete(connection, connection.remoteAddress)
-    this.options.metrics.setUnauthenticated(this.newcomers.count)
+    this.unauthenticated.delete(connection, connection.remoteAddress)
+    this.options.metrics.setUnauthenticated(this.unauthenticated.count)
   }
 
   /** A connection was refused, perhaps before it was one of these. */
@@ -111,18 +111,18 @@ export class Connections<Of extends Connection> {
     this.refusals.add(reason, address, message, this.options.nowMs())
   }
 
-  private addNewcomer(connection: Of): void {
+  private addUnauthenticated(connection: Of): void {
     const nowMs = this.options.nowMs()
-    this.newcomers.add(connection, connection.remoteAddress, nowMs)
-    const most = this.options.mostNewcomers()
-    const evicted = this.newcomers.count > most ? this.newcomers.surplus(nowMs) : undefined
+    this.unauthenticated.add(connection, connection.remoteAddress, nowMs)
+    const most = this.options.maxUnauthenticated()
+    const evicted = this.unauthenticated.count > most ? this.unauthenticated.surplus(nowMs) : undefined
     if (evicted !== undefined) {
       const what = `${most} connections have not authenticated yet, most of them from this address`
       const remedy = 'Send the token in the first frame, or raise maxUnauthenticatedConnections of the broker.'
       this.refused('connections', evicted.remoteAddress, what)
       evicted.fail(new StreamBusError('TOO_MANY_CONNECTIONS', what, { remedy }))
     }
-    this.options.metrics.setUnauthenticated(this.newcomers.count)
+    this.options.metrics.setUnauthenticated(this.unauthenticated.count)
   }
 
   private logLogin(

@@ -12,7 +12,7 @@ import { networkOf } from './addresses.js'
 /** When each was added, in ms; the oldest comes first. */
 type OfNetwork<Connection> = Map<Connection, number>
 
-export class Newcomers<Connection> {
+export class UnauthenticatedConnections<Connection> {
   private readonly byNetwork = new Map<string, OfNetwork<Connection>>()
   /** The network that the newest connection came from. */
   private latest: OfNetwork<Connection> | undefined
@@ -47,7 +47,7 @@ export class Newcomers<Connection> {
     }
     if (most === undefined) return undefined
     const [oldest, addedMs] = most.entries().next().value!
-    if (nowMs - addedMs >= fixedLimits.newcomerPatienceMs) return oldest
+    if (nowMs - addedMs >= fixedLimits.unauthenticatedGraceMs) return oldest
     return newestOf(this.latest?.size === most.size ? this.latest : most)
   }
 }

@@ -5,14 +5,14 @@
  * reason, and at most one line a second in all.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { isPowerOfTwo, Repeats } from '#core/threads/metrics/repeats.js'
+import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeats.js'
 import { networkOf } from './addresses.js'
 
 const intervalMs = 1000
 
 export class RefusalLog {
   private readonly log: { info(message: string): void }
-  private readonly repeats = new Repeats(fixedLimits.rememberedAddresses, fixedLimits.forgetRepeatsAfterMs)
+  private readonly repeats = new RepeatCounter(fixedLimits.rememberedAddresses, fixedLimits.forgetRepeatsAfterMs)
   private lastMs = Number.NEGATIVE_INFINITY
 
   constructor(log: { info(message: string): void }) {

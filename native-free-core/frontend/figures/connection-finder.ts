@@ -9,12 +9,12 @@ import type {
   FindConnectionsResponse,
   FoundConnection,
 } from '#core/wire/protocol/codecs.generated.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { Principal } from '../auth/principal.js'
 import type { ConnectionSearch, ConnectionsFound } from './connection-list.js'
 import { protocols } from './connection-name.js'
 import type { ListedConnection } from './connection-state.js'
-import type { BrokerQuestion } from './other-brokers.js'
+import type { BrokerQuery } from './other-brokers.js'
 import { Searches } from './searches.js'
 
 type Wanted = Pick<ConnectionSearch, 'query' | 'onlySlow' | 'count'>
@@ -38,7 +38,7 @@ const isSummary = objectOf({
 })
 const isFound = objectOf({ brokerId: isCount, protocol: oneOf(...protocols), request: isString, connection: isSummary })
 
-export const connectionsQuestion: BrokerQuestion<Wanted, BrokerConnections> = {
+export const connectionsQuery: BrokerQuery<Wanted, BrokerConnections> = {
   subject: 'connections',
   isRequest: objectOf({ query: isString, onlySlow: isFlag, count: isCount }),
   isAnswer: objectOf({
@@ -47,7 +47,7 @@ export const connectionsQuestion: BrokerQuestion<Wanted, BrokerConnections> = {
     isWhole: isFlag,
     timeMs: isNumber,
   }),
-  answer: (guard, principal, wanted) => guard.connections.findHere(principal, wanted),
+  answer: (services, principal, wanted) => services.connections.findHere(principal, wanted),
 }
 
 export class ConnectionFinder {
@@ -57,19 +57,19 @@ export class ConnectionFinder {
   askKafka: (search: ConnectionSearch) => Promise<ConnectionsFound | undefined> = () => Promise.resolve(nothing)
   /** Apart from the searches for topics, which must not wait for a broker that doesn't answer. */
   readonly searches = new Searches()
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
 
-  constructor(guard: Guard) {
-    this.guard = guard
+  constructor(services: FrontEndServices) {
+    this.services = services
   }
 
   async page(principal: Principal, request: FindConnectionsRequest): Promise<FindConnectionsResponse> {
-    const { cluster, figures, loop } = this.guard.context
+    const { cluster, figures, loop } = this.services.context
     const { query, onlySlow, skip, limit } = request
     const wanted = { query, onlySlow, count: Math.min(skip + limit, fixedLimits.foundConnections) }
     const [here, { answers, missing }] = await Promise.all([
       this.findHere(principal, wanted),
-      figures.others.ask(connectionsQuestion, principal, wanted),
+      figures.others.ask(connectionsQuery, principal, wanted),
     ])
     const parts = [here, ...Array.from(answers.values(), (answer) => byClock(answer, loop.timeMs()))]
     const { open, slow, found, items } = merged(parts, wanted.count)
@@ -80,7 +80,7 @@ export class ConnectionFinder {
   }
 
   async findHere({ name, isAdmin, ticket }: Principal, wanted: Wanted): Promise<BrokerConnections> {
-    const { context, lags } = this.guard
+    const { context, lags } = this.services
     const { figures, cluster, loop } = context
     // The holder of a ticket has its signer's name, but must not see the signer's other users.
     if (ticket !== undefined) return { ...nothing, isWhole: true, timeMs: loop.timeMs() }

@@ -21,7 +21,7 @@ import {
   type SeenConnection,
   stateOf,
 } from './connection-state.js'
-import { type Rest, sortInTurns } from './sort-in-turns.js'
+import { type YieldIfDue, sortInSlices } from './sort-in-turns.js'
 
 export interface ConnectionListOptions {
   readonly connections: () => Iterable<SeenConnection>
@@ -30,7 +30,7 @@ export interface ConnectionListOptions {
   readonly nowMs: () => number
   /** Milliseconds since 1970. */
   readonly timeMs: () => number
-  readonly rest: Rest
+  readonly rest: YieldIfDue
 }
 
 type Viewer = Pick<Principal, 'name' | 'isAdmin'>
@@ -66,7 +66,7 @@ interface MemberLags {
 }
 
 const connectionsPerLook = 256
-const mostSubscriptions = 200
+const maxSubscriptions = 200
 
 export class ConnectionList {
   private readonly options: ConnectionListOptions
@@ -117,7 +117,7 @@ export class ConnectionList {
       if (filter.onlySlow && !isSlow) continue
       if (textOf(connection, filter.brokerId).includes(wanted)) entries.push({ connection, state })
     }
-    return { open, slow, entries: await sortInTurns(entries, compare, rest) }
+    return { open, slow, entries: await sortInSlices(entries, compare, rest) }
   }
 
   /** Undefined: there is none that the principal may see. */
@@ -131,7 +131,7 @@ export class ConnectionList {
   describe(connection: SeenConnection, lags: MemberLags): DescribeConnectionResponse {
     const { ends, image, nowMs } = this.options
     const { principal, subscriptions } = connection
-    const some = Array.from(subscriptions.values()).slice(0, mostSubscriptions)
+    const some = Array.from(subscriptions.values()).slice(0, maxSubscriptions)
     return {
       connection: this.summaryOf(connection, stateOf(connection, ends, nowMs(), lags.lagOf(connection))),
       roles: principal.roles,

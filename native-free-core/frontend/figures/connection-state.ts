@@ -50,7 +50,7 @@ export type SeenSubscription = Pick<
   | 'nextOffset'
   | 'state'
   | 'creditBytes'
-  | 'mostCreditBytes'
+  | 'maxCreditBytes'
   | 'isAutomatic'
   | 'blockedMs'
   | 'lateMs'
@@ -99,7 +99,7 @@ export function stateOf(
     behindRecords = Math.max(behindRecords, behind)
     if (!subscription.isAutomatic) {
       isCounted = true
-      const share = subscription.creditBytes / subscription.mostCreditBytes
+      const share = subscription.creditBytes / subscription.maxCreditBytes
       creditShare = Math.min(creditShare, Math.max(0, share))
     }
     if (behind <= 0) continue

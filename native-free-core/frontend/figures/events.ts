@@ -27,13 +27,13 @@ export interface BrokerEvent {
   readonly outage?: { readonly text: string; readonly lastedMs: number }
 }
 
-type Told = Pick<BrokerEvent, 'text' | 'plain'>
-type Tell = (entry: AuditEntry) => Told | undefined
+type EventText = Pick<BrokerEvent, 'text' | 'plain'>
+type DescribeEntry = (entry: AuditEntry) => EventText | undefined
 
 const shownEntries = 3
 
 /** By operation, what an audit entry means to people. Others are no events. */
-const tales: Readonly<Record<string, Tell>> = {
+const tales: Readonly<Record<string, DescribeEntry>> = {
   CreateTopic: ({ resourceName: topic, details: { partitions } }) => {
     const size = partitions === 1 ? '1 partition' : `${String(partitions)} partitions`
     return { text: `created topic ${topic} with ${size}`, plain: `Topic ${topic} was created with ${size}` }
@@ -42,7 +42,7 @@ const tales: Readonly<Record<string, Tell>> = {
     text: `deleted topic ${topic}`,
     plain: `Topic ${topic} was deleted`,
   }),
-  AlterTopicConfig: ({ resourceName: topic, details: { configs } }) => told(changesOf(configs), ` of ${topic}`),
+  AlterTopicConfig: ({ resourceName: topic, details: { configs } }) => eventTextOf(changesOf(configs), ` of ${topic}`),
   AddPartitions: ({ resourceName: topic, details: { partitions, validateOnly } }) => {
     if (validateOnly === true) return undefined
     const size = `${String(partitions)} partitions`
@@ -57,7 +57,7 @@ const tales: Readonly<Record<string, Tell>> = {
   },
   AlterBrokerConfig: ({ details: { configs, reset } }) => {
     const resets = Object.fromEntries((Array.isArray(reset) ? reset : []).map((key) => [String(key), '']))
-    return told(changesOf({ ...(configs as object), ...resets }), ' of the broker')
+    return eventTextOf(changesOf({ ...(configs as object), ...resets }), ' of the broker')
   },
   CloseConnection: ({ details: { of, address } }) => ({
     text: `closed a connection of ${String(of)} from ${String(address)}`,
@@ -102,7 +102,7 @@ function shown(key: string, value: string): string {
   return isQuantityUnit(unit) && /^\d{1,15}$/.test(value) ? formatQuantity(Number(value), unit) : value
 }
 
-function told(changes: readonly (readonly [key: string, value: string])[], of: string): Told | undefined {
+function eventTextOf(changes: readonly (readonly [key: string, value: string])[], of: string): EventText | undefined {
   const [first] = changes
   if (first === undefined) return undefined
   const [key, value] = first

@@ -4,7 +4,7 @@
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { authenticationFailureLabels, refusalLabels, requestKinds } from '#core/threads/metrics/metric-table.js'
-import { ReadTallies } from './read-tallies.js'
+import { ReadCounters } from './read-tallies.js'
 import { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 
@@ -15,7 +15,7 @@ export class FrontEndMetrics {
   /** Why writes were refused, since somebody took the counts. */
   readonly refusedWrites = new Map<ErrorName, number>()
   /** What readers were sent, by partition. */
-  readonly reads = new ReadTallies()
+  readonly reads = new ReadCounters()
   private readonly durationAt: number[]
   private readonly errorsAt: number[]
   private readonly at

@@ -10,12 +10,12 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { partialLagOf, watcher } from '../groups/group-lag.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { partitionInfosOf } from '../requests/partition-leaders.js'
 import { type Principal, theBroker } from '../auth/principal.js'
 import { sampleIntervalMs } from './history.js'
 import { LagHistory, type LagSample, maxNamedTopics, type PastLag } from './lag-history.js'
-import type { BrokerQuestion } from './other-brokers.js'
+import type { BrokerQuery } from './other-brokers.js'
 
 interface LastSample {
   readonly round: number
@@ -42,25 +42,25 @@ function isGroup(value: unknown): boolean {
   return typeof value === 'string' && value.length <= 1024
 }
 
-export const lagSamplesQuestion: BrokerQuestion<readonly LagSample[], boolean> = {
+export const lagSamplesQuery: BrokerQuery<readonly LagSample[], boolean> = {
   subject: 'lag samples',
   isRequest: listOf(isSample),
   isAnswer: isFlag,
-  answer(guard, _, samples) {
-    guard.lagSampler.keep(samples)
+  answer(services, _, samples) {
+    services.lagSampler.keep(samples)
     return true
   },
 }
 
-export const pastLagQuestion: BrokerQuestion<string, PastLag> = {
+export const pastLagQuery: BrokerQuery<string, PastLag> = {
   subject: 'past lag',
   isRequest: isGroup,
   isAnswer: objectOf({ agesMs: listOf(isNumber), lagRecords: listOf(isNumber), lagMs: listOf(isNumber) }),
-  answer: (guard, principal, alias) => guard.lagSampler.pastHere(principal, alias),
+  answer: (services, principal, alias) => services.lagSampler.pastHere(principal, alias),
 }
 
 export class LagSampler {
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private readonly history = new LagHistory()
   private lasts = new Map<string, LastSample | undefined>()
   private round = 0
@@ -68,14 +68,14 @@ export class LagSampler {
   /** Partitions that may still be looked at. Negative after a large group. */
   private budget = 0
 
-  constructor(guard: Guard) {
-    this.guard = guard
+  constructor(services: FrontEndServices) {
+    this.services = services
   }
 
   /** Call it about once a second. */
   tick(intervalMs = sampleIntervalMs): void {
-    const nowMs = this.guard.context.loop.nowMs()
-    if (nowMs < this.dueMs || this.guard.groups.isEmpty || this.guard.context.isStopping()) return
+    const nowMs = this.services.context.loop.nowMs()
+    if (nowMs < this.dueMs || this.services.groups.isEmpty || this.services.context.isStopping()) return
     this.dueMs = Number.POSITIVE_INFINITY
     void this.sample()
       // The history has a gap for this round. Whoever asks for the lag itself gets the error.
@@ -84,19 +84,19 @@ export class LagSampler {
   }
 
   keep(samples: readonly LagSample[]): void {
-    for (const sample of samples) this.history.add(sample, this.guard.context.loop.nowMs())
+    for (const sample of samples) this.history.add(sample, this.services.context.loop.nowMs())
   }
 
   /** The longest history that any broker has, so one that has just started gives the same answer as the others. */
   async past(principal: Principal, group: string): Promise<PastLag> {
     const alias = aliasOf(group)
-    const { answers } = await this.guard.context.figures.others.ask(pastLagQuestion, principal, alias)
+    const { answers } = await this.services.context.figures.others.ask(pastLagQuery, principal, alias)
     const longer = (one: PastLag, other: PastLag): PastLag => (other.agesMs.length > one.agesMs.length ? other : one)
     return [...answers.values()].reduce(longer, this.pastHere(principal, alias))
   }
 
   pastHere(principal: Principal, alias: string): PastLag {
-    const { authorize, loop } = this.guard.context
+    const { authorize, loop } = this.services.context
     const maySee = (topics: readonly string[] | undefined): boolean =>
       topics?.every((topic) => authorize(principal, 'describe', 'topic', topic)) ?? principal.isAdmin
     return this.history.of(alias, loop.nowMs(), maySee)
@@ -121,12 +121,12 @@ export class LagSampler {
     }
     if (samples.length === 0) return
     this.keep(samples)
-    await this.guard.context.figures.others.ask(lagSamplesQuestion, theBroker, samples)
+    await this.services.context.figures.others.ask(lagSamplesQuery, theBroker, samples)
   }
 
   /** Those with members come first. */
   private async ownGroups(): Promise<string[]> {
-    const { groups: proxy, context } = this.guard
+    const { groups: proxy, context } = this.services
     const { cluster } = context
     const writer = new ByteWriter()
     codecs.writeListGroupsRequest(writer, { prefix: '', after: '', limit: fixedLimits.sampledGroups })
@@ -146,7 +146,7 @@ export class LagSampler {
   /** Undefined: a part of its lag is not known, and the rest would look as if it had caught up. */
   private async sampleOf(group: string): Promise<LagSample | undefined> {
     // It was deleted, or its coordinator has moved.
-    const partitions = await partialLagOf(this.guard, watcher, group).catch(() => [])
+    const partitions = await partialLagOf(this.services, watcher, group).catch(() => [])
     const partitionCount = partitions.length
     if (partitionCount > smallGroupPartitions) this.budget -= partitionCount
     let [lagRecords, lagMs, position] = [0, 0, 0]

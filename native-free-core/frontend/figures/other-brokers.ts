@@ -10,15 +10,15 @@ import { isText, listOf, maybe, objectOf, oneOf, type Shape } from '#core/base/t
 import type { Peers } from '#core/cluster/reports/peers.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { releaseVersion } from '#core/version.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { anonymous, Principal, type PrincipalFacts, roleNames } from '../auth/principal.js'
 
 /** Request and answer are JSON. The request must limit the size of the answer. */
-export interface BrokerQuestion<Request = never, Answer = unknown> {
+export interface BrokerQuery<Request = never, Answer = unknown> {
   readonly subject: string
   readonly isRequest: Shape
   readonly isAnswer: Shape
-  answer(guard: Guard, principal: Principal, request: Request): Answer | Promise<Answer>
+  answer(services: FrontEndServices, principal: Principal, request: Request): Answer | Promise<Answer>
 }
 
 export interface MissingBroker {
@@ -32,8 +32,8 @@ export interface BrokerAnswers<Answer> {
   readonly missing: readonly MissingBroker[]
 }
 
-export interface Company {
-  readonly guard: Guard
+export interface ClusterPeers {
+  readonly services: FrontEndServices
   readonly peers: Pick<Peers, 'ask' | 'handle'>
   isUp(brokerId: number): boolean
   /** Undefined: it is down. */
@@ -48,7 +48,7 @@ interface Envelope<Request> {
 /** Pages ask once a second, so a later answer is of no use. */
 const timeoutMs = 1000
 /** To one broker. Beyond that, it counts as not answering. */
-export const maxOpenQuestions = 64
+export const maxOpenQueries = 64
 const isPrefixes = listOf((prefix) => typeof prefix === 'string')
 const isCaller = objectOf({
   name: isText,
@@ -58,44 +58,46 @@ const isCaller = objectOf({
 })
 
 export class OtherBrokers {
-  private company: Company | undefined
+  private clusterPeers: ClusterPeers | undefined
   /** Unanswered questions, by broker. */
   private readonly open = new Map<number, number>()
 
   /** In a cluster: from now on this broker asks the others, and answers these questions of theirs. */
-  join(company: Company, questions: readonly BrokerQuestion[]): void {
-    this.company = company
+  join(clusterPeers: ClusterPeers, questions: readonly BrokerQuery[]): void {
+    this.clusterPeers = clusterPeers
     for (const question of questions) {
       const isEnvelope = objectOf({ caller: isCaller, request: question.isRequest })
-      company.peers.handle(question.subject, (message) => {
+      clusterPeers.peers.handle(question.subject, (message) => {
         if (!isEnvelope(message)) throw new StreamBusError('INVALID_REQUEST', `"${question.subject}" is malformed`)
         // The shape was checked in the line above.
         const { caller, request } = message as Envelope<never>
         const isAnybody = caller.name === anonymous.name && caller.roles.includes('admin')
-        return question.answer(company.guard, isAnybody ? anonymous : new Principal(caller, ''), request)
+        return question.answer(clusterPeers.services, isAnybody ? anonymous : new Principal(caller, ''), request)
       })
     }
   }
 
   /** -1: it is down. */
   uptimeMsOf(brokerId: number): number {
-    return this.company?.reportOf(brokerId)?.uptimeMs ?? -1
+    return this.clusterPeers?.reportOf(brokerId)?.uptimeMs ?? -1
   }
 
   /** Resolves within a second, and never rejects. A broker on its own gets no answers, and misses nobody. */
   async ask<Request, Answer>(
-    question: BrokerQuestion<Request, Answer>,
+    question: BrokerQuery<Request, Answer>,
     { name, roles, topics, groups }: Principal,
     request: Request,
   ): Promise<BrokerAnswers<Answer>> {
     const answers = new Map<number, Answer>()
     const missing: MissingBroker[] = []
-    const { company } = this
-    if (company === undefined) return { answers, missing }
-    const { cluster } = company.guard.context
+    const { clusterPeers } = this
+    if (clusterPeers === undefined) return { answers, missing }
+    const { cluster } = clusterPeers.services.context
     const envelope: Envelope<Request> = { caller: { name, roles, topics, groups }, request }
     const others = cluster.image().brokers.filter(({ brokerId }) => brokerId !== cluster.brokerId)
-    const outcomes = await Promise.all(others.map(({ brokerId }) => this.askOne(company, brokerId, question, envelope)))
+    const outcomes = await Promise.all(
+      others.map(({ brokerId }) => this.askOne(clusterPeers, brokerId, question, envelope)),
+    )
     for (const [index, outcome] of outcomes.entries()) {
       const { brokerId } = others[index]!
       if (typeof outcome === 'string') missing.push({ brokerId, reason: outcome })
@@ -105,25 +107,25 @@ export class OtherBrokers {
   }
 
   private async askOne<Request, Answer>(
-    company: Company,
+    clusterPeers: ClusterPeers,
     brokerId: number,
-    { subject, isAnswer }: BrokerQuestion<Request, Answer>,
+    { subject, isAnswer }: BrokerQuery<Request, Answer>,
     envelope: Envelope<Request>,
   ): Promise<{ readonly answer: Answer } | MissingBroker['reason']> {
-    if (!company.isUp(brokerId)) return 'down'
+    if (!clusterPeers.isUp(brokerId)) return 'down'
     const openCount = this.open.get(brokerId) ?? 0
-    if (openCount >= maxOpenQuestions) return 'no answer'
+    if (openCount >= maxOpenQueries) return 'no answer'
     this.open.set(brokerId, openCount + 1)
     try {
-      const answer = await company.peers.ask(brokerId, subject, envelope, timeoutMs)
+      const answer = await clusterPeers.peers.ask(brokerId, subject, envelope, timeoutMs)
       // `isAnswer` checks what the type promises.
       return isAnswer(answer) ? { answer: answer as Answer } : 'no answer'
     } catch (error) {
       // A broker that is still starting doesn't know the subject either.
       const isUnknown = StreamBusError.from(error).message.includes(`does not answer "${subject}"`)
-      if (isUnknown && (company.reportOf(brokerId)?.release ?? releaseVersion) !== releaseVersion)
+      if (isUnknown && (clusterPeers.reportOf(brokerId)?.release ?? releaseVersion) !== releaseVersion)
         return 'older release'
-      return company.isUp(brokerId) ? 'no answer' : 'down'
+      return clusterPeers.isUp(brokerId) ? 'no answer' : 'down'
     } finally {
       this.open.set(brokerId, this.open.get(brokerId)! - 1)
     }

@@ -2,16 +2,16 @@
  * Counts what readers were sent, by partition, until somebody takes the counts.
  * Runs on: front-end threads. Touches: nothing.
  */
-export interface ReadTally {
+export interface ReadCount {
   records: number
   bytes: number
 }
 
-export class ReadTallies {
-  private tallies = new Map<number, ReadTally>()
+export class ReadCounters {
+  private tallies = new Map<number, ReadCount>()
   /** A fan-out sends the same partition to many: 2 ns instead of 20. */
   private lastId = -1
-  private last: ReadTally = { records: 0, bytes: 0 }
+  private last: ReadCount = { records: 0, bytes: 0 }
 
   add(partitionId: number, records: number, bytes: number): void {
     if (partitionId !== this.lastId) this.find(partitionId)
@@ -27,7 +27,7 @@ export class ReadTallies {
   }
 
   /** What was sent since the last call. */
-  take(): ReadonlyMap<number, ReadTally> {
+  take(): ReadonlyMap<number, ReadCount> {
     const { tallies } = this
     this.tallies = new Map()
     this.lastId = -1

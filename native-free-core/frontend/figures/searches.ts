@@ -4,16 +4,16 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { WaitingLines } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
 
 export class Searches {
-  private readonly waiting = new WaitingLines<() => void>(() => 1)
-  private readonly mostWaiting: number
+  private readonly waiting = new RoundRobinQueue<() => void>(() => 1)
+  private readonly maxWaiting: number
   private isBusy = false
 
-  /** `mostWaiting`: of one sender. */
-  constructor(mostWaiting: number = fixedLimits.waitingSearches) {
-    this.mostWaiting = mostWaiting
+  /** `maxWaiting`: of one sender. */
+  constructor(maxWaiting: number = fixedLimits.waitingSearches) {
+    this.maxWaiting = maxWaiting
   }
 
   /** `sender` is as `senderOf` returns it. Rejects with THROTTLING_QUOTA_EXCEEDED. */
@@ -28,8 +28,8 @@ export class Searches {
   }
 
   private turnOf(sender: unknown): Promise<void> {
-    if (this.waiting.sizeBytesOf(sender) >= this.mostWaiting) {
-      const what = `${this.mostWaiting} searches of this principal wait already`
+    if (this.waiting.sizeBytesOf(sender) >= this.maxWaiting) {
+      const what = `${this.maxWaiting} searches of this principal wait already`
       throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', what)
     }
     return new Promise((start) => {

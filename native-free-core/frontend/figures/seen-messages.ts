@@ -31,9 +31,9 @@ export interface SeenMessage {
 
 const nameByApi = new Map(Object.entries(messageRows).map(([name, { api }]) => [api, name]))
 
-type Tell = (body: ByteReader, names: Names) => string
+type DescribeMessage = (body: ByteReader, names: Names) => string
 
-const requests: Readonly<Record<number, Tell>> = {
+const requests: Readonly<Record<number, DescribeMessage>> = {
   [codecs.Api.Hello]: (body) => codecs.readHelloRequest(body).clientName,
   [codecs.Api.Produce]: (body, names) => {
     const { partitionId, batch } = codecs.readProduceRequest(body)
@@ -54,7 +54,7 @@ const requests: Readonly<Record<number, Tell>> = {
   },
 }
 
-const sent: Readonly<Record<number, Tell>> = {
+const sent: Readonly<Record<number, DescribeMessage>> = {
   [codecs.Api.Delivery]: (body, names) => {
     const { subscriptionId, batches } = codecs.readDeliveryPush(body)
     return `${names.subscription(subscriptionId)}, ${rangeOf(batches)}`
@@ -63,7 +63,7 @@ const sent: Readonly<Record<number, Tell>> = {
   [codecs.Api.Failure]: (body) => codecs.readFailurePush(body).message,
 }
 
-const answers: Readonly<Record<number, Tell>> = {
+const answers: Readonly<Record<number, DescribeMessage>> = {
   [codecs.Api.Fetch]: (body) => rangeOf(codecs.readFetchResponse(body).batches),
   [codecs.Api.Produce]: (body) => `from ${countInWords(codecs.readProduceResponse(body).baseOffset)}`,
 }
@@ -103,11 +103,11 @@ function messageAt(
   const api = view.getUint16(at + 4)
   const flags = view.getUint16(at + 6)
   const body = new ByteReader(frame).window(at + messageHeaderBytes, at + sizeBytes)
-  const tell = !isSent ? requests[api] : (flags & MessageFlag.response) !== 0 ? answers[api] : sent[api]
+  const describe = !isSent ? requests[api] : (flags & MessageFlag.response) !== 0 ? answers[api] : sent[api]
   const name = nameByApi.get(api) ?? `api ${api}`
   try {
     const isError = isSent && (flags & MessageFlag.error) !== 0
-    const text = isError ? errorIn(body) : (tell?.(body, names) ?? '')
+    const text = isError ? errorIn(body) : (describe?.(body, names) ?? '')
     return { name, text: text.slice(0, 300), sizeBytes }
   } catch {
     return { name, text: "can't be read", sizeBytes }

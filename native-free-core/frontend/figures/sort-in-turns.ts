@@ -4,16 +4,16 @@
  */
 
 /** Undefined: there is time left in this turn. Otherwise wait for it. */
-export type Rest = () => Promise<void> | undefined
+export type YieldIfDue = () => Promise<void> | undefined
 
 /** Sorted in one go: 0.5 ms with strings. */
 const runLength = 1024
 const stepsPerLook = 2048
 
-export async function sortInTurns<Item>(
+export async function sortInSlices<Item>(
   items: readonly Item[],
   compare: (one: Item, other: Item) => number,
-  rest: Rest,
+  rest: YieldIfDue,
 ): Promise<readonly Item[]> {
   let runs: Item[][] = []
   for (let at = 0; at < items.length; at += runLength) {
@@ -35,7 +35,7 @@ async function merge<Item>(
   one: readonly Item[],
   other: readonly Item[],
   compare: (one: Item, other: Item) => number,
-  rest: Rest,
+  rest: YieldIfDue,
 ): Promise<Item[]> {
   const merged: Item[] = []
   let [a, b] = [0, 0]
@@ -49,7 +49,7 @@ async function merge<Item>(
 }
 
 /** Finds the first of very many items without sorting all. */
-export class FirstOf<Item> {
+export class TopK<Item> {
   private readonly most: number
   private readonly compare: (one: Item, other: Item) => number
   private readonly kept: Item[] = []

@@ -8,8 +8,8 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { PartitionBoard } from '#core/threads/mailbox/partition-board.js'
 import type { MetadataImage, PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 import type { PartitionEnds } from './connection-state.js'
-import type { ReadTallies } from './read-tallies.js'
-import type { Rest } from './sort-in-turns.js'
+import type { ReadCounters } from './read-tallies.js'
+import type { YieldIfDue } from './sort-in-turns.js'
 
 /** What a topic has, and its rates since the refresh before the last. */
 export interface FiguresOfTopic {
@@ -52,7 +52,7 @@ export const topicFigureNames = Object.keys(nothing)
 /** Or for 50 times as long as a refresh took: looking at 100,000 topics costs 2 % of a core at most. */
 const freshForMs = 900
 const freshForCosts = 50
-const mostFreshMs = 10_000
+const maxFreshMs = 10_000
 const stepsPerLook = 4096
 
 export function addFigures(one: FiguresOfTopic, other: FiguresOfTopic): FiguresOfTopic {
@@ -125,10 +125,10 @@ export interface TopicFiguresOptions {
   readonly brokerId?: number
   /** Of each shard. */
   readonly boards: readonly SharedArrayBuffer[]
-  readonly reads: ReadTallies
+  readonly reads: ReadCounters
   readonly image: () => MetadataImage
   readonly nowMs: () => number
-  readonly rest: Rest
+  readonly rest: YieldIfDue
 }
 
 export class TopicFigures implements PartitionEnds {
@@ -223,7 +223,7 @@ export class TopicFigures implements PartitionEnds {
     await this.publish(this.spanMs / 1000)
     this.refreshedMs = startedMs
     const costMs = nowMs() - startedMs
-    this.staleMs = startedMs + Math.max(freshForMs, Math.min(mostFreshMs, freshForCosts * costMs))
+    this.staleMs = startedMs + Math.max(freshForMs, Math.min(maxFreshMs, freshForCosts * costMs))
   }
 
   private add(board: PartitionBoard, slot: number, seen: SeenSlot): void {

@@ -12,7 +12,7 @@ import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-
 import type { ListTopicsRequest, ListTopicsResponse, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import type { Principal } from '../auth/principal.js'
 import type { History } from './history.js'
-import { FirstOf, type Rest, sortInTurns } from './sort-in-turns.js'
+import { TopK, type YieldIfDue, sortInSlices } from './sort-in-turns.js'
 import type { FiguresOfTopic } from './topic-figures.js'
 import type { Totals } from './totals.js'
 
@@ -20,7 +20,7 @@ export interface TopicListOptions {
   readonly figures: Pick<Totals, 'refresh' | 'of' | 'version'>
   readonly image: () => MetadataImage
   readonly nowMs: () => number
-  readonly rest: Rest
+  readonly rest: YieldIfDue
   readonly history: Pick<History, 'points'>
 }
 
@@ -59,7 +59,7 @@ const keys: Readonly<Record<string, KeyOf>> = {
 
 const keptResults = 8
 const keptForCosts = 50
-const mostKeptMs = 10_000
+const maxKeptMs = 10_000
 const topicsPerLook = 1024
 /** Nobody scrolls further as a rule, and to find so many takes a tenth of sorting 100,000. */
 const firstTopics = 1000
@@ -114,7 +114,7 @@ export class TopicList {
     const keyOf = keys[sort]!
     const wanted = query.toLowerCase()
     const startedMs = nowMs()
-    const first = skip + limit <= firstTopics ? new FirstOf(firstTopics, compare) : undefined
+    const first = skip + limit <= firstTopics ? new TopK(firstTopics, compare) : undefined
     const entries: Entry[] = []
     let [all, total, untilLook] = [0, 0, topicsPerLook]
     for (const topic of image().topics) {
@@ -130,9 +130,9 @@ export class TopicList {
       if (first === undefined) entries.push(entry)
       else first.add(entry)
     }
-    const found = first?.sorted() ?? (await sortInTurns(entries, compare, rest))
+    const found = first?.sorted() ?? (await sortInSlices(entries, compare, rest))
     const endedMs = nowMs()
-    const untilMs = endedMs + Math.min(mostKeptMs, keptForCosts * (endedMs - startedMs))
+    const untilMs = endedMs + Math.min(maxKeptMs, keptForCosts * (endedMs - startedMs))
     const result = { principal, imageVersion, figuresVersion, untilMs, all, total, found }
     this.results.delete(name)
     this.results.set(name, result)

@@ -3,12 +3,12 @@
  * Runs on: main. Touches: this broker's figures (reads).
  */
 import { isNumber, isText, listOf, objectOf, type Shape } from '#core/base/text/json-shape.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { BrokerSample } from './add-samples.js'
 import type { BrokerEvent } from './events.js'
 import { figureNames, type Past, type Traffic } from './history.js'
 import { isEvent, isTraffic } from './history-log.js'
-import type { BrokerQuestion } from './other-brokers.js'
+import type { BrokerQuery } from './other-brokers.js'
 import { type Counts, type FiguresOfTopic, ownShare, topicFigureNames } from './topic-figures.js'
 
 type Nothing = Record<string, never>
@@ -38,9 +38,10 @@ const sampleFields = {
   shards: listOf(objectOf(numbers(['busyShare', 'journalShare']))),
 }
 const isSample = objectOf({ ...sampleFields, produce: isHistogram, commit: isHistogram })
-const countedHere = ({ context }: Guard, counters: Counters): Counts => countedBy(context.cluster.brokerId, counters)
+const countedHere = ({ context }: FrontEndServices, counters: Counters): Counts =>
+  countedBy(context.cluster.brokerId, counters)
 
-export const askNow: BrokerQuestion<Nothing, BrokerNow> = {
+export const askNow: BrokerQuery<Nothing, BrokerNow> = {
   subject: 'figures.now',
   isRequest: isNothing,
   isAnswer: objectOf({ sample: isSample, storedBytes: isNumber }),
@@ -48,27 +49,28 @@ export const askNow: BrokerQuestion<Nothing, BrokerNow> = {
 }
 
 /** A row for each topic at most. Where the asking broker has a copy of everything, only topics that are being read. */
-export const askTopics: BrokerQuestion<Counters, readonly (FiguresOfTopic & { readonly topicId: string })[]> = {
+export const askTopics: BrokerQuery<Counters, readonly (FiguresOfTopic & { readonly topicId: string })[]> = {
   subject: 'figures.topics',
   isRequest: listOf(isNumber),
   isAnswer: listOf(objectOf({ topicId: isText, ...numbers(topicFigureNames) })),
-  async answer(guard, _principal, counters) {
-    const { topics } = guard.context.figures
+  async answer(services, _principal, counters) {
+    const { topics } = services.context.figures
     await topics.refresh()
-    return topics.all(countedHere(guard, counters))
+    return topics.all(countedHere(services, counters))
   },
 }
 
 /** The newest sample of the history. Null: the broker has just started. */
-export const askSample: BrokerQuestion<Counters, { sample: BrokerSample; traffic: Traffic } | null> = {
+export const askSample: BrokerQuery<Counters, { sample: BrokerSample; traffic: Traffic } | null> = {
   subject: 'figures.sample',
   isRequest: listOf(isNumber),
   isAnswer: (value) => value === null || objectOf({ sample: isSample, traffic: listOf(isTraffic) })(value),
-  answer: (guard, _principal, counters) => guard.context.figures.totals.ownSample(countedHere(guard, counters)) ?? null,
+  answer: (services, _principal, counters) =>
+    services.context.figures.totals.ownSample(countedHere(services, counters)) ?? null,
 }
 
 /** Only the broker that is named answers with its history. `timeMs` is its clock. */
-export const askPast: BrokerQuestion<{ brokerId: number }, (Past & { readonly timeMs: number }) | null> = {
+export const askPast: BrokerQuery<{ brokerId: number }, (Past & { readonly timeMs: number }) | null> = {
   subject: 'figures.past',
   isRequest: objectOf({ brokerId: isNumber }),
   isAnswer: (value) => value === null || isPast(value),
@@ -84,7 +86,7 @@ const isPast = objectOf({
 })
 
 /** Something has happened on the broker that asks. It gets this broker's time, because clocks may differ. */
-export const announceEvent: BrokerQuestion<BrokerEvent, null> = {
+export const announceEvent: BrokerQuery<BrokerEvent, null> = {
   subject: 'figures.event',
   isRequest: isEvent,
   isAnswer: () => true,
@@ -94,4 +96,4 @@ export const announceEvent: BrokerQuestion<BrokerEvent, null> = {
   },
 }
 
-export const totalQuestions: readonly BrokerQuestion[] = [askNow, askTopics, askSample, askPast, announceEvent]
+export const totalQueries: readonly BrokerQuery[] = [askNow, askTopics, askSample, askPast, announceEvent]

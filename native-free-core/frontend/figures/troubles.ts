@@ -12,8 +12,8 @@ const slowFactor = 20
 /** The same trouble is told again after this time. */
 const silentMs = 300_000
 
-export class Troubles {
-  private readonly toldMs = new Map<string, number>()
+export class ProblemDetector {
+  private readonly reportedMs = new Map<string, number>()
   private problem = ''
 
   /** `slowestCommitMs`: 0 if there was none. `problem`: why the broker is not ready. `reasons`: of refused writes. */
@@ -49,9 +49,9 @@ export class Troubles {
     return found
   }
 
-  private isNew(trouble: string, timeMs: number): boolean {
-    if (timeMs - (this.toldMs.get(trouble) ?? Number.NEGATIVE_INFINITY) < silentMs) return false
-    this.toldMs.set(trouble, timeMs)
+  private isNew(problemKey: string, timeMs: number): boolean {
+    if (timeMs - (this.reportedMs.get(problemKey) ?? Number.NEGATIVE_INFINITY) < silentMs) return false
+    this.reportedMs.set(problemKey, timeMs)
     return true
   }
 }

@@ -9,25 +9,25 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Fetch } from '../reads/fetch.js'
 import type { GroupSender } from '../groups/group-proxy.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { ProduceOutcome, ProduceOwner } from '../shards/shard-proxy.js'
 import { streamProxyOf } from '../streams/stream-proxy.js'
 import type { Channel } from './channel.js'
 import { fetchIn } from './fetch-message.js'
 import { groupChangedMessage, partsOf } from './group-messages.js'
 import { answerOf, malformed, type Message, MessageType, type OnAnswer } from './message.js'
-import { askHere } from './questions.js'
-import { askKeysHere } from './routed-keys.js'
+import { queryLocalShard } from './questions.js'
+import { queryLocalKeys } from './routed-keys.js'
 
-type RemoteAsker = { -readonly [Key in keyof GroupSender]: GroupSender[Key] }
+type RemoteCaller = { -readonly [Key in keyof GroupSender]: GroupSender[Key] }
 
 const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
 /** Fetches wait while so much is on its way, so that acknowledgements never queue behind more. */
 const recordsUnderWayBytes = 2 << 20
-const mostResumed = 2
+const maxResumed = 2
 const smallAnswerBytes = 4096
 
-export function passOn(coordinated: Promise<Uint8Array>, onAnswer: OnAnswer): void {
+export function relayAnswer(coordinated: Promise<Uint8Array>, onAnswer: OnAnswer): void {
   coordinated.then(
     (body) => onAnswer(answerOf(0, -1, -1, body)),
     (error: unknown) => {
@@ -39,7 +39,7 @@ export function passOn(coordinated: Promise<Uint8Array>, onAnswer: OnAnswer): vo
 
 export class ChannelAdapter implements ProduceOwner {
   private readonly channel: Channel
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private readonly fetches = new Map<number, Fetch>()
   /** How to cancel each unanswered key query. */
   private readonly keyQueries = new Map<number, () => void>()
@@ -47,16 +47,16 @@ export class ChannelAdapter implements ProduceOwner {
   /** Fetches that were kept back and run again: room is set aside for them. */
   private readonly resumed = new Set<Fetch>()
   /** The other broker's connections by their numbers, the longest silent first. */
-  private readonly askers = new Map<number, RemoteAsker>()
+  private readonly callers = new Map<number, RemoteCaller>()
 
-  constructor(channel: Channel, guard: Guard) {
+  constructor(channel: Channel, services: FrontEndServices) {
     this.channel = channel
-    this.guard = guard
+    this.services = services
   }
 
   /** Throws if the message is malformed. */
   take(id: number, message: Message): void {
-    const { context, groups } = this.guard
+    const { context, groups } = this.services
     const { type } = message
     if (type === MessageType.cancel) return this.cancel(id)
     if (type === MessageType.groupChanged) {
@@ -68,7 +68,8 @@ export class ChannelAdapter implements ProduceOwner {
     if (type === MessageType.fetch) return this.fetch(id, message)
     if (type === MessageType.keys) return this.askKeys(id, message)
     if (type === MessageType.coordinate) return this.coordinate(id, message)
-    if (type === MessageType.question) return askHere(context.router, message, (answer) => this.answer(id, answer))
+    if (type === MessageType.question)
+      return queryLocalShard(context.router, message, (answer) => this.answer(id, answer))
     if (type === MessageType.stream) return this.askStream(id, message)
     throw malformed(`a message of type ${type}`)
   }
@@ -80,17 +81,17 @@ export class ChannelAdapter implements ProduceOwner {
   /** Resumes fetches in their order and a few at a time, so that no segment is read in vain. */
   resume(): void {
     for (const fetch of this.keptBack) {
-      if (!this.hasRoom || this.resumed.size >= mostResumed) return
+      if (!this.hasRoom || this.resumed.size >= maxResumed) return
       this.keptBack.delete(fetch)
       this.resumed.add(fetch)
-      this.guard.context.router.fetches.again(fetch)
+      this.services.context.router.fetches.again(fetch)
     }
   }
 
   close(): void {
     this.keptBack.clear()
     for (const id of [...this.fetches.keys(), ...this.keyQueries.keys()]) this.cancel(id)
-    for (const asker of this.askers.values()) asker.isClosed = true
+    for (const caller of this.callers.values()) caller.isClosed = true
   }
 
   private get hasRoom(): boolean {
@@ -103,7 +104,7 @@ export class ChannelAdapter implements ProduceOwner {
   }
 
   private produce(token: number, { subject: partitionId, first: acks, bytes }: Message): void {
-    const { router, loop, cluster } = this.guard.context
+    const { router, loop, cluster } = this.services.context
     const topic = cluster.image().partitionById(partitionId)?.topic
     if (topic?.isInternal === true) throw malformed(`a batch for ${topic.name}`)
     if (acks !== 0 && acks !== 1 && acks !== -1) throw malformed(`a batch with acks ${acks}`)
@@ -113,7 +114,7 @@ export class ChannelAdapter implements ProduceOwner {
   }
 
   private fetch(id: number, message: Message): void {
-    const { fetches, blocks } = this.guard.context.router
+    const { fetches, blocks } = this.services.context.router
     if (this.fetches.has(id) || this.fetches.size >= peerLimits.forwardedFetches) throw malformed('too many fetches')
     let isOver = false
     const end = (answer: Message): void => {
@@ -134,7 +135,7 @@ export class ChannelAdapter implements ProduceOwner {
   }
 
   private askKeys(id: number, message: Message): void {
-    const cancel = askKeysHere(this.guard, message, (answer) => {
+    const cancel = queryLocalKeys(this.services, message, (answer) => {
       this.keyQueries.delete(id)
       // The other broker doesn't take what it asks for: large answers must not pile up here.
       const isTooMuch = this.channel.isFull && answer.bytes.length > smallAnswerBytes
@@ -154,43 +155,43 @@ export class ChannelAdapter implements ProduceOwner {
     if (fetch === undefined) return
     this.fetches.delete(id)
     this.keptBack.delete(fetch)
-    this.guard.context.router.fetches.cancel(fetch)
+    this.services.context.router.fetches.cancel(fetch)
     if (this.resumed.delete(fetch)) void Promise.resolve().then(() => this.resume())
   }
 
   private askStream(id: number, { subject: partitionId, bytes }: Message): void {
     // A view would keep the whole packet in memory while the stream loads.
-    const reply = streamProxyOf(this.guard).askHere(partitionId, new Uint8Array(bytes))
-    passOn(reply, (answer) => this.answer(id, answer))
+    const reply = streamProxyOf(this.services).queryLocalShard(partitionId, new Uint8Array(bytes))
+    relayAnswer(reply, (answer) => this.answer(id, answer))
   }
 
   private coordinate(id: number, message: Message): void {
     const { subject: partitionId, first: api, second: connection, bytes } = message
-    if (bytes.length > this.guard.context.router.shardFor(partitionId).proxy.largestBatchBytes) {
+    if (bytes.length > this.services.context.router.shardFor(partitionId).proxy.largestBatchBytes) {
       return this.answer(id, answerOf(errorTable.MESSAGE_TOO_LARGE.code))
     }
     const { texts, body } = partsOf(message)
     const [name, remoteAddress, ...readableTopics] = texts
-    const asker = this.askerOf(connection, { principal: { name, readableTopics }, remoteAddress })
-    passOn(this.guard.groups.sendHere(asker, partitionId, api, body), (answer) => this.answer(id, answer))
+    const caller = this.callerOf(connection, { principal: { name, readableTopics }, remoteAddress })
+    relayAnswer(this.services.groups.sendHere(caller, partitionId, api, body), (answer) => this.answer(id, answer))
   }
 
-  private askerOf(connection: number, who: Pick<GroupSender, 'principal' | 'remoteAddress'>): GroupSender {
-    const { askers } = this
-    const asker = askers.get(connection) ?? this.newAsker(connection, who)
-    asker.principal = who.principal
-    askers.delete(connection)
-    askers.set(connection, asker)
-    if (askers.size > peerLimits.forwardedMembers) {
-      const [number, oldest] = askers.entries().next().value!
+  private callerOf(connection: number, who: Pick<GroupSender, 'principal' | 'remoteAddress'>): GroupSender {
+    const { callers } = this
+    const caller = callers.get(connection) ?? this.newCaller(connection, who)
+    caller.principal = who.principal
+    callers.delete(connection)
+    callers.set(connection, caller)
+    if (callers.size > peerLimits.forwardedMembers) {
+      const [number, oldest] = callers.entries().next().value!
       oldest.isClosed = true
-      askers.delete(number)
+      callers.delete(number)
     }
-    return asker
+    return caller
   }
 
   /** Events are hints: a member that misses one learns the same from its next heartbeat. */
-  private newAsker(connection: number, who: Pick<GroupSender, 'principal' | 'remoteAddress'>): RemoteAsker {
+  private newCaller(connection: number, who: Pick<GroupSender, 'principal' | 'remoteAddress'>): RemoteCaller {
     const groupChanged = (group: string, memberId: string): void => {
       if (!this.channel.isFull) this.channel.send(0, groupChangedMessage(connection, group, memberId))
     }

@@ -6,14 +6,14 @@
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { type Message, messageOf, MessageType, type OnAnswer, readMessages, sizeOf, writeMessage } from './message.js'
-import type { Need } from './routes.js'
+import type { ReplicaRequirement } from './routes.js'
 
 export interface ChannelHost {
   /** Takes the packet's memory over. */
   sendPacket(packet: Uint8Array): void
   /** The other side serves requests from now on. */
   onReady(): void
-  onRoom(): void
+  onDrain(): void
   /** Anything but answers and the channel's own messages. */
   onMessage(id: number, message: Message): void
 }
@@ -44,7 +44,7 @@ export class Channel {
     return this.untakenBytes >= peerLimits.forwardedBytes || this.calls.size >= peerLimits.forwardedRequests
   }
 
-  hasRoomFor(need: Need): boolean {
+  hasRoomFor(need: ReplicaRequirement): boolean {
     return !this.isFull && (need !== 'nearest' || this.fetches.size < peerLimits.forwardedFetches)
   }
 
@@ -92,7 +92,7 @@ export class Channel {
       onAnswer?.(message)
     } else if (message.type === MessageType.taken) {
       this.untakenBytes = Math.max(0, this.untakenBytes - (message.first >>> 0))
-      this.host.onRoom()
+      this.host.onDrain()
     } else if (message.type === MessageType.hello) {
       // A broker that was still starting has dropped the first hello.
       if (message.first === 0) this.send(0, messageOf(MessageType.hello, 0, 1))

@@ -7,11 +7,11 @@ import { peerLimits } from '#core/base/config/peer-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { Channel } from './channel.js'
 import { answerOf, type Message, type OnAnswer } from './message.js'
-import { type Need, nobody, type Routes } from './routes.js'
+import { type ReplicaRequirement, nobody, type Routes } from './routes.js'
 
-export interface Errand {
+export interface RoutedRequest {
   readonly partitionId: number
-  readonly need: Need
+  readonly need: ReplicaRequirement
   readonly isRead: boolean
   /** What it keeps in memory while it is held. */
   readonly sizeBytes: number
@@ -41,7 +41,7 @@ interface Attempt {
 }
 
 interface Progress {
-  readonly errand: Errand
+  readonly routed: RoutedRequest
   readonly startedMs: number
   tried: number[] | undefined
   heldSinceMs: number | undefined
@@ -69,7 +69,7 @@ export class Dispatcher {
   }
 
   /** Where a request would go now; `nobody`: it would be held. */
-  brokerFor(partitionId: number, need: Need, tried?: readonly number[]): number {
+  brokerFor(partitionId: number, need: ReplicaRequirement, tried?: readonly number[]): number {
     if (need === 'leader' && this.lines.has(partitionId)) return nobody
     const brokerId = this.options.routes.brokerFor(partitionId, need, tried)
     return this.options.channelTo(brokerId)?.hasRoomFor(need) === false ? nobody : brokerId
@@ -84,9 +84,9 @@ export class Dispatcher {
   }
 
   /** Returns how to cancel it. */
-  submit(errand: Errand): () => void {
+  submit(routed: RoutedRequest): () => void {
     const startedMs = this.options.nowMs()
-    const progress = { errand, startedMs, tried: undefined, heldSinceMs: undefined, attempt: undefined }
+    const progress = { routed, startedMs, tried: undefined, heldSinceMs: undefined, attempt: undefined }
     this.place(progress)
     return () => {
       this.release(progress)
@@ -100,16 +100,16 @@ export class Dispatcher {
     const { routes, holdMs, channelTo } = this.options
     const nowMs = this.options.nowMs()
     for (const progress of Array.from(this.held)) {
-      const { errand, heldSinceMs } = progress
-      const brokerId = routes.brokerFor(errand.partitionId, errand.need)
+      const { routed, heldSinceMs } = progress
+      const brokerId = routes.brokerFor(routed.partitionId, routed.need)
       const isInVain = nowMs - heldSinceMs! >= holdMs || (brokerId === nobody && routes.isCutOff)
-      const isOverdue = errand.waitMs !== Number.POSITIVE_INFINITY && isInVain
-      const code = routes.finalCodeOf(errand.partitionId) || (isOverdue ? notLeader : 0)
-      const mustWait = code === 0 && (brokerId === nobody || channelTo(brokerId)?.hasRoomFor(errand.need) === false)
+      const isOverdue = routed.waitMs !== Number.POSITIVE_INFINITY && isInVain
+      const code = routes.finalCodeOf(routed.partitionId) || (isOverdue ? notLeader : 0)
+      const mustWait = code === 0 && (brokerId === nobody || channelTo(brokerId)?.hasRoomFor(routed.need) === false)
       if (mustWait || !this.release(progress)) continue
       progress.tried = undefined
       if (code === 0) this.start(progress, brokerId)
-      else errand.finish(answerOf(code))
+      else routed.finish(answerOf(code))
     }
   }
 
@@ -117,31 +117,31 @@ export class Dispatcher {
   reviewRunning(): void {
     const nowMs = this.options.nowMs()
     for (const progress of Array.from(this.running)) {
-      const { errand, startedMs, attempt } = progress
-      const isOverdue = nowMs - startedMs > errand.waitMs + peerLimits.answerMs
+      const { routed, startedMs, attempt } = progress
+      const isOverdue = nowMs - startedMs > routed.waitMs + peerLimits.answerMs
       if (attempt === undefined || !(isOverdue || this.isAstray(progress, attempt))) continue
       this.giveUp(progress)
       progress.heldSinceMs = undefined
-      if (isOverdue) errand.finish(answerOf(errorTable.REQUEST_TIMED_OUT.code))
-      else if (errand.isRead) this.place(progress)
-      else errand.finish(answerOf(notLeader))
+      if (isOverdue) routed.finish(answerOf(errorTable.REQUEST_TIMED_OUT.code))
+      else if (routed.isRead) this.place(progress)
+      else routed.finish(answerOf(notLeader))
     }
   }
 
   /** While no other broker leads, the one that has the request may still answer, unless it has no majority. */
-  private isAstray({ errand, tried }: Progress, { brokerId, channel }: Attempt): boolean {
+  private isAstray({ routed, tried }: Progress, { brokerId, channel }: Attempt): boolean {
     if (channel !== this.options.channelTo(brokerId)) return true
     const { routes } = this.options
-    const wanted = routes.brokerFor(errand.partitionId, errand.need, tried)
+    const wanted = routes.brokerFor(routed.partitionId, routed.need, tried)
     return wanted !== brokerId && (wanted !== nobody || routes.isCutOff)
   }
 
   private place(progress: Progress): void {
-    const brokerId = this.brokerFor(progress.errand.partitionId, progress.errand.need, progress.tried)
+    const brokerId = this.brokerFor(progress.routed.partitionId, progress.routed.need, progress.tried)
     if (brokerId !== nobody) return this.start(progress, brokerId)
     progress.heldSinceMs ??= this.options.nowMs()
     this.held.add(progress)
-    this.count(progress.errand, 1)
+    this.count(progress.routed, 1)
     this.options.onHeld?.()
   }
 
@@ -154,21 +154,21 @@ export class Dispatcher {
     }
     progress.attempt = attempt
     this.running.add(progress)
-    attempt.giveUp = progress.errand.run(attempt.channel, onAnswer)
+    attempt.giveUp = progress.routed.run(attempt.channel, onAnswer)
     isStarting = false
   }
 
   private answered(progress: Progress, brokerId: number, answer: Message): void {
-    const { errand } = progress
+    const { routed } = progress
     const code = answer.subject
     progress.attempt = undefined
     this.running.delete(progress)
-    if (code === 0 || !errand.isRead) return errand.finish(answer)
+    if (code === 0 || !routed.isRead) return routed.finish(answer)
     progress.tried = [...(progress.tried ?? []), brokerId]
-    const mayPass = passingCodes.includes(code) || (code === throttled && errand.waitMs === Number.POSITIVE_INFINITY)
-    const hasOtherCopy = this.options.routes.brokerFor(errand.partitionId, errand.need, progress.tried) !== nobody
+    const mayPass = passingCodes.includes(code) || (code === throttled && routed.waitMs === Number.POSITIVE_INFINITY)
+    const hasOtherCopy = this.options.routes.brokerFor(routed.partitionId, routed.need, progress.tried) !== nobody
     if (mayPass || (hasOtherCopy && codesOfOneCopy.includes(code))) this.place(progress)
-    else errand.finish(answer)
+    else routed.finish(answer)
   }
 
   private giveUp(progress: Progress): void {
@@ -180,12 +180,12 @@ export class Dispatcher {
   /** False: it was not held. */
   private release(progress: Progress): boolean {
     const wasHeld = this.held.delete(progress)
-    if (wasHeld) this.count(progress.errand, -1)
+    if (wasHeld) this.count(progress.routed, -1)
     return wasHeld
   }
 
   /** Fetches are not counted: maxFetches and maxSubscriptions limit them. */
-  private count({ partitionId, need, sizeBytes }: Errand, sign: 1 | -1): void {
+  private count({ partitionId, need, sizeBytes }: RoutedRequest, sign: 1 | -1): void {
     if (need !== 'nearest') this.heldBytes += sign * (sizeBytes + overheadBytes)
     if (need !== 'leader') return
     const length = (this.lines.get(partitionId) ?? 0) + sign

@@ -8,7 +8,7 @@ import { malformed, type Message, messageOf, MessageType, viewOf } from './messa
 
 const limitsBytes = 12
 /** Answers share their connection with acknowledgements. */
-const mostAnswerBytes = 1 << 20
+const maxAnswerBytes = 1 << 20
 
 export function fetchMessage({ partitionId, offset, maxBytes, minBytes, maxWaitMs, client }: FetchOptions): Message {
   const bytes = new Uint8Array(limitsBytes)
@@ -26,7 +26,7 @@ export function fetchIn({ subject, first, second, bytes }: Message, client: obje
   return {
     partitionId: subject,
     offset: first,
-    maxBytes: Math.min(view.getUint32(0, true), mostAnswerBytes),
+    maxBytes: Math.min(view.getUint32(0, true), maxAnswerBytes),
     minBytes: view.getUint32(4, true),
     maxWaitMs: view.getUint32(8, true),
     client: second === 1 ? undefined : client,

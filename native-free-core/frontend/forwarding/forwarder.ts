@@ -3,11 +3,11 @@
  * Runs on: front-end threads. Touches: types only.
  */
 import type { KeyTarget } from '../keys/key-index.js'
-import type { GroupAsker } from '../groups/group-proxy.js'
+import type { CoordinatorCaller } from '../groups/group-proxy.js'
 import type { ProduceTarget } from '../shards/shard-proxy.js'
 
 export interface GroupRequest {
-  readonly caller: GroupAsker
+  readonly caller: CoordinatorCaller
   /** The number that events for the caller come with. */
   readonly connection: number
   readonly partitionId: number
@@ -15,7 +15,7 @@ export interface GroupRequest {
   readonly body: Uint8Array
 }
 
-export interface StreamErrand {
+export interface RoutedStreamRequest {
   readonly partitionId: number
   /** See streams/stream-messages.ts. */
   readonly request: Uint8Array
@@ -23,16 +23,16 @@ export interface StreamErrand {
   readonly isRead: boolean
 }
 
-export interface QuestionAnswer {
+export interface ShardQueryResult {
   readonly code: number
   /** The shard's reply frame, if the code is 0. */
   readonly reply: DataView
 }
 
 export interface Forwarder extends ProduceTarget, KeyTarget {
-  askStream(errand: StreamErrand): Promise<Uint8Array>
+  askStream(routed: RoutedStreamRequest): Promise<Uint8Array>
   /** `frame`: a request of shard-frames.ts. */
-  ask(type: number, partitionId: number, frame: Uint8Array): Promise<QuestionAnswer>
+  ask(type: number, partitionId: number, frame: Uint8Array): Promise<ShardQueryResult>
   coordinate(request: GroupRequest): Promise<Uint8Array>
   /** Why no leader of the partition can be asked now. */
   obstacleOf(partitionId: number): string | undefined

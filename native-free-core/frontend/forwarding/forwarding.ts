@@ -8,18 +8,18 @@ import type { Leaders } from '#core/cluster/reports/leaders.js'
 import type { PeerChannels } from '#core/cluster/reports/peers.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Forwarder, GroupRequest, QuestionAnswer, StreamErrand } from './forwarder.js'
-import type { Guard } from '../requests/guard.js'
+import type { Forwarder, GroupRequest, ShardQueryResult, RoutedStreamRequest } from './forwarder.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { ProducedBatch, ProduceOwner } from '../shards/shard-proxy.js'
 import type { OnKeyAnswer } from '../keys/key-index.js'
 import { RequestType } from '#core/threads/mailbox/shard-frames.js'
 import { streamProxyOf } from '../streams/stream-proxy.js'
-import { ChannelAdapter, passOn } from './channel-adapter.js'
+import { ChannelAdapter, relayAnswer } from './channel-adapter.js'
 import { Channel } from './channel.js'
-import { Dispatcher, type Errand } from './dispatcher.js'
+import { Dispatcher, type RoutedRequest } from './dispatcher.js'
 import { coordinateMessage, partsOf } from './group-messages.js'
 import { answerOf, type Message, messageOf, MessageType, type OnAnswer, viewOf } from './message.js'
-import { askHere, needOf } from './questions.js'
+import { queryLocalShard, requirementOf } from './questions.js'
 import { RoutedFetch } from './routed-fetch.js'
 import { routeKeyQuery } from './routed-keys.js'
 import { RoutedProduce } from './routed-produce.js'
@@ -35,7 +35,7 @@ const holdTimeouts = 3
 export class Forwarding implements Forwarder {
   readonly largestBatchBytes: number
   readonly stop: () => void
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private readonly peers: PeerChannels
   private readonly routes: Routes
   private readonly dispatcher: Dispatcher
@@ -47,9 +47,9 @@ export class Forwarding implements Forwarder {
   private placementVersion: number | undefined
 
   /** From now on the guard's router forwards. */
-  constructor(guard: Guard, leaders: Leaders, peers: PeerChannels) {
-    const { cluster, config, loop, router } = guard.context
-    this.guard = guard
+  constructor(services: FrontEndServices, leaders: Leaders, peers: PeerChannels) {
+    const { cluster, config, loop, router } = services.context
+    this.services = services
     this.peers = peers
     this.largestBatchBytes = router.proxies[0]!.largestBatchBytes
     this.routes = new Routes({
@@ -72,7 +72,7 @@ export class Forwarding implements Forwarder {
       this.stopWatchingHeld = () => undefined
     }
     router.forwarder = this
-    router.fetches.detourOf = (fetch) => new RoutedFetch(fetch, this.dispatcher, loop.nowMs)
+    router.fetches.remoteFetchOf = (fetch) => new RoutedFetch(fetch, this.dispatcher, loop.nowMs)
     leaders.onChange(() => this.review())
     peers.onLink(() => this.chooseChannels())
     peers.onChannels({
@@ -83,7 +83,7 @@ export class Forwarding implements Forwarder {
   }
 
   produce(owner: ProduceOwner, batch: ProducedBatch): number {
-    const { router } = this.guard.context
+    const { router } = this.services.context
     const { partitionId, start, length } = batch
     const brokerId = this.dispatcher.brokerFor(partitionId, 'leader')
     if (brokerId === this.routes.self) return router.shardFor(partitionId).proxy.produce(owner, batch)
@@ -94,41 +94,48 @@ export class Forwarding implements Forwarder {
     return 0
   }
 
-  async ask(type: number, partitionId: number, frame: Uint8Array): Promise<QuestionAnswer> {
+  async ask(type: number, partitionId: number, frame: Uint8Array): Promise<ShardQueryResult> {
     const question = messageOf(MessageType.question, partitionId, type, 0, frame)
-    const kind = { need: needOf(question), isRead: type !== RequestType.deleteRecords }
-    const answer = await this.call(question, kind, (onAnswer) => askHere(this.guard.context.router, question, onAnswer))
+    const kind = { need: requirementOf(question), isRead: type !== RequestType.deleteRecords }
+    const answer = await this.call(question, kind, (onAnswer) =>
+      queryLocalShard(this.services.context.router, question, onAnswer),
+    )
     return { code: answer.subject, reply: viewOf(answer.bytes) }
   }
 
-  async askStream({ partitionId, request, isRead }: StreamErrand): Promise<Uint8Array> {
+  async askStream({ partitionId, request, isRead }: RoutedStreamRequest): Promise<Uint8Array> {
     const message = messageOf(MessageType.stream, partitionId, -1, -1, request)
     const { subject: code, bytes } = await this.call(message, { need: 'leader', isRead }, (onAnswer) =>
-      passOn(streamProxyOf(this.guard).askHere(partitionId, request), onAnswer),
+      relayAnswer(streamProxyOf(this.services).queryLocalShard(partitionId, request), onAnswer),
     )
     if (code === 0) return bytes
-    throw bytes.length > 0 ? StreamBusError.fromCode(code, decodeUtf8(bytes)) : this.guard.errorOf(code, partitionId)
+    throw bytes.length > 0 ? StreamBusError.fromCode(code, decodeUtf8(bytes)) : this.services.errorOf(code, partitionId)
   }
 
   async coordinate(request: GroupRequest): Promise<Uint8Array> {
     const { caller, partitionId, api } = request
     const message = coordinateMessage(request)
     const { subject: code, bytes } = await this.call(message, { need: 'leader', isRead: false }, (onAnswer) => {
-      passOn(this.guard.groups.sendHere(caller, partitionId, api, partsOf(message).body), onAnswer)
-      this.guard.context.router.flushShards()
+      relayAnswer(this.services.groups.sendHere(caller, partitionId, api, partsOf(message).body), onAnswer)
+      this.services.context.router.flushShards()
     })
     if (code === 0) return bytes
     if (bytes.length > 0) throw StreamBusError.fromCode(code, decodeUtf8(bytes, 0, bytes.length))
-    if (code !== errorTable.NOT_LEADER_OR_FOLLOWER.code) throw this.guard.errorOf(code, partitionId)
+    if (code !== errorTable.NOT_LEADER_OR_FOLLOWER.code) throw this.services.errorOf(code, partitionId)
     throw new StreamBusError('NOT_COORDINATOR', "the group's coordinator has changed, or can't be reached")
   }
 
   askKeys(partitionId: number, query: Uint8Array, onAnswer: OnKeyAnswer): () => void {
-    return routeKeyQuery(this.guard, this.dispatcher, messageOf(MessageType.keys, partitionId, -1, -1, query), onAnswer)
+    return routeKeyQuery(
+      this.services,
+      this.dispatcher,
+      messageOf(MessageType.keys, partitionId, -1, -1, query),
+      onAnswer,
+    )
   }
 
   obstacleOf(partitionId: number): string | undefined {
-    const image = this.guard.context.cluster.image()
+    const image = this.services.context.cluster.image()
     const partition = image.partitionById(partitionId)?.partition
     if (partition === undefined || this.routes.brokerFor(partitionId, 'leader') !== nobody) return undefined
     if (partition.setId === undefined) return `broker ${partition.leader} has its only copy and can't be reached`
@@ -138,12 +145,13 @@ export class Forwarding implements Forwarder {
 
   private call(
     request: Message,
-    { need, isRead }: Pick<Errand, 'need' | 'isRead'>,
+    { need, isRead }: Pick<RoutedRequest, 'need' | 'isRead'>,
     runHere: (onAnswer: OnAnswer) => void,
   ): Promise<Message> {
     const { dispatcher } = this
     const { subject: partitionId, bytes } = request
-    const run: Errand['run'] = (channel, onAnswer) => (channel ? channel.call(request, onAnswer) : runHere(onAnswer))
+    const run: RoutedRequest['run'] = (channel, onAnswer) =>
+      channel ? channel.call(request, onAnswer) : runHere(onAnswer)
     return new Promise((finish) => {
       if (!dispatcher.mayHold && dispatcher.brokerFor(partitionId, need) === nobody) finish(answerOf(throttled))
       else dispatcher.submit({ partitionId, need, isRead, sizeBytes: bytes.length, waitMs: 0, run, finish })
@@ -158,7 +166,7 @@ export class Forwarding implements Forwarder {
   }
 
   private review(): void {
-    const { cluster, router } = this.guard.context
+    const { cluster, router } = this.services.context
     const placementVersion = cluster.image().cluster?.placementVersion
     // `recover-set` can make logs shorter.
     if (placementVersion !== this.placementVersion) router.fetches.knownEnds.clear()
@@ -172,9 +180,9 @@ export class Forwarding implements Forwarder {
       sendPacket: (packet) => this.peers.sendPacket(number, packet),
       onReady: () => this.chooseChannels(),
       onMessage: (id, message) => adapter.take(id, message),
-      onRoom: () => adapter.resume(),
+      onDrain: () => adapter.resume(),
     })
-    const adapter = new ChannelAdapter(channel, this.guard)
+    const adapter = new ChannelAdapter(channel, this.services)
     this.channels.set(number, { channel, adapter })
   }
 
@@ -189,7 +197,7 @@ export class Forwarding implements Forwarder {
       this.close(number)
     }
     if (wasFull && !channel.isFull) this.dispatcher.reviewHeld()
-    this.guard.context.router.flushShards()
+    this.services.context.router.flushShards()
   }
 
   private close(number: number): void {

@@ -7,7 +7,7 @@ import type { Router } from '../shards/router.js'
 import * as frames from '#core/threads/mailbox/shard-frames.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
 import { answerOf, malformed, type Message, type OnAnswer, viewOf } from './message.js'
-import type { Need } from './routes.js'
+import type { ReplicaRequirement } from './routes.js'
 import { latestStable } from '#core/storage/transactions/committed-reads.js'
 
 const { RequestType, ListOffsetsRequest, UnreadRequest, UnreadReply } = frames
@@ -15,7 +15,7 @@ const { RequestType, ListOffsetsRequest, UnreadRequest, UnreadReply } = frames
 const headBytes = 8
 const latest = -1
 
-export function needOf({ first: type, bytes }: Message): Need {
+export function requirementOf({ first: type, bytes }: Message): ReplicaRequirement {
   if (type === RequestType.deleteRecords || type === RequestType.marker) return 'leader'
   if (type !== RequestType.listOffsets) return 'newest'
   const timestamp = viewOf(bytes).getFloat64(ListOffsetsRequest.timestampAt, true)
@@ -34,7 +34,7 @@ function replyBytesOf({ first: type, bytes }: Message): number {
   }
   if (type === RequestType.listOffsets && isSearchFromOffset(view)) return frames.OffsetsReply.sizeBytes
   const count = (bytes.length - UnreadRequest.offsetsAt) / UnreadRequest.offsetBytes
-  const isUnread = type === RequestType.unread && count > 0 && count <= frames.mostUnreadOffsets
+  const isUnread = type === RequestType.unread && count > 0 && count <= frames.maxUnreadOffsets
   if (isUnread && count === view.getUint32(UnreadRequest.countAt, true)) {
     return UnreadReply.statesAt + count * UnreadReply.stateBytes
   }
@@ -55,14 +55,14 @@ function isMarkerRequest(view: DataView): boolean {
   return isProducer && view.getInt32(serialAt, true) >= 0
 }
 
-export function askHere(router: Router, question: Message, onAnswer: OnAnswer): void {
-  const { subject: partitionId, first: type, bytes: frame } = question
+export function queryLocalShard(router: Router, query: Message, onAnswer: OnAnswer): void {
+  const { subject: partitionId, first: type, bytes: frame } = query
   const fill = (view: DataView, at: number): void =>
     new Uint8Array(view.buffer, view.byteOffset).set(frame.subarray(headBytes), at + headBytes)
   const onReply = ({ view, bytes, bodyPosition: at, bodyBytes }: RingConsumer): void =>
     onAnswer(answerOf(view.getInt32(at + frames.errorCodeAt, true), -1, -1, bytes.slice(at, at + bodyBytes)))
   const { proxy } = router.shardFor(partitionId)
-  const id = proxy.request(type, partitionId, frame.length, replyBytesOf(question), { onReply }, false, fill)
+  const id = proxy.request(type, partitionId, frame.length, replyBytesOf(query), { onReply }, false, fill)
   if (id < 0) onAnswer(answerOf(errorTable.THROTTLING_QUOTA_EXCEEDED.code))
   router.flushShards()
 }

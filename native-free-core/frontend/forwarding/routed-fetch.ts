@@ -4,16 +4,16 @@
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { Block } from '../shards/block-pool.js'
-import type { Detour, Fetch, FetchOptions } from '../reads/fetch.js'
+import type { RemoteFetch, Fetch, FetchOptions } from '../reads/fetch.js'
 import type { Channel } from './channel.js'
-import type { Dispatcher, Errand } from './dispatcher.js'
+import type { Dispatcher, RoutedRequest } from './dispatcher.js'
 import { fetchMessage, holdsWholeBatches } from './fetch-message.js'
 import { answerOf, type Message, type OnAnswer } from './message.js'
 
 /** How long a copy gets to catch up with records that are known to exist. */
 const catchUpMs = 500
 
-export class RoutedFetch implements Detour, Errand {
+export class RoutedFetch implements RemoteFetch, RoutedRequest {
   readonly need = 'nearest'
   readonly isRead = true
   readonly sizeBytes = 0

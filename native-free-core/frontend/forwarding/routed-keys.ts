@@ -5,7 +5,7 @@
  */
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { OnKeyAnswer } from '../keys/key-index.js'
 import { decodeQuery, noBytes } from '../keys/key-query.js'
 import type { Dispatcher } from './dispatcher.js'
@@ -13,7 +13,12 @@ import { answerOf, type Message, type OnAnswer } from './message.js'
 import { nobody } from './routes.js'
 
 /** Returns how to cancel it. */
-export function routeKeyQuery(guard: Guard, dispatcher: Dispatcher, query: Message, finish: OnKeyAnswer): () => void {
+export function routeKeyQuery(
+  services: FrontEndServices,
+  dispatcher: Dispatcher,
+  query: Message,
+  finish: OnKeyAnswer,
+): () => void {
   const { subject: partitionId, bytes } = query
   const { kind, coverOffset, waitMs } = decodeQuery(bytes)
   const need = coverOffset < 0 ? 'leader' : 'newest'
@@ -27,12 +32,16 @@ export function routeKeyQuery(guard: Guard, dispatcher: Dispatcher, query: Messa
     isRead: kind !== 'write',
     sizeBytes: bytes.length,
     waitMs,
-    run: (channel, onAnswer) => (channel ? channel.call(query, onAnswer) : askKeysHere(guard, query, onAnswer)),
+    run: (channel, onAnswer) => (channel ? channel.call(query, onAnswer) : queryLocalKeys(services, query, onAnswer)),
     finish: (answer) => finish(answer.subject, answer.bytes),
   })
 }
 
-export function askKeysHere({ context }: Guard, { subject, bytes }: Message, onAnswer: OnAnswer): () => void {
+export function queryLocalKeys(
+  { context }: FrontEndServices,
+  { subject, bytes }: Message,
+  onAnswer: OnAnswer,
+): () => void {
   assert(context.localKeys !== undefined, 'a front end without a key index serves other brokers')
   return context.localKeys.askKeys(subject, bytes, (code, answer) => onAnswer(answerOf(code, -1, -1, answer)))
 }

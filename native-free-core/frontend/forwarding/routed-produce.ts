@@ -5,12 +5,12 @@
 import type { Router } from '../shards/router.js'
 import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/shard-proxy.js'
 import type { Channel } from './channel.js'
-import type { Errand } from './dispatcher.js'
+import type { RoutedRequest } from './dispatcher.js'
 import { answerOf, type Message, messageOf, MessageType, type OnAnswer } from './message.js'
 
 const noBytes = new Uint8Array(0)
 
-export class RoutedProduce implements Errand {
+export class RoutedProduce implements RoutedRequest {
   readonly need = 'leader'
   readonly isRead = false
   readonly waitMs = 0

@@ -13,7 +13,7 @@ import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
  * - newest: the leader, which knows all that was acknowledged. Without one, any copy.
  * - nearest: this broker's copy while it is in sync, and otherwise as `newest`.
  */
-export type Need = 'leader' | 'newest' | 'nearest'
+export type ReplicaRequirement = 'leader' | 'newest' | 'nearest'
 
 export const nobody = -1
 
@@ -40,7 +40,7 @@ export class Routes {
   }
 
   /** `tried`: brokers that have refused the request. */
-  brokerFor(partitionId: number, need: Need, tried?: readonly number[]): number {
+  brokerFor(partitionId: number, need: ReplicaRequirement, tried?: readonly number[]): number {
     const { self, sources } = this
     const image = sources.image()
     const place = image.partitionById(partitionId)

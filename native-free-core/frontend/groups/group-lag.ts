@@ -7,12 +7,12 @@ import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { groupProgressApi, readGroupProgress } from '#core/coordinators/common/group-progress.js'
-import { mostUnreadOffsets, RequestType, UnreadReply, UnreadRequest } from '#core/threads/mailbox/shard-frames.js'
+import { maxUnreadOffsets, RequestType, UnreadReply, UnreadRequest } from '#core/threads/mailbox/shard-frames.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
-import type { GroupAsker } from './group-proxy.js'
-import type { Guard } from '../requests/guard.js'
+import type { CoordinatorCaller } from './group-proxy.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { theBroker } from '../auth/principal.js'
 
 /** A partition that a group reads, as far as its coordinator knows it. */
@@ -31,10 +31,10 @@ interface Standing {
   readonly firstUnreadMs: number
 }
 
-type AskShard = (guard: Guard, some: readonly Progress[]) => Promise<Standing[]>
+type AskShard = (services: FrontEndServices, some: readonly Progress[]) => Promise<Standing[]>
 
 /** The broker itself, when it looks at its groups. */
-export const watcher: GroupAsker = {
+export const watcher: CoordinatorCaller = {
   principal: theBroker,
   remoteAddress: '',
   isClosed: false,
@@ -46,19 +46,32 @@ const maxRequestsAtOnce = 16
 
 const unreachable: Standing = { logStartOffset: -1, endOffset: -1, firstUnreadMs: -1 }
 
-export function lagOf(guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
-  return lagBy(askUnread, guard, caller, group)
+export function lagOf(
+  services: FrontEndServices,
+  caller: CoordinatorCaller,
+  group: string,
+): Promise<codecs.PartitionLag[]> {
+  return lagBy(askUnread, services, caller, group)
 }
 
 /** Doesn't wait for partitions that can't be reached. Their offsets and their lag are -1. */
-export function partialLagOf(guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
-  return lagBy(askIfReachable, guard, caller, group)
+export function partialLagOf(
+  services: FrontEndServices,
+  caller: CoordinatorCaller,
+  group: string,
+): Promise<codecs.PartitionLag[]> {
+  return lagBy(askIfReachable, services, caller, group)
 }
 
-async function lagBy(ask: AskShard, guard: Guard, caller: GroupAsker, group: string): Promise<codecs.PartitionLag[]> {
-  const progress = await progressOf(guard, caller, group)
-  const standings = await standingsOf(guard, progress, ask)
-  const nowMs = guard.context.loop.timeMs()
+async function lagBy(
+  ask: AskShard,
+  services: FrontEndServices,
+  caller: CoordinatorCaller,
+  group: string,
+): Promise<codecs.PartitionLag[]> {
+  const progress = await progressOf(services, caller, group)
+  const standings = await standingsOf(services, progress, ask)
+  const nowMs = services.context.loop.timeMs()
   return progress.flatMap((one, index) => {
     const standing = standings[index]!
     if (standing === unreachable) return { ...lagOfPartition(one, standing, nowMs), lagRecords: -1, lagMs: -1 }
@@ -80,13 +93,13 @@ function lagOfPartition(
 }
 
 /** In order of topics and partitions; without topics that the caller may not see. */
-async function progressOf(guard: Guard, caller: GroupAsker, group: string): Promise<Progress[]> {
+async function progressOf(services: FrontEndServices, caller: CoordinatorCaller, group: string): Promise<Progress[]> {
   const writer = new ByteWriter()
   codecs.writeDescribeGroupRequest(writer, { group })
-  const asked = guard.groups.ask(caller, groupProgressApi, group, writer.copy())
-  guard.context.router.flushShards()
+  const asked = services.groups.ask(caller, groupProgressApi, group, writer.copy())
+  services.context.router.flushShards()
   const { offsets, members } = readGroupProgress(new ByteReader(await asked))
-  const found = new ProgressByPartition(guard.context.cluster.image())
+  const found = new ProgressByPartition(services.context.cluster.image())
   for (const { topicId, partition, offset } of offsets) {
     found.of(topicId, partition, (one) => (one.committedOffset = offset))
   }
@@ -97,7 +110,7 @@ async function progressOf(guard: Guard, caller: GroupAsker, group: string): Prom
     const memberId = id.length > 100 && idCharacters > fixedLimits.groupAnswerBytes ? aliasOf(id) : id
     for (const { topicId, partition } of assigned) found.of(topicId, partition, (one) => (one.memberId = memberId))
   }
-  const { authorize } = guard.context
+  const { authorize } = services.context
   return found.all().filter(({ topic }) => authorize(caller.principal, 'describe', 'topic', topic))
 }
 
@@ -130,28 +143,32 @@ class ProgressByPartition {
 }
 
 /** In the order of `progress`. Each shard is asked for a few partitions at a time: it has other work. */
-async function standingsOf(guard: Guard, progress: readonly Progress[], ask: AskShard): Promise<Standing[]> {
+async function standingsOf(
+  services: FrontEndServices,
+  progress: readonly Progress[],
+  ask: AskShard,
+): Promise<Standing[]> {
   const standings: Standing[] = []
   const indexesByShard = new Map<number | string, number[]>()
   for (const [index, { partitionId }] of progress.entries()) {
-    const shard = shardKeyOf(guard, partitionId)
+    const shard = shardKeyOf(services, partitionId)
     const indexes = indexesByShard.get(shard)
     if (indexes === undefined) indexesByShard.set(shard, [index])
     else indexes.push(index)
   }
   const askFor = async (some: readonly number[]): Promise<void> => {
     const answers = await ask(
-      guard,
+      services,
       some.map((index) => progress[index]!),
     )
     for (const [position, index] of some.entries()) standings[index] = answers[position]!
   }
   const askShard = async (indexes: readonly number[]): Promise<void> => {
     for (let start = 0, requestCount = 1; start < indexes.length; ) {
-      const wave = indexes.slice(start, start + requestCount * mostUnreadOffsets)
+      const wave = indexes.slice(start, start + requestCount * maxUnreadOffsets)
       const asking: Promise<void>[] = []
-      for (let at = 0; at < wave.length; at += mostUnreadOffsets)
-        asking.push(askFor(wave.slice(at, at + mostUnreadOffsets)))
+      for (let at = 0; at < wave.length; at += maxUnreadOffsets)
+        asking.push(askFor(wave.slice(at, at + maxUnreadOffsets)))
       await Promise.all(asking)
       start += wave.length
       // Only unread records can cost the shard a read from its disk. Without any, more requests share a round trip.
@@ -164,22 +181,22 @@ async function standingsOf(guard: Guard, progress: readonly Progress[], ask: Ask
 }
 
 /** Partitions with the same key are on one shard, on whichever broker. */
-function shardKeyOf({ context }: Guard, partitionId: number): number | string {
+function shardKeyOf({ context }: FrontEndServices, partitionId: number): number | string {
   const image = context.cluster.image()
   if (image.cluster === undefined) return context.router.shardNumberOf(partitionId)
   const partition = image.partitionById(partitionId)?.partition
   return partition?.setId ?? `${partition?.leader} ${partitionId % image.cluster.slotCount}`
 }
 
-async function askIfReachable(guard: Guard, some: readonly Progress[]): Promise<Standing[]> {
+async function askIfReachable(services: FrontEndServices, some: readonly Progress[]): Promise<Standing[]> {
   const unknown = (): Standing[] => some.map(() => unreachable)
-  if (guard.context.router.forwarder?.obstacleOf(some[0]!.partitionId) !== undefined) return unknown()
+  if (services.context.router.forwarder?.obstacleOf(some[0]!.partitionId) !== undefined) return unknown()
   // One shard's failure must not hide the partitions of the others.
-  return askUnread(guard, some).catch(unknown)
+  return askUnread(services, some).catch(unknown)
 }
 
 /** All are partitions of one shard. */
-function askUnread(guard: Guard, some: readonly Progress[]): Promise<Standing[]> {
+function askUnread(services: FrontEndServices, some: readonly Progress[]): Promise<Standing[]> {
   const { countAt, offsetsAt, offsetBytes, partitionIdAt } = UnreadRequest
   const { statesAt, stateBytes } = UnreadReply
   const fill = (view: DataView, at: number): void => {
@@ -200,5 +217,5 @@ function askUnread(guard: Guard, some: readonly Progress[]): Promise<Standing[]>
       }
     })
   const [size, replySize] = [offsetsAt + some.length * offsetBytes, statesAt + some.length * stateBytes]
-  return guard.questions.ask(RequestType.unread, some[0]!.partitionId, size, replySize, fill, read)
+  return services.questions.ask(RequestType.unread, some[0]!.partitionId, size, replySize, fill, read)
 }

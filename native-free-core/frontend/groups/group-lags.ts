@@ -6,7 +6,7 @@
 import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { lagOf, watcher } from './group-lag.js'
 import { listPage } from './group-list.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 
 /** Between two groups. */
 const pauseMs = 20
@@ -18,9 +18,9 @@ const interestMs = 300_000
 /** What a member has not committed after so long is worth a word about its connection. */
 const lateMs = 10_000
 /** Members that one connection is known as; a client has one for each of its consumers. */
-const mostMembers = 32
+const maxMembers = 32
 /** Partitions that are kept of each group, for metrics. */
-const mostPartitions = 5
+const maxPartitions = 5
 
 type Lag = Pick<PartitionLag, 'lagMs' | 'lagRecords'>
 const worstFirst = (one: Lag, other: Lag): number => other.lagMs - one.lagMs || other.lagRecords - one.lagRecords
@@ -42,7 +42,7 @@ export interface MemberLag {
 const listedGroups = 100
 
 export class GroupLags {
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private known = new Map<string, GroupLagSummary>()
   private readonly partitions = new WeakMap<GroupLagSummary, readonly PartitionLag[]>()
   /** The lag in each topic in which a group is behind. */
@@ -56,8 +56,8 @@ export class GroupLags {
   /** Every group has been looked at since somebody began to ask. */
   isWhole = false
 
-  constructor(guard: Guard) {
-    this.guard = guard
+  constructor(services: FrontEndServices) {
+    this.services = services
   }
 
   /** Those that `isWanted` accepts, the furthest behind first. Only topics that `isVisible` accepts count. */
@@ -89,7 +89,7 @@ export class GroupLags {
   spokeFor(connection: object, memberId: string): void {
     let members = this.members.get(connection)
     if (members === undefined) this.members.set(connection, (members = new Set()))
-    if (members.size >= mostMembers && !members.has(memberId)) members.delete(members.values().next().value!)
+    if (members.size >= maxMembers && !members.has(memberId)) members.delete(members.values().next().value!)
     members.add(memberId)
   }
 
@@ -107,18 +107,18 @@ export class GroupLags {
   }
 
   private wake(): void {
-    this.askedMs = this.guard.context.loop.nowMs()
+    this.askedMs = this.services.context.loop.nowMs()
     if (!this.isWatching) void this.watch()
   }
 
   private get isWanted(): boolean {
-    const { context } = this.guard
+    const { context } = this.services
     return !context.isStopping() && context.loop.nowMs() - this.askedMs < interestMs
   }
 
   private async watch(): Promise<void> {
     this.isWatching = true
-    const { loop } = this.guard.context
+    const { loop } = this.services.context
     while (this.isWanted) {
       const startedMs = loop.nowMs()
       // A coordinator that loads or a topic that is being deleted: the next round will tell.
@@ -132,7 +132,7 @@ export class GroupLags {
   }
 
   private pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.guard.context.loop.after(delayMs, resolve))
+    return new Promise((resolve) => this.services.context.loop.after(delayMs, resolve))
   }
 
   private async round(): Promise<void> {
@@ -140,7 +140,7 @@ export class GroupLags {
     const late = new Map<string, MemberLag>()
     let after = ''
     do {
-      const page = await listPage(this.guard.groups, watcher, { prefix: '', after, limit: listedGroups })
+      const page = await listPage(this.services.groups, watcher, { prefix: '', after, limit: listedGroups })
       for (const { group } of page.groups) {
         if (!this.isWanted) return
         const summary = await this.summaryOf(group, late).catch(() => this.known.get(group))
@@ -159,7 +159,7 @@ export class GroupLags {
 
   private async summaryOf(group: string, late: Map<string, MemberLag>): Promise<GroupLagSummary> {
     let [lagRecords, lagMs] = [0, 0]
-    const partitions = await lagOf(this.guard, watcher, group)
+    const partitions = await lagOf(this.services, watcher, group)
     for (const one of partitions) {
       lagRecords += one.lagRecords
       lagMs = Math.max(lagMs, one.lagMs)
@@ -171,9 +171,9 @@ export class GroupLags {
         lagMs: Math.max(before?.lagMs ?? 0, one.lagMs),
       })
     }
-    const summary = { group, lagRecords, lagMs, sampledMs: this.guard.context.loop.timeMs() }
+    const summary = { group, lagRecords, lagMs, sampledMs: this.services.context.loop.timeMs() }
     const behind = partitions.filter((one) => one.lagRecords > 0)
-    this.partitions.set(summary, behind.sort(worstFirst).slice(0, mostPartitions))
+    this.partitions.set(summary, behind.sort(worstFirst).slice(0, maxPartitions))
     const topics = new Map<string, Lag>()
     for (const one of behind) topics.set(one.topic, sumOf(topics.get(one.topic) ?? noLag, one))
     this.topics.set(summary, topics)

@@ -6,12 +6,12 @@ import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { firstPage } from '#core/coordinators/common/group-page.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import type { GroupAsker, GroupProxy } from './group-proxy.js'
+import type { CoordinatorCaller, GroupProxy } from './group-proxy.js'
 import { everyTopic } from '../auth/principal.js'
 
 export type GroupSource = Pick<GroupProxy, 'isEmpty' | 'askAll'>
 
-const mostListed = 1000
+const maxListed = 1000
 
 /**
  * A page of the groups that the asker has rights to, by name. No others are looked at: `next` is the name of a group as
@@ -19,16 +19,16 @@ const mostListed = 1000
  */
 export async function listPage(
   proxy: GroupSource,
-  asker: GroupAsker,
+  caller: CoordinatorCaller,
   { prefix: wanted, after, limit: asked }: codecs.ListGroupsRequest,
 ): Promise<codecs.ListGroupsResponse> {
   const groups: codecs.GroupInfo[] = []
   if (proxy.isEmpty) return { groups, next: '' }
-  const limit = Math.min(asked || mostListed, mostListed)
-  for (const prefix of visiblePrefixes(wanted, asker.principal.groupPrefixes)) {
+  const limit = Math.min(asked || maxListed, maxListed)
+  for (const prefix of visiblePrefixes(wanted, caller.principal.groupPrefixes)) {
     if (prefix < after && !after.startsWith(prefix)) continue
     if (groups.length === limit) return { groups, next: groups.at(-1)!.group }
-    const page = await pageOf(proxy, asker, { prefix, after, limit: limit - groups.length })
+    const page = await pageOf(proxy, caller, { prefix, after, limit: limit - groups.length })
     groups.push(...page.groups)
     if (page.next !== '') return { groups, next: page.next }
   }
@@ -36,14 +36,14 @@ export async function listPage(
 }
 
 /** The names of all groups that begin with the prefix, and that the asker has rights to. */
-export async function groupNames(proxy: GroupSource, asker: GroupAsker, prefix: string): Promise<string[]> {
+export async function groupNames(proxy: GroupSource, caller: CoordinatorCaller, prefix: string): Promise<string[]> {
   const names: string[] = []
   let after = ''
   do {
-    const page = await listPage(proxy, asker, { prefix, after, limit: 0 })
+    const page = await listPage(proxy, caller, { prefix, after, limit: 0 })
     names.push(...page.groups.map(({ group }) => group))
     after = page.next
-  } while (after !== '' && !asker.isClosed)
+  } while (after !== '' && !caller.isClosed)
   return names
 }
 
@@ -60,12 +60,12 @@ export function visiblePrefixes(wanted: string, allowed: readonly string[]): str
 
 async function pageOf(
   groups: GroupSource,
-  asker: GroupAsker,
+  caller: CoordinatorCaller,
   request: codecs.ListGroupsRequest,
 ): Promise<codecs.ListGroupsResponse> {
   const writer = new ByteWriter()
   codecs.writeListGroupsRequest(writer, request)
-  const answers = await groups.askAll(asker, codecs.Api.ListGroups, writer.copy())
+  const answers = await groups.askAll(caller, codecs.Api.ListGroups, writer.copy())
   const parts = answers.map((answer) => codecs.readListGroupsResponse(new ByteReader(answer)))
   return mergedPage(parts, request.limit)
 }

@@ -22,10 +22,10 @@ const topicName = '__consumer_offsets'
 const sweepAfter = 256
 
 /** What coordinators hear of a connection. */
-export type GroupAsker = Pick<Caller, 'principal' | 'remoteAddress' | 'isClosed' | 'groupChanged'>
+export type CoordinatorCaller = Pick<Caller, 'principal' | 'remoteAddress' | 'isClosed' | 'groupChanged'>
 
 /** The same of a connection to any broker. */
-export interface GroupSender extends Omit<GroupAsker, 'principal'> {
+export interface GroupSender extends Omit<CoordinatorCaller, 'principal'> {
   readonly principal: Pick<Principal, 'name' | 'readableTopics'>
 }
 
@@ -47,7 +47,7 @@ export class GroupProxy {
   private readonly connections = new Map<number, GroupSender>()
   private readonly numbers = new WeakMap<GroupSender, number>()
   /** Of connections whose last request waits for a check: resolves when it has been sent or refused. */
-  private readonly held = new WeakMap<GroupAsker, Promise<undefined>>()
+  private readonly held = new WeakMap<CoordinatorCaller, Promise<undefined>>()
   private readonly identities = new WeakMap<GroupSender, Identity>()
   /** Requests that wait for the topic share one promise, which keeps them in order. Later ones line up behind them. */
   private line: { readonly topic: Promise<TopicImage>; count: number } | undefined
@@ -69,7 +69,7 @@ export class GroupProxy {
    * The answer of the group's coordinator to a message, both encoded as on the wire. Rejects with its error. Whoever
    * calls wakes the shards, as sessions do after each frame.
    */
-  ask(caller: GroupAsker, api: number, group: string, body: Uint8Array): Promise<Uint8Array> {
+  ask(caller: CoordinatorCaller, api: number, group: string, body: Uint8Array): Promise<Uint8Array> {
     const send = ({ partitions }: TopicImage): Promise<Uint8Array> =>
       this.send(caller, partitions[groupPartitionOf(group, partitions.length)]!.partitionId, api, body)
     const topic = this.isReady ? this.context.cluster.image().topicByName(topicName) : undefined
@@ -89,7 +89,7 @@ export class GroupProxy {
    * the connection wait as well: a commit that came second would otherwise be overwritten by the first.
    */
   askInOrder(
-    caller: GroupAsker,
+    caller: CoordinatorCaller,
     api: number,
     group: string,
     body: Uint8Array,
@@ -111,7 +111,7 @@ export class GroupProxy {
   }
 
   /** The answers of all coordinators, each of which has a part of the groups. */
-  async askAll(caller: GroupAsker, api: number, body: Uint8Array): Promise<Uint8Array[]> {
+  async askAll(caller: CoordinatorCaller, api: number, body: Uint8Array): Promise<Uint8Array[]> {
     const { partitions } = await this.stateTopic()
     return this.awake(Promise.all(partitions.map(({ partitionId }) => this.send(caller, partitionId, api, body))))
   }
@@ -134,7 +134,7 @@ export class GroupProxy {
   }
 
   /** To the coordinator whose state is in the partition, wherever it is. */
-  send(caller: GroupAsker, partitionId: number, api: number, body: Uint8Array): Promise<Uint8Array> {
+  send(caller: CoordinatorCaller, partitionId: number, api: number, body: Uint8Array): Promise<Uint8Array> {
     const { forwarder } = this.context.router
     if (forwarder === undefined) return this.sendHere(caller, partitionId, api, body)
     return forwarder.coordinate({ caller, connection: this.numberOf(caller), partitionId, api, body })
@@ -218,14 +218,14 @@ export class GroupProxy {
     this.awaited.add(proxy)
     const onReply = (replies: RingConsumer): void => {
       this.awaited.delete(proxy)
-      this.tellMembers(replies)
+      this.notifyMembers(replies)
       this.awaitEvents(proxy)
     }
     const nothing = (): void => undefined
     proxy.request(RequestType.awaitEvents, 0, 8, EventsReply.sizeBytes, { onReply }, true, nothing)
   }
 
-  private tellMembers({ view, bytes, bodyPosition }: RingConsumer): void {
+  private notifyMembers({ view, bytes, bodyPosition }: RingConsumer): void {
     let at = bodyPosition + EventsReply.eventsAt
     for (let left = view.getUint32(bodyPosition + EventsReply.countAt, true); left > 0; left--) {
       const connection = view.getUint32(at, true)

@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: types only.
  */
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { Subscriber } from '../reads/subscriptions.js'
 import type { RecordFormats } from './record-formats.js'
 
@@ -26,7 +26,7 @@ export interface Framing {
  * methods that answer do nothing.
  */
 export interface Call extends Caller {
-  readonly guard: Guard
+  readonly services: FrontEndServices
   readonly formats: RecordFormats
   readonly method: string
   /** As it was sent, without the query. */

@@ -8,7 +8,7 @@ import type { AuthenticationFailures } from '../auth/authentication-failures.js'
 import type { Authenticator } from '../auth/authenticator.js'
 import { refusal, rowOf } from '../auth/authorize.js'
 import type { ListedConnection } from '../figures/connection-state.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { stopping } from '../requests/operation-texts.js'
 import { Backlog } from './backlog.js'
 import { bearerOf, requireKnown } from './bearer.js'
@@ -22,15 +22,15 @@ import { shown } from './problem.js'
 import type { RecordFormats } from './record-formats.js'
 import { RouteFinder } from './route-finder.js'
 import type { Route } from './route.js'
-import { type SeatCounter, Seats } from './seats.js'
+import { type SlotCounter, HttpConnectionSlots } from './seats.js'
 
 export interface HttpApiOptions {
-  readonly guard: Guard
+  readonly services: FrontEndServices
   readonly authenticator: Authenticator
   readonly failures: AuthenticationFailures
-  readonly connections: SeatCounter
+  readonly connections: SlotCounter
   /** Why this Host or Origin may not come in; undefined: they may. */
-  doorRefusal(host: string, origin: string | undefined, remoteAddress: string): StreamBusError | undefined
+  originRefusal(host: string, origin: string | undefined, remoteAddress: string): StreamBusError | undefined
   warn(message: string): void
 }
 
@@ -38,7 +38,7 @@ export interface HttpApiOptions {
 const tickMs = 250
 
 export class HttpApi implements CallOwner {
-  readonly guard: Guard
+  readonly services: FrontEndServices
   readonly formats: RecordFormats
   readonly metrics: HttpMetrics
   readonly backlog = new Backlog()
@@ -47,7 +47,7 @@ export class HttpApi implements CallOwner {
   private readonly options: HttpApiOptions
   private readonly finder: RouteFinder
   private readonly cors: Cors
-  private readonly seats: Seats
+  private readonly connectionSlots: HttpConnectionSlots
   private readonly calls = new Set<OpenCall>()
   /** Calls that no principal's limit counts, oldest first. Over HTTP/2 a client can leave many refusals unread. */
   private readonly strangers = new Set<OpenCall>()
@@ -58,17 +58,17 @@ export class HttpApi implements CallOwner {
   constructor(options: HttpApiOptions, routes: readonly Route[], formats: RecordFormats) {
     this.formats = formats
     this.options = options
-    this.guard = options.guard
+    this.services = options.services
     this.warn = options.warn
-    this.metrics = new HttpMetrics(options.guard.context.metrics.writer)
+    this.metrics = new HttpMetrics(options.services.context.metrics.writer)
     this.finder = new RouteFinder(routes)
     this.cors = new Cors(routes)
-    this.seats = new Seats(options.connections)
-    this.guard.connections.httpCalls = () => this.listed()
+    this.connectionSlots = new HttpConnectionSlots(options.connections)
+    this.services.connections.httpCalls = () => this.listed()
   }
 
   private *listed(): Generator<ListedConnection> {
-    const nowMs = this.guard.context.loop.nowMs()
+    const nowMs = this.services.context.loop.nowMs()
     for (const call of this.calls) {
       const listed = call.listed(nowMs)
       if (listed !== undefined) yield listed
@@ -82,7 +82,7 @@ export class HttpApi implements CallOwner {
     const call = new OpenCall(this, exchange, this.lastNumber)
     this.calls.add(call)
     this.metrics.setOpen(this.calls.size)
-    this.stopTicking ??= this.guard.context.loop.every(tickMs, () => this.tick())
+    this.stopTicking ??= this.services.context.loop.every(tickMs, () => this.tick())
     call.attempt(() => this.dispatch(call))
     if (exchange.isOver || call.isAdmitted) return
     this.strangers.add(call)
@@ -93,7 +93,7 @@ export class HttpApi implements CallOwner {
     this.calls.delete(call)
     this.strangers.delete(call)
     this.metrics.setOpen(this.calls.size)
-    this.seats.release(call.exchange, this.guard.context.loop.nowMs())
+    this.connectionSlots.release(call.exchange, this.services.context.loop.nowMs())
   }
 
   /** The tokens have changed: requests end that have lost their token or their right. */
@@ -119,14 +119,14 @@ export class HttpApi implements CallOwner {
     const refusal = this.pageRefusal(call)
     if (call.method === 'OPTIONS') return call.answer(204, this.cors.preflightHeaders)
     if (refusal !== undefined) throw refusal
-    this.guard.refuseWhenStopping()
+    this.services.refuseWhenStopping()
     const found = this.finder.find(call.path)
     if (found === undefined) throw new StreamBusError('UNKNOWN_ROUTE', `there is nothing at ${shown(call.path)}`)
     const route = found.byMethod.get(call.method)
     if (route === undefined) return refuseMethod(call, [...found.byMethod.keys()].join(', '))
     if (route.right !== 'public') {
       if (!this.authenticate(call)) return
-      call.usage = this.seats.take(call.exchange, call.principal)
+      call.usage = this.connectionSlots.take(call.exchange, call.principal)
     }
     call.route = route
     call.params = found.params
@@ -138,7 +138,7 @@ export class HttpApi implements CallOwner {
 
   private pageRefusal(call: OpenCall): StreamBusError | undefined {
     const origin = call.header('origin')
-    const refusal = this.options.doorRefusal(call.header('host') ?? '', origin, call.remoteAddress)
+    const refusal = this.options.originRefusal(call.header('host') ?? '', origin, call.remoteAddress)
     if (refusal === undefined && origin !== undefined) call.commonHeaders = this.cors.headersFor(origin)
     return refusal ?? embeddingRefusal(call.exchange)
   }
@@ -159,7 +159,7 @@ export class HttpApi implements CallOwner {
 
   private refuseSlowly(call: OpenCall, error: StreamBusError): void {
     const reason = error.name === 'AUTHENTICATION_REQUIRED' ? 'missing' : 'token'
-    const delayMs = this.options.failures.add(call.remoteAddress, reason, this.guard.context.loop.nowMs())
+    const delayMs = this.options.failures.add(call.remoteAddress, reason, this.services.context.loop.nowMs())
     if (this.delayedRefusals >= fixedLimits.httpDelayedRefusals) return call.fail(error)
     this.delayedRefusals++
     call.exchange.body.discard()
@@ -168,16 +168,16 @@ export class HttpApi implements CallOwner {
   }
 
   private tick(): void {
-    const nowMs = this.guard.context.loop.nowMs()
+    const nowMs = this.services.context.loop.nowMs()
     const { authenticator } = this.options
-    const isCutOff = this.guard.context.cluster.leaders?.minority !== undefined
+    const isCutOff = this.services.context.cluster.leaders?.minority !== undefined
     for (const call of this.calls) {
-      if (isCutOff) call.failIfStranded()
+      if (isCutOff) call.failIfNoMajority()
       if (!call.isClosed && authenticator.hasExpired(call.principal)) call.fail(authenticator.whyEnded(call.principal))
       call.tick(nowMs)
     }
-    this.seats.tick(nowMs, this.guard.context.config.idleTimeoutMs)
-    if (this.calls.size === 0 && !this.seats.hasIdle) this.rest()
+    this.connectionSlots.tick(nowMs, this.services.context.config.idleTimeoutMs)
+    if (this.calls.size === 0 && !this.connectionSlots.hasIdle) this.rest()
   }
 
   private rest(): void {
@@ -192,7 +192,7 @@ function requireRight(call: Call, { right }: Route): void {
   const row = rowOf(right)
   if (call.principal.ticket !== undefined && row.operation === 'none')
     throw refusal(call.principal, rowOf('ClusterStatus'), '')
-  call.guard.requireRight(call, row, call.params[row.resource])
+  call.services.requireRight(call, row, call.params[row.resource])
 }
 
 function refuseMethod(call: Call, allow: string): void {

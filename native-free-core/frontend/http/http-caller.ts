@@ -5,7 +5,7 @@
 import { errorNameOf } from '#core/base/errors/error-table.js'
 import type { Caller } from '../requests/caller.js'
 import { ConnectionTraffic } from '../connections/connection-traffic.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { produce } from '../operations/produce.js'
 import { everyCodec } from '../compression/plain-batches.js'
 import { nobody, type Principal } from '../auth/principal.js'
@@ -19,7 +19,7 @@ import { requestEnded } from './request-body.js'
 const beforeAdmission = new Usage()
 
 export abstract class HttpCaller implements Caller {
-  readonly guard: Guard
+  readonly services: FrontEndServices
   /** The ids of WebSocket connections start at 1. */
   readonly connectionId = 0
   principal = nobody
@@ -36,8 +36,8 @@ export abstract class HttpCaller implements Caller {
   private produces: Map<number, (outcome: ProduceOutcome) => void> | undefined
   private lastId = 0
 
-  constructor(guard: Guard) {
-    this.guard = guard
+  constructor(services: FrontEndServices) {
+    this.services = services
   }
 
   abstract readonly remoteAddress: string
@@ -50,7 +50,7 @@ export abstract class HttpCaller implements Caller {
   }
 
   get traffic(): ConnectionTraffic {
-    return (this.ownTraffic ??= new ConnectionTraffic(this.guard.context.loop.nowMs()))
+    return (this.ownTraffic ??= new ConnectionTraffic(this.services.context.loop.nowMs()))
   }
 
   get subscriptions(): Map<number, Subscription> {
@@ -58,11 +58,11 @@ export abstract class HttpCaller implements Caller {
   }
 
   get idleTimeoutMs(): number {
-    return this.guard.context.config.idleTimeoutMs
+    return this.services.context.config.idleTimeoutMs
   }
 
   get maxFrameBytes(): number {
-    return this.guard.context.config.maxFrameBytes
+    return this.services.context.config.maxFrameBytes
   }
 
   become(principal: Principal): void {
@@ -76,14 +76,14 @@ export abstract class HttpCaller implements Caller {
   produce(partitionId: number, bytes: Uint8Array): Promise<number> {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw requestEnded()
-      const { loop, router } = this.guard.context
+      const { loop, router } = this.services.context
       const token = ++this.lastId
       this.produces ??= new Map()
       this.produces.set(token, ({ code, baseOffset }) =>
-        code === 0 ? resolve(baseOffset) : reject(this.guard.refusalOf(code, partitionId, baseOffset)),
+        code === 0 ? resolve(baseOffset) : reject(this.services.refusalOf(code, partitionId, baseOffset)),
       )
       const batch = { token, partitionId, acks: -1, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
-      const refusal = produce.append(this.guard, this, batch)
+      const refusal = produce.append(this.services, this, batch)
       if (refusal === undefined) return router.flushShardsSoon()
       this.produces.delete(token)
       reject(refusal)
@@ -93,7 +93,7 @@ export abstract class HttpCaller implements Caller {
   produced(outcome: ProduceOutcome): void {
     this.inFlightBytes -= outcome.batchBytes
     this.inFlightRequests--
-    if (outcome.code !== 0) this.guard.context.metrics.refusedWrite(errorNameOf(errorCodeIn(outcome.code)))
+    if (outcome.code !== 0) this.services.context.metrics.refusedWrite(errorNameOf(errorCodeIn(outcome.code)))
     this.produces?.get(outcome.token)?.(outcome)
     this.produces?.delete(outcome.token)
   }
@@ -109,7 +109,7 @@ export abstract class HttpCaller implements Caller {
 
   resumeSubscriptions(): void {
     if (this.ownSubscriptions === undefined) return
-    const { router } = this.guard.context
+    const { router } = this.services.context
     // A copy, because a delivery may reorder them.
     for (const subscription of Array.from(this.ownSubscriptions.values())) router.subscriptions.resume(subscription)
     router.flushShards()
@@ -117,7 +117,7 @@ export abstract class HttpCaller implements Caller {
 
   closeSubscriptions(): void {
     if (this.ownSubscriptions === undefined) return
-    for (const one of this.ownSubscriptions.values()) this.guard.context.router.subscriptions.remove(one)
+    for (const one of this.ownSubscriptions.values()) this.services.context.router.subscriptions.remove(one)
     this.usage.addSubscriptions(-this.ownSubscriptions.size)
     this.ownSubscriptions.clear()
   }

@@ -6,9 +6,9 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type ListedConnection, patienceMs } from '../figures/connection-state.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { senderOf } from '../auth/principal.js'
-import { strandedError } from '../requests/stranded.js'
+import { noMajorityError } from '../requests/stranded.js'
 import { addressText } from '../workers/advertised.js'
 import type { Backlog } from './backlog.js'
 import type { Call, Content, Framing, Headers } from './call.js'
@@ -23,7 +23,7 @@ import type { Route } from './route.js'
 import { beginSse } from './sse.js'
 
 export interface CallOwner {
-  readonly guard: Guard
+  readonly services: FrontEndServices
   readonly formats: RecordFormats
   readonly metrics: HttpMetrics
   readonly backlog: Backlog
@@ -64,7 +64,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   private activeMs: number
 
   constructor(owner: CallOwner, exchange: Exchange, number: number) {
-    super(owner.guard)
+    super(owner.services)
     this.number = number
     this.owner = owner
     this.exchange = exchange
@@ -176,7 +176,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
 
   /** The addresses of the brokers that this one is cut off from. Undefined: it has a majority. */
   private otherBrokers(): string[] | undefined {
-    const { cluster } = this.guard.context
+    const { cluster } = this.services.context
     const minority = cluster.leaders?.minority?.brokers
     if (minority === undefined) return undefined
     return cluster.image().brokers.flatMap((broker) => (minority.includes(broker.brokerId) ? [] : addressText(broker)))
@@ -191,10 +191,10 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   }
 
   /** Call it while the broker is cut off. */
-  failIfStranded(): void {
+  failIfNoMajority(): void {
     if (this.isClosed) return
-    const { guard, following } = this
-    const error = strandedError(guard, following === undefined ? this.subscriptions.values() : [following])
+    const { services, following } = this
+    const error = noMajorityError(services, following === undefined ? this.subscriptions.values() : [following])
     if (error !== undefined) this.fail(error)
   }
 
@@ -238,7 +238,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   private headOf(status: number, headers: Headers): Headers {
     this.owner.metrics.answered(status)
     const head = { ...this.commonHeaders }
-    const leftMs = (this.principal.expiresAtMs ?? never) - this.guard.context.loop.timeMs()
+    const leftMs = (this.principal.expiresAtMs ?? never) - this.services.context.loop.timeMs()
     if (leftMs !== never) head['credential-expires-in'] = String(Math.max(0, Math.floor(leftMs / 1000)))
     // A line break in a stored value must not become a header of its own.
     for (const name in headers) head[name] = headers[name]!.replace(unprintable, '?')
@@ -323,6 +323,6 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   }
 
   private nowMs(): number {
-    return this.guard.context.loop.nowMs()
+    return this.services.context.loop.nowMs()
   }
 }

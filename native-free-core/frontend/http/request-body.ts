@@ -21,7 +21,7 @@ export class RequestBody {
   /** What nobody has read lies at the start. One array, because a client may send a million chunks of one byte. */
   private bytes: Uint8Array = nothing
   private heldBytes = 0
-  private roomBytes: number = fixedLimits.httpUnreadBytes
+  private capacityBytes: number = fixedLimits.httpUnreadBytes
   private isPaused = false
   private isDiscarded = false
   private wake: (() => void) | undefined
@@ -58,7 +58,7 @@ export class RequestBody {
 
   /** Reports how much it holds whenever that grows. */
   async whole(maxBytes: number, onHeld?: (sizeBytes: number) => void): Promise<Uint8Array> {
-    this.roomBytes = maxBytes
+    this.capacityBytes = maxBytes
     this.regulate()
     while (!this.isComplete && this.heldBytes <= maxBytes) {
       await this.change()
@@ -104,7 +104,7 @@ export class RequestBody {
   }
 
   private regulate(): void {
-    const isFull = this.heldBytes > this.roomBytes
+    const isFull = this.heldBytes > this.capacityBytes
     if (isFull === this.isPaused) return
     this.isPaused = isFull
     if (isFull) this.source.pause()

@@ -14,8 +14,8 @@ export async function run<Request, Response>(
   request: Request,
 ): Promise<Response> {
   if (call.isClosed) throw requestEnded()
-  const response = operation.run(call.guard, call, request)
-  call.guard.context.router.flushShards()
+  const response = operation.run(call.services, call, request)
+  call.services.context.router.flushShards()
   return response
 }
 
@@ -30,5 +30,5 @@ export async function runJson<Request, Response>(
     if (rule.matches(fields[name]) || (rule.isOptional === true && fields[name] === undefined)) continue
     throw invalid(`${name} is ${shown(fields[name])}; expected ${rule.expected}`)
   }
-  return form.write(await run(call, operation, form.read(fields, call.guard, call)), fields, call)
+  return form.write(await run(call, operation, form.read(fields, call.services, call)), fields, call)
 }

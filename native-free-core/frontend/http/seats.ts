@@ -9,22 +9,22 @@ import type { Principal } from '../auth/principal.js'
 import type { Usage } from '../connections/usage.js'
 import type { Exchange, HttpConnection } from './exchange.js'
 
-export type SeatCounter = Pick<Connections<Connection>, 'seat' | 'unseat'>
+export type SlotCounter = Pick<Connections<Connection>, 'takeSlot' | 'releaseSlot'>
 
-interface SeatedSocket {
+interface CountedSocket {
   /** The request that has the socket's seat. */
   holder: Exchange | undefined
   /** All of its authenticated requests. */
   readonly open: Set<Exchange>
 }
 
-export class Seats {
-  private readonly counter: SeatCounter
-  private readonly sockets = new WeakMap<HttpConnection, SeatedSocket>()
+export class HttpConnectionSlots {
+  private readonly counter: SlotCounter
+  private readonly sockets = new WeakMap<HttpConnection, CountedSocket>()
   /** When each socket's last authenticated request ended, oldest first. */
   private readonly idle = new Map<HttpConnection, number>()
 
-  constructor(counter: SeatCounter) {
+  constructor(counter: SlotCounter) {
     this.counter = counter
   }
 
@@ -35,10 +35,10 @@ export class Seats {
   /** Throws TOO_MANY_CONNECTIONS. */
   take(exchange: Exchange, principal: Principal): Usage {
     const { connection, remoteAddress } = exchange
-    if (connection === undefined) return this.counter.seat(exchange, principal, remoteAddress)
+    if (connection === undefined) return this.counter.takeSlot(exchange, principal, remoteAddress)
     const isFree = this.sockets.get(connection)?.holder === undefined
     try {
-      const usage = this.counter.seat(isFree ? connection : exchange, principal, remoteAddress)
+      const usage = this.counter.takeSlot(isFree ? connection : exchange, principal, remoteAddress)
       const socket = this.sockets.get(connection) ?? this.trust(connection)
       socket.holder ??= exchange
       socket.open.add(exchange)
@@ -55,7 +55,7 @@ export class Seats {
     const { connection } = exchange
     const socket = connection && this.sockets.get(connection)
     if (socket?.holder === exchange) socket.holder = undefined
-    else this.counter.unseat(exchange)
+    else this.counter.releaseSlot(exchange)
     if (socket?.open.delete(exchange) && socket.open.size === 0) this.idle.set(connection!, nowMs)
   }
 
@@ -68,13 +68,13 @@ export class Seats {
     }
   }
 
-  private trust(connection: HttpConnection): SeatedSocket {
-    const socket: SeatedSocket = { holder: undefined, open: new Set() }
+  private trust(connection: HttpConnection): CountedSocket {
+    const socket: CountedSocket = { holder: undefined, open: new Set() }
     this.sockets.set(connection, socket)
     connection.trust(() => {
       this.sockets.delete(connection)
       this.idle.delete(connection)
-      this.counter.unseat(connection)
+      this.counter.releaseSlot(connection)
     })
     return socket
   }

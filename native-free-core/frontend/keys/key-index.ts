@@ -7,7 +7,7 @@
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { forEachBatch, type RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
 import { decodeAnswer, encodeQuery, type KeyAnswer, type KeyQuery, noBytes } from './key-query.js'
 
@@ -57,10 +57,10 @@ export interface KeyRange extends Validity {
 export type KeyPage = Omit<KeyAnswer, 'offset'>
 
 export class KeyIndex {
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
 
-  constructor(guard: Guard) {
-    this.guard = guard
+  constructor(services: FrontEndServices) {
+    this.services = services
   }
 
   async latest(partitionId: number, key: Uint8Array, options: LatestOptions = {}): Promise<LatestRecord> {
@@ -108,15 +108,17 @@ export class KeyIndex {
   }
 
   private ask(partitionId: number, query: Uint8Array): PendingAnswer {
-    const { guard } = this
-    const target = guard.context.router.forwarder ?? guard.context.localKeys
+    const { services } = this
+    const target = services.context.router.forwarder ?? services.context.localKeys
     let cancel = (): void => undefined
     const bytes = new Promise<Uint8Array>((resolve, reject) => {
       if (target === undefined) throw new StreamBusError('KEY_INDEX_OFF', 'this front end has no key index')
       cancel = target.askKeys(partitionId, query, (code, body) => {
         if (code === 0) resolve(body)
         else
-          reject(body.length > 0 ? StreamBusError.fromCode(code, decodeUtf8(body)) : guard.errorOf(code, partitionId))
+          reject(
+            body.length > 0 ? StreamBusError.fromCode(code, decodeUtf8(body)) : services.errorOf(code, partitionId),
+          )
       })
     })
     return { answer: bytes.then(decodeAnswer), cancel }

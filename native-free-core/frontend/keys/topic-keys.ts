@@ -27,8 +27,8 @@ export type ListPartition = (
 ) => Promise<Pick<KeyPage, 'batches' | 'cursor'> & Partial<Pick<KeyPage, 'names'>>>
 
 const partitionsAtOnce = 16
-const mostRounds = 8
-const leastShareBytes = 32 * 1024
+const maxRounds = 8
+const minShareBytes = 32 * 1024
 
 /** The page is short if its records are large, or if very many keys in a row were deleted. */
 export async function listTopicKeys(
@@ -38,7 +38,7 @@ export async function listTopicKeys(
   limit: number,
 ): Promise<TopicPage> {
   let page: TopicPage = { items: [], next: from }
-  for (let round = 0; round < mostRounds && page.next !== undefined; round++) {
+  for (let round = 0; round < maxRounds && page.next !== undefined; round++) {
     page = await extend(page, partitions, list, limit)
     const sizeBytes = page.items.reduce((sum, { record }) => sum + record.batch.length, 0)
     if (page.items.length === limit || sizeBytes >= fixedLimits.keyPageBytes / 2) break
@@ -52,7 +52,7 @@ async function extend(before: TopicPage, partitions: readonly number[], list: Li
   const missing = limit - before.items.length
   const share = {
     limit: Math.min(missing, Math.ceil((1.25 * missing) / partitions.length) + 8),
-    maxBytes: Math.max(leastShareBytes, Math.ceil((2 * fixedLimits.keyPageBytes) / partitions.length)),
+    maxBytes: Math.max(minShareBytes, Math.ceil((2 * fixedLimits.keyPageBytes) / partitions.length)),
   }
   const pageOf = async (partition: number): Promise<TopicPage> => {
     const cursor = partition < from.partition ? Uint8Array.of(...from.name, 0) : from.name

@@ -11,8 +11,8 @@ export const acceptCodecs: Operation<codecs.AcceptCodecsRequest, Record<string, 
   name: 'AcceptCodecs',
   read: codecs.readAcceptCodecsRequest,
   write: writeNothing,
-  run(guard, caller, { codecs: names }) {
-    guard.requireRight(caller, rowOf('AcceptCodecs'))
+  run(services, caller, { codecs: names }) {
+    services.requireRight(caller, rowOf('AcceptCodecs'))
     caller.readableCodecs = codecBits(names)
     return {}
   },

@@ -22,10 +22,10 @@ export const authenticate: Operation<codecs.AuthenticateRequest, codecs.Authenti
     write: (response) => response,
   },
   /** Throws SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM. Without configured tokens it accepts any. */
-  run(guard, caller, { mechanism, token }) {
-    guard.requireRight(caller, row)
+  run(services, caller, { mechanism, token }) {
+    services.requireRight(caller, row)
     if (mechanism !== 'TOKEN') throw unknownMechanism(mechanism)
-    const principal = guard.context.authenticator.authenticate(token)
+    const principal = services.context.authenticator.authenticate(token)
     // The holder has its signer's name, which would show it the signer's connections.
     if (principal.ticket !== undefined) {
       const remedy = 'Use a token for topics and the console. docs/using/tickets.md shows how to pass a ticket.'

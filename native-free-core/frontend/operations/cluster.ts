@@ -16,11 +16,11 @@ export const initProducerId: Operation<codecs.InitProducerIdRequest, codecs.Init
   read: codecs.readInitProducerIdRequest,
   write: codecs.writeInitProducerIdResponse,
   json: { rules: {}, read: () => ({}), write: (identity) => identity },
-  async run(guard, caller) {
-    guard.requireRight(caller, rowOf('InitProducerId'))
-    guard.refuseTooMany(caller)
-    guard.refuseWhenStopping()
-    return { producerId: await guard.context.cluster.nextProducerId(), producerEpoch: 0 }
+  async run(services, caller) {
+    services.requireRight(caller, rowOf('InitProducerId'))
+    services.refuseTooMany(caller)
+    services.refuseWhenStopping()
+    return { producerId: await services.context.cluster.nextProducerId(), producerEpoch: 0 }
   },
 }
 
@@ -33,12 +33,12 @@ export const clusterStatus: Operation<codecs.ClusterStatusRequest, codecs.Cluste
     read: () => ({}),
     write: ({ json }) => ({ status: JSON.parse(json) as object }),
   },
-  async run(guard, caller) {
-    guard.requireRight(caller, rowOf('ClusterStatus'))
-    const { cluster } = guard.context
+  async run(services, caller) {
+    services.requireRight(caller, rowOf('ClusterStatus'))
+    const { cluster } = services.context
     // Names and addresses of others are not for scrapers.
-    const slowestSubscriptions = caller.principal.isAdmin ? await guard.context.slowestSubscriptions() : undefined
-    return { json: JSON.stringify({ ...cluster.status(), ...guard.context.status(), slowestSubscriptions }) }
+    const slowestSubscriptions = caller.principal.isAdmin ? await services.context.slowestSubscriptions() : undefined
+    return { json: JSON.stringify({ ...cluster.status(), ...services.context.status(), slowestSubscriptions }) }
   },
 }
 
@@ -52,9 +52,9 @@ export const describeBrokerConfig: Operation<codecs.DescribeBrokerConfigRequest,
       read: (fields) => ({ keys: (fields['keys'] as string[] | undefined) ?? [] }),
       write: (response) => response,
     },
-    run(guard, caller, { keys }) {
-      guard.requireRight(caller, rowOf('DescribeBrokerConfig'))
-      return { entries: guard.context.cluster.describeConfig(Array.from(new Set(keys))) }
+    run(services, caller, { keys }) {
+      services.requireRight(caller, rowOf('DescribeBrokerConfig'))
+      return { entries: services.context.cluster.describeConfig(Array.from(new Set(keys))) }
     },
   }
 
@@ -67,13 +67,13 @@ export const alterBrokerConfig: Operation<codecs.AlterBrokerConfigRequest, codec
     read: (fields) => ({ configs: configsOf(fields), reset: (fields['reset'] as string[] | undefined) ?? [] }),
     write: (response) => response,
   },
-  run(guard, caller, request) {
+  run(services, caller, request) {
     const details = { configs: shownConfigs(request.configs), reset: request.reset.slice(0, 20) }
     const what = { operation: 'AlterBrokerConfig', resource: 'cluster', resourceName: '', details } as const
-    return audited(guard.context.audit, caller, what, () => {
-      guard.requireRight(caller, rowOf('AlterBrokerConfig'))
+    return audited(services.context.audit, caller, what, () => {
+      services.requireRight(caller, rowOf('AlterBrokerConfig'))
       const reset = Array.from(new Set(request.reset))
-      return guard.context.cluster.alterConfig({ ...request, reset }, caller.principal.describe())
+      return services.context.cluster.alterConfig({ ...request, reset }, caller.principal.describe())
     })
   },
 }

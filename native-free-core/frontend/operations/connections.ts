@@ -8,7 +8,7 @@ import { audited } from '../auth/audit.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
 import type { SeenConnection } from '../figures/connection-state.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { senderOf } from '../auth/principal.js'
 import { checkLimit } from './list-topics.js'
 import { type Operation, writeNothing } from './operation.js'
@@ -19,12 +19,12 @@ export const listConnections: Operation<codecs.ListConnectionsRequest, codecs.Li
   name: 'ListConnections',
   read: codecs.readListConnectionsRequest,
   write: codecs.writeListConnectionsResponse,
-  async run(guard, caller, request) {
-    guard.requireRight(caller, rowOf('ListConnections'))
+  async run(services, caller, request) {
+    services.requireRight(caller, rowOf('ListConnections'))
     checkLimit(request.limit)
-    const { connections, searches, topics } = guard.context.figures
+    const { connections, searches, topics } = services.context.figures
     await topics.refresh()
-    return searches.run(senderOf(caller), () => connections.page(caller.principal, request, guard.lags))
+    return searches.run(senderOf(caller), () => connections.page(caller.principal, request, services.lags))
   },
 }
 
@@ -32,10 +32,12 @@ export const findConnections: Operation<codecs.FindConnectionsRequest, codecs.Fi
   name: 'FindConnections',
   read: codecs.readFindConnectionsRequest,
   write: codecs.writeFindConnectionsResponse,
-  async run(guard, caller, request) {
-    guard.requireRight(caller, rowOf('FindConnections'))
+  async run(services, caller, request) {
+    services.requireRight(caller, rowOf('FindConnections'))
     checkLimit(request.limit)
-    return guard.connections.searches.run(senderOf(caller), () => guard.connections.page(caller.principal, request))
+    return services.connections.searches.run(senderOf(caller), () =>
+      services.connections.page(caller.principal, request),
+    )
   },
 }
 
@@ -43,12 +45,12 @@ export const describeConnection: Operation<codecs.DescribeConnectionRequest, cod
   name: 'DescribeConnection',
   read: codecs.readDescribeConnectionRequest,
   write: codecs.writeDescribeConnectionResponse,
-  async run(guard, caller, { connectionId }) {
-    guard.requireRight(caller, rowOf('DescribeConnection'))
-    guard.refuseTooMany(caller)
-    const { connections, topics } = guard.context.figures
+  async run(services, caller, { connectionId }) {
+    services.requireRight(caller, rowOf('DescribeConnection'))
+    services.refuseTooMany(caller)
+    const { connections, topics } = services.context.figures
     await topics.refresh()
-    return connections.describe(connectionOf(guard, caller, connectionId), guard.lags)
+    return connections.describe(connectionOf(services, caller, connectionId), services.lags)
   },
 }
 
@@ -56,14 +58,14 @@ export const attachConnection: Operation<codecs.AttachConnectionRequest, Nothing
   name: 'AttachConnection',
   read: codecs.readAttachConnectionRequest,
   write: writeNothing,
-  run(guard, caller, { connectionId }) {
-    const { attachments } = guard.context.figures
+  run(services, caller, { connectionId }) {
+    const { attachments } = services.context.figures
     if (connectionId !== 0) {
-      return administer(guard, caller, 'AttachConnection', connectionId, (connection) =>
+      return administer(services, caller, 'AttachConnection', connectionId, (connection) =>
         attachments.attach(caller, connection),
       )
     }
-    guard.requireRight(caller, rowOf('AttachConnection'))
+    services.requireRight(caller, rowOf('AttachConnection'))
     attachments.detach(caller)
     return {}
   },
@@ -73,33 +75,33 @@ export const closeConnection: Operation<codecs.CloseConnectionRequest, Nothing> 
   name: 'CloseConnection',
   read: codecs.readCloseConnectionRequest,
   write: writeNothing,
-  run: (guard, caller, { connectionId }) =>
-    administer(guard, caller, 'CloseConnection', connectionId, (connection) =>
+  run: (services, caller, { connectionId }) =>
+    administer(services, caller, 'CloseConnection', connectionId, (connection) =>
       connection.fail(new StreamBusError('CONNECTION_CLOSED', `${caller.principal.name} closed the connection`)),
     ),
 }
 
 /** Logged with whose connection it was. */
 async function administer(
-  guard: Guard,
+  services: FrontEndServices,
   caller: Caller,
   operation: string,
   connectionId: number,
   act: (connection: SeenConnection) => void,
 ): Promise<Nothing> {
-  const found = guard.context.figures.connections.find(caller.principal, connectionId)
+  const found = services.context.figures.connections.find(caller.principal, connectionId)
   const details = { connectionId, of: found?.principal.name, address: found?.remoteAddress }
   const what = { operation, resource: 'cluster', resourceName: '', details } as const
-  await audited(guard.context.audit, caller, what, () => {
-    guard.requireRight(caller, rowOf(operation))
-    act(connectionOf(guard, caller, connectionId))
+  await audited(services.context.audit, caller, what, () => {
+    services.requireRight(caller, rowOf(operation))
+    act(connectionOf(services, caller, connectionId))
   })
   return {}
 }
 
 /** Throws UNKNOWN_CONNECTION, also for one that the caller may not see. */
-function connectionOf(guard: Guard, caller: Caller, connectionId: number): SeenConnection {
-  const connection = guard.context.figures.connections.find(caller.principal, connectionId)
+function connectionOf(services: FrontEndServices, caller: Caller, connectionId: number): SeenConnection {
+  const connection = services.context.figures.connections.find(caller.principal, connectionId)
   if (connection !== undefined) return connection
   throw new StreamBusError('UNKNOWN_CONNECTION', `there is no connection ${connectionId}`)
 }

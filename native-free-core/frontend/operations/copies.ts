@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import { copiesOf, topicCopiesOf } from '../figures/copies.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { checkLimit } from './list-topics.js'
 import type { Operation } from './operation.js'
 
@@ -20,13 +20,13 @@ export const describeCopies: Operation<codecs.DescribeCopiesRequest, codecs.Desc
   name: 'DescribeCopies',
   read: codecs.readDescribeCopiesRequest,
   write: codecs.writeDescribeCopiesResponse,
-  run(guard, caller, { names }) {
-    guard.requireRight(caller, copiesRow)
+  run(services, caller, { names }) {
+    services.requireRight(caller, copiesRow)
     if (names.length > fixedLimits.listItems) {
       const what = `names has ${names.length} topics; expected at most ${fixedLimits.listItems}`
       throw new StreamBusError('INVALID_REQUEST', what)
     }
-    const { authorize, cluster } = guard.context
+    const { authorize, cluster } = services.context
     const topics = [...new Set(names)]
       .filter((name) => authorize(caller.principal, copiesRow.operation, copiesRow.resource, name))
       .flatMap((name) => cluster.image().topicByName(name) ?? [])
@@ -38,21 +38,21 @@ export const listPartitions: Operation<codecs.ListPartitionsRequest, codecs.List
   name: 'ListPartitions',
   read: codecs.readListPartitionsRequest,
   write: codecs.writeListPartitionsResponse,
-  async run(guard, caller, { name, skip, limit }) {
-    guard.requireRight(caller, rowOf('ListPartitions'), name)
-    const topic = guard.topicNamed(caller, name)
+  async run(services, caller, { name, skip, limit }) {
+    services.requireRight(caller, rowOf('ListPartitions'), name)
+    const topic = services.topicNamed(caller, name)
     checkLimit(limit)
-    guard.refuseTooMany(caller)
+    services.refuseTooMany(caller)
     const items = topic.partitions.slice(skip, skip + limit).map(async (one): Promise<codecs.PartitionSummary> => {
       const { partition, partitionId } = one
-      const { leader, copies } = copiesOf(guard.context.cluster, topic, one)
-      return { partition, partitionId, leader, copies, ...(await standingOf(guard, partitionId)) }
+      const { leader, copies } = copiesOf(services.context.cluster, topic, one)
+      return { partition, partitionId, leader, copies, ...(await standingOf(services, partitionId)) }
     })
     return { total: topic.partitions.length, items: await Promise.all(items) }
   },
 }
 
-async function standingOf({ context, questions }: Guard, partitionId: number): Promise<Standing> {
+async function standingOf({ context, questions }: FrontEndServices, partitionId: number): Promise<Standing> {
   if (context.router.forwarder?.obstacleOf(partitionId) !== undefined) return unknown
   // One partition's failure must not hide the others. Its row says that nothing is known.
   const state = await questions.describe(partitionId).catch(() => unknown)

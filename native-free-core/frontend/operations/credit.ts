@@ -6,7 +6,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { integer, u32 } from '../requests/json-rules.js'
 import type { Subscription } from '../reads/subscriptions.js'
 import { type Operation, writeNothing } from './operation.js'
@@ -25,26 +25,26 @@ export const credit: Operation<codecs.CreditRequest, Record<string, never>> = {
     }),
     write: (response) => response,
   },
-  run(guard, caller, { subscriptionId, creditBytes }) {
-    guard.requireRight(caller, row)
+  run(services, caller, { subscriptionId, creditBytes }) {
+    services.requireRight(caller, row)
     const subscription = subscriptionOf(caller, subscriptionId)
     // Below 0 after a batch that was larger: a grant of its size must pass, though it is more than the maximum.
-    checkCredit(guard, creditBytes, subscription.creditBytes)
+    checkCredit(services, creditBytes, subscription.creditBytes)
     subscription.grant(creditBytes)
-    guard.context.router.subscriptions.resume(subscription)
+    services.context.router.subscriptions.resume(subscription)
     return {}
   },
   /** Credit that can't be granted ends the subscription, with the reason. */
-  failed(guard, caller, { subscriptionId }, error) {
+  failed(services, caller, { subscriptionId }, error) {
     const subscription = caller.subscriptions.get(subscriptionId)
     // It may have ended while the message was on its way.
     if (subscription === undefined) return
-    guard.context.router.subscriptions.end(subscription, StreamBusError.from(error).code, -1)
+    services.context.router.subscriptions.end(subscription, StreamBusError.from(error).code, -1)
   },
 }
 
-export function checkCredit(guard: Guard, creditBytes: number, heldBytes: number): void {
-  const { maxCreditBytes } = guard.context.config
+export function checkCredit(services: FrontEndServices, creditBytes: number, heldBytes: number): void {
+  const { maxCreditBytes } = services.context.config
   if (creditBytes >= 1 && creditBytes + heldBytes <= maxCreditBytes) return
   throw new StreamBusError(
     'INVALID_CREDIT',

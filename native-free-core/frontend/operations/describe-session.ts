@@ -14,9 +14,9 @@ export const describeSession: Operation<codecs.DescribeSessionRequest, codecs.De
   name: 'DescribeSession',
   read: codecs.readDescribeSessionRequest,
   write: codecs.writeDescribeSessionResponse,
-  run(guard, caller) {
-    guard.requireRight(caller, rowOf('DescribeSession'))
-    const { authorize, cluster, figures } = guard.context
+  run(services, caller) {
+    services.requireRight(caller, rowOf('DescribeSession'))
+    const { authorize, cluster, figures } = services.context
     const { principal, connectionId } = caller
     return {
       principal: principal.name,

@@ -12,7 +12,7 @@ import { rowOf } from '../auth/authorize.js'
 import type { Block } from '../shards/block-pool.js'
 import type { Caller } from '../requests/caller.js'
 import type { Fetch, FetchSink } from '../reads/fetch.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { integer, type JsonFields, optional, partition, readEncoding, topic, u32 } from '../requests/json-rules.js'
 import { nameOf } from '../requests/operation-texts.js'
 
@@ -22,12 +22,12 @@ const row = rowOf('Fetch')
 const headBytes = messageHeaderBytes + 8 + 8 + 4
 
 /** Ends the unanswered fetches of topics that the caller may no longer read. */
-export function endForbiddenFetches(guard: Guard, caller: Caller, fetches: Iterable<Fetch>): void {
-  const { authorize, cluster, router } = guard.context
+export function endForbiddenFetches(services: FrontEndServices, caller: Caller, fetches: Iterable<Fetch>): void {
+  const { authorize, cluster, router } = services.context
   for (const one of fetches) {
     const name = cluster.image().partitionById(one.partitionId)?.topic.name ?? ''
     if (authorize(caller.principal, row.operation, row.resource, name)) continue
-    guard.logRefusal(caller, row, name)
+    services.logRefusal(caller, row, name)
     router.fetches.cancel(one)
     one.sink.onFetchError(errorTable.TOPIC_AUTHORIZATION_FAILED.code, -1, -1)
   }
@@ -45,8 +45,9 @@ export const fetch = {
       maxWaitMs: optional(integer(0, u32)),
       encoding: readEncoding,
     },
-    read: (fields: JsonFields, guard: Guard, caller: Caller): codecs.FetchRequest => ({
-      partitionId: guard.partitionNamed(caller, fields['topic'] as string, fields['partition'] as number).partitionId,
+    read: (fields: JsonFields, services: FrontEndServices, caller: Caller): codecs.FetchRequest => ({
+      partitionId: services.partitionNamed(caller, fields['topic'] as string, fields['partition'] as number)
+        .partitionId,
       offset: fields['offset'] as number,
       maxBytes: (fields['maxBytes'] as number | undefined) ?? 1 << 20,
       minBytes: (fields['minBytes'] as number | undefined) ?? 0,
@@ -67,11 +68,11 @@ export const fetch = {
   },
 
   /** Throws StreamBusError; later errors reach the sink as codes. */
-  start(guard: Guard, caller: Caller, request: codecs.FetchRequest, sink: FetchSink): Fetch {
-    const place = guard.placeOf(caller, row, request.partitionId)
-    guard.refuseTooMany(caller)
-    const { config, router } = guard.context
-    if (caller.usage.isFull('fetches', config.maxFetches)) throw guard.throttled('maxFetches', config.maxFetches)
+  start(services: FrontEndServices, caller: Caller, request: codecs.FetchRequest, sink: FetchSink): Fetch {
+    const place = services.placeOf(caller, row, request.partitionId)
+    services.refuseTooMany(caller)
+    const { config, router } = services.context
+    if (caller.usage.isFull('fetches', config.maxFetches)) throw services.throttled('maxFetches', config.maxFetches)
     if (request.offset < 0) {
       throw new StreamBusError('OFFSET_OUT_OF_RANGE', `offset is ${request.offset} for ${nameOf(place)}`)
     }
@@ -90,7 +91,7 @@ export const fetch = {
 
   /** What the sink's code means to the client. */
   errorOf(
-    guard: Guard,
+    services: FrontEndServices,
     { partitionId, offset }: codecs.FetchRequest,
     code: number,
     highWatermark: number,
@@ -98,6 +99,6 @@ export const fetch = {
   ): StreamBusError {
     const isOutOfRange = code === errorTable.OFFSET_OUT_OF_RANGE.code
     const range = ` The offset is ${offset}; there is ${logStartOffset} to ${highWatermark}.`
-    return guard.errorOf(code, partitionId, isOutOfRange ? range : '')
+    return services.errorOf(code, partitionId, isOutOfRange ? range : '')
   },
 }

@@ -13,12 +13,12 @@ export const partialGroupLag: Operation<codecs.PartialGroupLagRequest, codecs.Pa
   name: 'PartialGroupLag',
   read: codecs.readPartialGroupLagRequest,
   write: codecs.writePartialGroupLagResponse,
-  async run(guard, caller, { group }) {
-    guard.requireRight(caller, rowOf('PartialGroupLag'), group)
-    guard.refuseTooMany(caller)
-    guard.refuseWhenStopping()
-    if (guard.groups.isEmpty) throw new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group ${shown(group)}`)
-    return { partitions: await partialLagOf(guard, caller, group) }
+  async run(services, caller, { group }) {
+    services.requireRight(caller, rowOf('PartialGroupLag'), group)
+    services.refuseTooMany(caller)
+    services.refuseWhenStopping()
+    if (services.groups.isEmpty) throw new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group ${shown(group)}`)
+    return { partitions: await partialLagOf(services, caller, group) }
   },
 }
 
@@ -26,11 +26,11 @@ export const getGroupHistory: Operation<codecs.GetGroupHistoryRequest, codecs.Ge
   name: 'GetGroupHistory',
   read: codecs.readGetGroupHistoryRequest,
   write: codecs.writeGetGroupHistoryResponse,
-  async run(guard, caller, { group }) {
-    guard.requireRight(caller, rowOf('GetGroupHistory'), group)
-    guard.refuseTooMany(caller)
-    const { agesMs, lagRecords, lagMs } = await guard.lagSampler.past(caller.principal, group)
-    const timeMs = Math.round(guard.context.loop.timeMs())
+  async run(services, caller, { group }) {
+    services.requireRight(caller, rowOf('GetGroupHistory'), group)
+    services.refuseTooMany(caller)
+    const { agesMs, lagRecords, lagMs } = await services.lagSampler.past(caller.principal, group)
+    const timeMs = Math.round(services.context.loop.timeMs())
     return { timesMs: agesMs.map((ageMs) => timeMs - ageMs), lagRecords, lagMs }
   },
 }

@@ -16,11 +16,11 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { integer, type JsonFields, optional, partition, string, topic, u32 } from '../requests/json-rules.js'
 import { lagOf } from '../groups/group-lag.js'
 import { listPage } from '../groups/group-list.js'
-import { checksOf, hiddenOf, passIfOutOfReach } from '../groups/offset-checks.js'
+import { validateAgainstLogEnd, unauthorizedOffsets, ignoreUnavailablePartition } from '../groups/offset-checks.js'
 import { senderOf } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 
@@ -37,7 +37,7 @@ interface Codec<Request> {
 type Answer = Uint8Array
 
 const writer = new ByteWriter(1024)
-const mostLags = 1000
+const maxLags = 1000
 
 function encoded<Request>(codec: Codec<Request>, request: Request): Uint8Array {
   codec.write(writer.reset(), request)
@@ -67,7 +67,7 @@ const limitOf = (fields: JsonFields): number => (fields['limit'] as number | und
 function ofOneGroup<Request extends OfGroup>(
   name: codecs.ApiName,
   codec: Codec<Request>,
-  prepare: (guard: Guard, caller: Caller, request: Request) => Answer | undefined = () => undefined,
+  prepare: (services: FrontEndServices, caller: Caller, request: Request) => Answer | undefined = () => undefined,
 ): GroupOperation<Request> {
   const row = rowOf(name)
   return {
@@ -78,11 +78,11 @@ function ofOneGroup<Request extends OfGroup>(
       return { request, body: reader.copyFrom(start) }
     },
     write: (body, answer) => body.raw(answer),
-    run(guard, caller, { request, body }) {
-      guard.requireRight(caller, row, request.group)
-      guard.refuseTooMany(caller)
-      guard.refuseWhenStopping()
-      return prepare(guard, caller, request) ?? guard.groups.askInOrder(caller, row.api, request.group, body)
+    run(services, caller, { request, body }) {
+      services.requireRight(caller, row, request.group)
+      services.refuseTooMany(caller)
+      services.refuseWhenStopping()
+      return prepare(services, caller, request) ?? services.groups.askInOrder(caller, row.api, request.group, body)
     },
   }
 }
@@ -96,10 +96,10 @@ function ofMember<Request extends OfGroup & { readonly memberId: string }>(
 ): GroupOperation<Request> {
   return {
     ...operation,
-    async run(guard, caller, received) {
-      const answer = await operation.run(guard, caller, received)
+    async run(services, caller, received) {
+      const answer = await operation.run(services, caller, received)
       const { memberId } = received.request
-      if (memberId !== '') guard.lags.spokeFor(caller, memberId)
+      if (memberId !== '') services.lags.spokeFor(caller, memberId)
       return answer
     },
   }
@@ -109,16 +109,16 @@ function ofMember<Request extends OfGroup & { readonly memberId: string }>(
 function administration<Request extends OfGroup>(operation: GroupOperation<Request>): GroupOperation<Request> {
   return {
     ...operation,
-    run(guard, caller, received) {
+    run(services, caller, received) {
       const { group } = received.request
       const what = { operation: operation.name, resource: 'group', resourceName: group, details: {} } as const
-      return audited(guard.context.audit, caller, what, async () => operation.run(guard, caller, received))
+      return audited(services.context.audit, caller, what, async () => operation.run(services, caller, received))
     },
   }
 }
 
-function refuseUnknownGroup(guard: Guard, _caller: Caller, { group }: OfGroup): undefined {
-  if (!guard.groups.isEmpty) return
+function refuseUnknownGroup(services: FrontEndServices, _caller: Caller, { group }: OfGroup): undefined {
+  if (!services.groups.isEmpty) return
   throw new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group ${shown(group)}`)
 }
 
@@ -127,8 +127,8 @@ const { DeleteOffsets, DescribeGroup, DeleteGroup } = codecs.codecs
 
 /** A member gets partitions of topics that it may read. Those that a pattern finds are the coordinator's to check. */
 export const joinGroup = ofMember(
-  ofOneGroup('JoinGroup', JoinGroup.request, (guard, caller, { topics }) => {
-    for (const topic of topics) guard.requireRight(caller, rowOf('Subscribe'), topic)
+  ofOneGroup('JoinGroup', JoinGroup.request, (services, caller, { topics }) => {
+    for (const topic of topics) services.requireRight(caller, rowOf('Subscribe'), topic)
     return undefined
   }),
 )
@@ -161,17 +161,19 @@ function committing(name: 'CommitOffsets' | 'AdvanceOffsets'): GroupOperation<co
   const row = rowOf(name)
   return {
     ...ofOneGroup(name, CommitOffsets.request),
-    run(guard, caller, { request, body }) {
-      guard.requireRight(caller, row, request.group)
-      guard.refuseTooMany(caller)
-      guard.refuseWhenStopping()
+    run(services, caller, { request, body }) {
+      services.requireRight(caller, row, request.group)
+      services.refuseTooMany(caller)
+      services.refuseWhenStopping()
       const isMember = request.memberId !== ''
       const commit = (offsets: readonly codecs.OffsetToCommit[], encodedBody: Uint8Array): Promise<Answer> => {
-        const checks = checksOf(guard, offsets).map((one) => (isMember ? one.catch(passIfOutOfReach) : one))
+        const checks = validateAgainstLogEnd(services, offsets).map((one) =>
+          isMember ? one.catch(ignoreUnavailablePartition) : one,
+        )
         const check = checks.length === 0 ? undefined : Promise.all(checks)
-        return guard.groups.askInOrder(caller, row.api, request.group, encodedBody, check)
+        return services.groups.askInOrder(caller, row.api, request.group, encodedBody, check)
       }
-      const hidden = hiddenOf(guard, caller, request.offsets)
+      const hidden = unauthorizedOffsets(services, caller, request.offsets)
       if (hidden === undefined) return commit(request.offsets, body)
       return commitWithout(hidden, request.offsets, (offsets) =>
         commit(offsets, encoded(CommitOffsets.request, { ...request, offsets })),
@@ -187,8 +189,8 @@ export const commitOffsets: GroupOperation<codecs.CommitOffsetsRequest> = ofMemb
   // Who speaks JSON reads without a group's members, and keeps its place.
   json: {
     rules: { group, topic, partition, offset: integer(0), metadata: optional(string(0, 4096)) },
-    read(fields, guard, caller) {
-      const { topicId } = guard.topicNamed(caller, fields['topic'] as string)
+    read(fields, services, caller) {
+      const { topicId } = services.topicNamed(caller, fields['topic'] as string)
       const [offset, metadata] = [fields['offset'] as number, (fields['metadata'] as string | undefined) ?? '']
       const offsets = [{ topicId, partition: fields['partition'] as number, offset, leaderEpoch: -1, metadata }]
       const nobody = { memberId: '', memberEpoch: -1 }
@@ -208,10 +210,10 @@ const fetchAllOffsets = ofOneGroup('FetchOffsets', FetchOffsets.request, ({ grou
 
 export const fetchOffsets: GroupOperation<codecs.FetchOffsetsRequest> = {
   ...fetchAllOffsets,
-  async run(guard, caller, asked) {
-    const answer = await fetchAllOffsets.run(guard, caller, asked)
+  async run(services, caller, asked) {
+    const answer = await fetchAllOffsets.run(services, caller, asked)
     if (caller.principal.isAdmin) return answer
-    const { authorize, cluster } = guard.context
+    const { authorize, cluster } = services.context
     const { offsets } = FetchOffsets.response.read(new ByteReader(answer))
     const visible = offsets.filter(({ topicId }) => {
       const name = cluster.image().topicById(topicId)?.name
@@ -221,8 +223,8 @@ export const fetchOffsets: GroupOperation<codecs.FetchOffsetsRequest> = {
   },
   json: {
     rules: { group, topic },
-    read(fields, guard, caller) {
-      const { topicId } = guard.topicNamed(caller, fields['topic'] as string)
+    read(fields, services, caller) {
+      const { topicId } = services.topicNamed(caller, fields['topic'] as string)
       return received(FetchOffsets.request, { group: fields['group'] as string, topicIds: [topicId] })
     },
     write: (answer) => ({
@@ -242,19 +244,19 @@ const describeRow = rowOf('DescribeGroup')
 
 export const describeGroup: GroupOperation<codecs.DescribeGroupRequest> = {
   ...ofOneGroup('DescribeGroup', DescribeGroup.request),
-  run(guard, caller, { request, body }) {
-    guard.requireRight(caller, describeRow, request.group)
-    guard.refuseTooMany(caller)
-    guard.refuseWhenStopping()
-    refuseUnknownGroup(guard, caller, request)
+  run(services, caller, { request, body }) {
+    services.requireRight(caller, describeRow, request.group)
+    services.refuseTooMany(caller)
+    services.refuseWhenStopping()
+    refuseUnknownGroup(services, caller, request)
     // A large group takes milliseconds of its shard. One at a time: requests of others come in between.
-    return guard.descriptions.run(senderOf(caller), () => {
+    return services.descriptions.run(senderOf(caller), () => {
       const { isAdmin, topics: prefixes } = caller.principal
       const [api, question] = isAdmin
         ? [describeRow.api, body]
         : [partialDescriptionApi, encoded(partialDescriptionRequest, { ...request, prefixes })]
-      const answer = guard.groups.askInOrder(caller, api, request.group, question)
-      guard.context.router.flushShards()
+      const answer = services.groups.askInOrder(caller, api, request.group, question)
+      services.context.router.flushShards()
       return answer
     })
   },
@@ -288,12 +290,12 @@ export const groupLag: Operation<codecs.GroupLagRequest, codecs.GroupLagResponse
     read: (fields) => ({ group: fields['group'] as string }),
     write: (response) => response,
   },
-  async run(guard, caller, request) {
-    guard.requireRight(caller, lagRow, request.group)
-    guard.refuseTooMany(caller)
-    guard.refuseWhenStopping()
-    refuseUnknownGroup(guard, caller, request)
-    return { partitions: await lagOf(guard, caller, request.group) }
+  async run(services, caller, request) {
+    services.requireRight(caller, lagRow, request.group)
+    services.refuseTooMany(caller)
+    services.refuseWhenStopping()
+    refuseUnknownGroup(services, caller, request)
+    return { partitions: await lagOf(services, caller, request.group) }
   },
 }
 
@@ -308,14 +310,14 @@ export const groupLags: Operation<codecs.GroupLagsRequest, codecs.GroupLagsRespo
     read: (fields) => ({ prefix: (fields['prefix'] as string | undefined) ?? '', limit: limitOf(fields) }),
     write: (response) => response,
   },
-  run(guard, caller, { prefix, limit }) {
-    guard.requireRight(caller, lagsRow)
-    const { authorize } = guard.context
+  run(services, caller, { prefix, limit }) {
+    services.requireRight(caller, lagsRow)
+    const { authorize } = services.context
     const isWanted = (group: string): boolean =>
       group.startsWith(prefix) && authorize(caller.principal, lagsRow.operation, lagsRow.resource, group)
     const isVisible = (name: string): boolean => authorize(caller.principal, 'describe', 'topic', name)
-    const groups = fittingRows(guard.lags.worst(Math.min(limit || mostLags, mostLags), isWanted, isVisible))
-    return { groups, isWhole: guard.lags.isWhole || guard.groups.isEmpty }
+    const groups = fittingRows(services.lags.worst(Math.min(limit || maxLags, maxLags), isWanted, isVisible))
+    return { groups, isWhole: services.lags.isWhole || services.groups.isEmpty }
   },
 }
 
@@ -334,10 +336,10 @@ export const listGroups: Operation<codecs.ListGroupsRequest, codecs.ListGroupsRe
     }),
     write: (response) => response,
   },
-  async run(guard, caller, request) {
-    guard.requireRight(caller, listRow)
-    guard.refuseTooMany(caller)
-    guard.refuseWhenStopping()
-    return listPage(guard.groups, caller, request)
+  async run(services, caller, request) {
+    services.requireRight(caller, listRow)
+    services.refuseTooMany(caller)
+    services.refuseWhenStopping()
+    return listPage(services.groups, caller, request)
   },
 }

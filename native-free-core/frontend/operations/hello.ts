@@ -27,14 +27,14 @@ export const hello: Operation<codecs.HelloRequest, codecs.HelloResponse> = {
     write: (response, fields, caller) =>
       fields['token'] === undefined ? response : { ...response, ...identityOf(caller.principal) },
   },
-  run(guard, caller, request) {
-    guard.requireRight(caller, row)
+  run(services, caller, request) {
+    services.requireRight(caller, row)
     if (request.protocolVersion < 1) {
       const what = `protocol version is ${request.protocolVersion}; this broker speaks 1 to ${protocolVersion}`
       throw new StreamBusError('UNSUPPORTED_VERSION', what)
     }
     caller.clientName = request.clientName.slice(0, 200)
-    const { config, cluster } = guard.context
+    const { config, cluster } = services.context
     return {
       protocolVersion: Math.min(request.protocolVersion, protocolVersion),
       brokerVersion: releaseVersion,

@@ -14,10 +14,10 @@ export const getHistory: Operation<codecs.GetHistoryRequest, codecs.GetHistoryRe
   name: 'GetHistory',
   read: codecs.readGetHistoryRequest,
   write: codecs.writeGetHistoryResponse,
-  async run(guard, caller, { sinceMs }) {
-    guard.requireRight(caller, rowOf('GetHistory'))
-    guard.refuseTooMany(caller)
-    const { authorize, cluster, figures } = guard.context
+  async run(services, caller, { sinceMs }) {
+    services.requireRight(caller, rowOf('GetHistory'))
+    services.refuseTooMany(caller)
+    const { authorize, cluster, figures } = services.context
     const { history } = figures
     await figures.recall()
     const { principal } = caller
@@ -64,11 +64,11 @@ export const getTopicHistory: Operation<codecs.GetTopicHistoryRequest, codecs.Ge
   name: 'GetTopicHistory',
   read: codecs.readGetTopicHistoryRequest,
   write: codecs.writeGetTopicHistoryResponse,
-  async run(guard, caller, { name, sinceMs }) {
-    const topic = guard.topicNamed(caller, name)
-    guard.refuseTooMany(caller)
-    await guard.context.figures.recall()
-    return guard.context.figures.history.topicSince(topic.name, sinceMs)
+  async run(services, caller, { name, sinceMs }) {
+    const topic = services.topicNamed(caller, name)
+    services.refuseTooMany(caller)
+    await services.context.figures.recall()
+    return services.context.figures.history.topicSince(topic.name, sinceMs)
   },
 }
 
@@ -76,10 +76,10 @@ export const getBrokerFigures: Operation<codecs.GetBrokerFiguresRequest, codecs.
   name: 'GetBrokerFigures',
   read: codecs.readGetBrokerFiguresRequest,
   write: codecs.writeGetBrokerFiguresResponse,
-  async run(guard, caller) {
-    guard.requireRight(caller, rowOf('GetBrokerFigures'))
-    guard.refuseTooMany(caller)
-    const { authorize, cluster, figures } = guard.context
+  async run(services, caller) {
+    services.requireRight(caller, rowOf('GetBrokerFigures'))
+    services.refuseTooMany(caller)
+    const { authorize, cluster, figures } = services.context
     const { total, brokers, missing } = await figures.totals.now()
     const isWhole = authorize(caller.principal, 'describe', 'cluster', '')
     const rows = cluster.image().brokers.map(({ brokerId, host, port }) => {
@@ -93,7 +93,7 @@ export const getBrokerFigures: Operation<codecs.GetBrokerFiguresRequest, codecs.
       brokerId: cluster.brokerId,
       brokers: rows.sort((a, b) => a.brokerId - b.brokerId),
       partialSamplesMs: partial.map(({ timeMs }) => timeMs),
-      outages: isWhole ? outagesOf(figures, guard.context.loop) : [],
+      outages: isWhole ? outagesOf(figures, services.context.loop) : [],
     }
   },
 }

@@ -12,12 +12,12 @@ export const injectFault: Operation<codecs.InjectFaultRequest, Record<string, ne
   name: 'InjectFault',
   read: codecs.readInjectFaultRequest,
   write: writeNothing,
-  run(guard, caller, request) {
+  run(services, caller, request) {
     const details = { ...request, kind: request.kind.slice(0, 40), peers: request.peers.slice(0, 20) }
     const what = { operation: 'InjectFault', resource: 'cluster', resourceName: '', details } as const
-    return audited(guard.context.audit, caller, what, () => {
-      guard.requireRight(caller, rowOf('InjectFault'))
-      const { faults, brokerId } = guard.context.cluster
+    return audited(services.context.audit, caller, what, () => {
+      services.requireRight(caller, rowOf('InjectFault'))
+      const { faults, brokerId } = services.context.cluster
       if (faults === undefined) {
         throw new StreamBusError('INVALID_CONFIG', `broker ${brokerId} takes no faults: chaos is false`, {
           remedy: 'Set chaos: true in its configuration, or STREAMBUS_CHAOS=true, and restart it.',

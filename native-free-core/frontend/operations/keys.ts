@@ -11,7 +11,7 @@ import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { writeToInternalTopic } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
 
@@ -19,26 +19,26 @@ const requestCounts = new WeakMap<Caller, number>()
 
 /** Checks the right before and after `act`, which may take long, and counts it like a fetch meanwhile. */
 export async function withKeys<Result>(
-  guard: Guard,
+  services: FrontEndServices,
   caller: Caller,
   message: 'GetKey' | 'PutKey' | 'ListKeys',
   partitionId: number,
   act: (place: PartitionPlace) => Promise<Result>,
 ): Promise<Result> {
-  const place = guard.placeOf(caller, rowOf(message), partitionId)
+  const place = services.placeOf(caller, rowOf(message), partitionId)
   const { usage } = caller
-  const { maxFetches } = guard.context.config
+  const { maxFetches } = services.context.config
   const count = requestCounts.get(caller) ?? 0
-  guard.refuseTooMany(caller)
-  if (usage.isFull('fetches', maxFetches)) throw guard.throttled('maxFetches', maxFetches)
-  if (count >= fixedLimits.keyRequestsPerConnection) throw guard.throttled('the limit of key requests', count)
+  services.refuseTooMany(caller)
+  if (usage.isFull('fetches', maxFetches)) throw services.throttled('maxFetches', maxFetches)
+  if (count >= fixedLimits.keyRequestsPerConnection) throw services.throttled('the limit of key requests', count)
   // During an upgrade, the leader may be too old to understand the query.
   if (keyIndexModeOf(place.topic.configs) === 'none') throw noIndex(place.topic.name)
   usage.addFetches(1)
   requestCounts.set(caller, count + 1)
   try {
     const result = await act(place)
-    if (message !== 'PutKey') guard.placeOf(caller, rowOf(message), partitionId)
+    if (message !== 'PutKey') services.placeOf(caller, rowOf(message), partitionId)
     return result
   } finally {
     usage.addFetches(-1)
@@ -50,9 +50,9 @@ export const getKey: Operation<codecs.GetKeyRequest, codecs.GetKeyResponse> = {
   name: 'GetKey',
   read: codecs.readGetKeyRequest,
   write: codecs.writeGetKeyResponse,
-  run: (guard, caller, { partitionId, key }) =>
-    withKeys(guard, caller, 'GetKey', partitionId, async () => {
-      const { endOffset, record } = await guard.keys.latest(partitionId, key)
+  run: (services, caller, { partitionId, key }) =>
+    withKeys(services, caller, 'GetKey', partitionId, async () => {
+      const { endOffset, record } = await services.keys.latest(partitionId, key)
       return { endOffset, batch: record === undefined || record.value === null ? noBytes : record.batch }
     }),
 }
@@ -61,15 +61,15 @@ export const putKey: Operation<codecs.PutKeyRequest, codecs.PutKeyResponse> = {
   name: 'PutKey',
   read: codecs.readPutKeyRequest,
   write: codecs.writePutKeyResponse,
-  run: (guard, caller, { partitionId, expectedOffset, batch }) =>
-    withKeys(guard, caller, 'PutKey', partitionId, async (place) => {
+  run: (services, caller, { partitionId, expectedOffset, batch }) =>
+    withKeys(services, caller, 'PutKey', partitionId, async (place) => {
       if (place.topic.isInternal === true) throw writeToInternalTopic(place)
       if (expectedOffset < -3) {
         throw new StreamBusError('INVALID_REQUEST', `expectedOffset is ${expectedOffset}; expected -3 or more`)
       }
-      guard.refuseWhenStopping()
-      const offset = await guard.keys.write(partitionId, batch, expectedOffset)
-      guard.context.router.fetches.knownEnds.saw(partitionId, offset + 1)
+      services.refuseWhenStopping()
+      const offset = await services.keys.write(partitionId, batch, expectedOffset)
+      services.context.router.fetches.knownEnds.saw(partitionId, offset + 1)
       caller.traffic.writtenRecords++
       return { offset }
     }),
@@ -79,9 +79,14 @@ export const listKeys: Operation<codecs.ListKeysRequest, codecs.ListKeysResponse
   name: 'ListKeys',
   read: codecs.readListKeysRequest,
   write: codecs.writeListKeysResponse,
-  run: (guard, caller, { partitionId, prefix, cursor, belowOffset, limit }) =>
-    withKeys(guard, caller, 'ListKeys', partitionId, () => {
-      const maxBytes = guard.context.config.maxFetchBytes
-      return guard.keys.list(partitionId, prefix, { cursor, limit, maxBytes, ...(belowOffset >= 0 && { belowOffset }) })
+  run: (services, caller, { partitionId, prefix, cursor, belowOffset, limit }) =>
+    withKeys(services, caller, 'ListKeys', partitionId, () => {
+      const maxBytes = services.context.config.maxFetchBytes
+      return services.keys.list(partitionId, prefix, {
+        cursor,
+        limit,
+        maxBytes,
+        ...(belowOffset >= 0 && { belowOffset }),
+      })
     }),
 }

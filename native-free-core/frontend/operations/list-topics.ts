@@ -16,13 +16,13 @@ export const listTopics: Operation<codecs.ListTopicsRequest, codecs.ListTopicsRe
   name: 'ListTopics',
   read: codecs.readListTopicsRequest,
   write: codecs.writeListTopicsResponse,
-  async run(guard, caller, request) {
-    guard.requireRight(caller, row)
+  async run(services, caller, request) {
+    services.requireRight(caller, row)
     checkLimit(request.limit)
     if (request.points > samplesPerHour) {
       throw new StreamBusError('INVALID_REQUEST', `points is ${request.points}; expected 0 to ${samplesPerHour}`)
     }
-    const { authorize, figures } = guard.context
+    const { authorize, figures } = services.context
     const { principal } = caller
     const mayDescribe = (name: string): boolean => authorize(principal, row.operation, row.resource, name)
     if (request.points > 0) await figures.recall()

@@ -10,11 +10,11 @@ export const locateTopic: Operation<codecs.LocateTopicRequest, codecs.LocateTopi
   name: 'LocateTopic',
   read: codecs.readLocateTopicRequest,
   write: codecs.writeLocateTopicResponse,
-  run(guard, caller, { name }) {
-    guard.requireRight(caller, rowOf('LocateTopic'), name)
-    const { partitions } = guard.topicNamed(caller, name)
+  run(services, caller, { name }) {
+    services.requireRight(caller, rowOf('LocateTopic'), name)
+    const { partitions } = services.topicNamed(caller, name)
     return {
-      placementVersion: guard.context.cluster.image().cluster?.placementVersion ?? 0,
+      placementVersion: services.context.cluster.image().cluster?.placementVersion ?? 0,
       partitions: partitions.map(({ partitionId, setId = -1, leader }) => ({
         partitionId,
         setId,

@@ -12,15 +12,15 @@ export const manageCluster: Operation<codecs.ManageClusterRequest, codecs.Manage
   name: 'ManageCluster',
   read: codecs.readManageClusterRequest,
   write: codecs.writeManageClusterResponse,
-  run(guard, caller, request) {
+  run(services, caller, request) {
     const names = request.names.slice(0, 20).map((name) => name.slice(0, 249))
     const details = { ...request, action: request.action.slice(0, 20), names }
     const what = { operation: 'ManageCluster', resource: 'cluster', resourceName: '', details } as const
-    return audited(guard.context.audit, caller, what, async () => {
-      guard.requireRight(caller, rowOf('ManageCluster'))
-      guard.refuseTooMany(caller)
-      guard.refuseWhenStopping()
-      const { management } = guard.context.cluster
+    return audited(services.context.audit, caller, what, async () => {
+      services.requireRight(caller, rowOf('ManageCluster'))
+      services.refuseTooMany(caller)
+      services.refuseWhenStopping()
+      const { management } = services.context.cluster
       if (management === undefined) {
         throw new StreamBusError('INVALID_REQUEST', 'this broker runs on its own; set clusterPeers to start a cluster')
       }

@@ -28,14 +28,14 @@ export const metadata: Operation<codecs.MetadataRequest, codecs.MetadataResponse
       topics: topics.map(({ name, topicId, partitions }) => ({ topic: name, topicId, partitions })),
     }),
   },
-  run(guard, caller, request) {
-    const { authorize, cluster } = guard.context
+  run(services, caller, request) {
+    const { authorize, cluster } = services.context
     const image = cluster.image()
     const row = rowOf('Metadata')
     const mayDescribe = (name: string): boolean => authorize(caller.principal, row.operation, row.resource, name)
     // What a principal may not see is left out of "all", and refused when it was asked for by name.
     const names = new Set(request.names)
-    if (!request.all) for (const name of names) guard.requireRight(caller, row, name)
+    if (!request.all) for (const name of names) services.requireRight(caller, row, name)
     const topics = request.all
       ? image.topics.filter((one) => one.isInternal !== true && mayDescribe(one.name))
       : Array.from(names).flatMap((name) => image.topicByName(name) ?? [])

@@ -10,7 +10,7 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited, type Requester } from '../auth/audit.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { BaseGuard, Guard } from '../requests/guard.js'
+import type { BaseServices, FrontEndServices } from '../requests/guard.js'
 import { either, integer, type JsonFields, oneOf, partition, topic } from '../requests/json-rules.js'
 import { offsetForTime } from '../reads/offset-for-time.js'
 import { writeToInternalTopic, writeToStreamsTopic } from '../requests/operation-texts.js'
@@ -19,8 +19,8 @@ import type { Operation } from './operation.js'
 const coordinatorTopics: readonly string[] = ['__consumer_offsets', '__transaction_state'] satisfies InternalTopicName[]
 const timestamps: Readonly<Record<string, number>> = { latest: -1, earliest: -2, max: -3 }
 
-function partitionIdOf(fields: JsonFields, guard: Guard, caller: Caller): number {
-  return guard.partitionNamed(caller, fields['topic'] as string, fields['partition'] as number).partitionId
+function partitionIdOf(fields: JsonFields, services: FrontEndServices, caller: Caller): number {
+  return services.partitionNamed(caller, fields['topic'] as string, fields['partition'] as number).partitionId
 }
 
 export const listOffsets: Operation<codecs.ListOffsetsRequest, codecs.ListOffsetsResponse> = {
@@ -29,21 +29,21 @@ export const listOffsets: Operation<codecs.ListOffsetsRequest, codecs.ListOffset
   write: codecs.writeListOffsetsResponse,
   json: {
     rules: { topic, partition, timestamp: either(integer(0), oneOf(...Object.keys(timestamps))) },
-    read(fields, guard, caller) {
+    read(fields, services, caller) {
       const given = fields['timestamp'] as number | string
       const timestampMs = typeof given === 'number' ? given : timestamps[given]!
-      return { partitionId: partitionIdOf(fields, guard, caller), timestampMs }
+      return { partitionId: partitionIdOf(fields, services, caller), timestampMs }
     },
     write: ({ offset, timestampMs }) => ({ offset, timestamp: timestampMs }),
   },
-  run(guard, caller, { partitionId, timestampMs }) {
-    guard.placeOf(caller, rowOf('ListOffsets'), partitionId)
-    guard.refuseTooMany(caller)
+  run(services, caller, { partitionId, timestampMs }) {
+    services.placeOf(caller, rowOf('ListOffsets'), partitionId)
+    services.refuseTooMany(caller)
     if (timestampMs < -3) {
       throw new StreamBusError('INVALID_REQUEST', `timestampMs is ${timestampMs}; expected -3 or more`)
     }
-    if (timestampMs !== timestamps['latest']) return offsetForTime(guard, caller, partitionId, timestampMs)
-    return guard.questions.stableEnd(partitionId).then((offset) => ({ offset, timestampMs: -1 }))
+    if (timestampMs !== timestamps['latest']) return offsetForTime(services, caller, partitionId, timestampMs)
+    return services.questions.stableEnd(partitionId).then((offset) => ({ offset, timestampMs: -1 }))
   },
 }
 
@@ -53,8 +53,8 @@ export const deleteRecords: Operation<codecs.DeleteRecordsRequest, codecs.Delete
   write: codecs.writeDeleteRecordsResponse,
   json: {
     rules: { topic, partition, beforeOffset: integer(-1) },
-    read: (fields, guard, caller) => ({
-      partitionId: partitionIdOf(fields, guard, caller),
+    read: (fields, services, caller) => ({
+      partitionId: partitionIdOf(fields, services, caller),
       beforeOffset: fields['beforeOffset'] as number,
     }),
     write: (response) => response,
@@ -63,28 +63,28 @@ export const deleteRecords: Operation<codecs.DeleteRecordsRequest, codecs.Delete
 }
 
 export function deleteRecordsOf(
-  guard: BaseGuard,
+  services: BaseServices,
   caller: Requester & Pick<Caller, 'inFlightRequests'>,
   { partitionId, beforeOffset }: codecs.DeleteRecordsRequest,
 ): Promise<codecs.DeleteRecordsResponse> {
-  const known = guard.context.cluster.image().partitionById(partitionId)
+  const known = services.context.cluster.image().partitionById(partitionId)
   const what = {
     operation: 'DeleteRecords',
     resource: 'topic',
     resourceName: known?.topic.name ?? '',
     details: { partition: known?.partition.partition, partitionId, beforeOffset },
   } as const
-  return audited(guard.context.audit, caller, what, async () => {
-    const place = guard.placeOf(caller, rowOf('DeleteRecords'), partitionId)
+  return audited(services.context.audit, caller, what, async () => {
+    const place = services.placeOf(caller, rowOf('DeleteRecords'), partitionId)
     // The shard knows whether a coordinator can't read its records any more: then an operator may drop them.
     const mayBeDamaged = coordinatorTopics.includes(place.topic.name)
     if (place.topic.isInternal === true && !mayBeDamaged) throw writeToInternalTopic(place)
     if (holdsStreams(place.topic.configs)) throw writeToStreamsTopic(place)
-    guard.refuseTooMany(caller)
-    guard.refuseWhenStopping()
+    services.refuseTooMany(caller)
+    services.refuseWhenStopping()
     const { beforeOffsetAt, sizeBytes } = frames.DeleteRecordsRequest
     const fill = (view: DataView, at: number): void => view.setFloat64(at + beforeOffsetAt, beforeOffset, true)
-    const { offset } = await guard.questions.offsets(frames.RequestType.deleteRecords, partitionId, sizeBytes, fill)
+    const { offset } = await services.questions.offsets(frames.RequestType.deleteRecords, partitionId, sizeBytes, fill)
     return { logStartOffset: offset }
   })
 }

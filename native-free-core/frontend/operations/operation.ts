@@ -6,7 +6,7 @@
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { JsonFields, JsonRules } from '../requests/json-rules.js'
 
 /** All that Produce and Fetch have in common with the others: they carry batches, and sessions call them by name. */
@@ -23,17 +23,17 @@ export interface Operation<Request = unknown, Response = unknown> extends Messag
   write(body: ByteWriter, response: Response): void
   readonly json?: JsonForm<Request, Response>
   /** Throws StreamBusError, or rejects with it. */
-  run(guard: Guard, caller: Caller, request: Request): Response | Promise<Response>
+  run(services: FrontEndServices, caller: Caller, request: Request): Response | Promise<Response>
   /** Called once the answer is on its way. */
-  answered?(guard: Guard, response: Response): void
+  answered?(services: FrontEndServices, response: Response): void
   /** Only for a message without an answer on streambus.v1: called instead of answering with the error. */
-  failed?(guard: Guard, caller: Caller, request: Request, error: unknown): void
+  failed?(services: FrontEndServices, caller: Caller, request: Request, error: unknown): void
 }
 
 export interface JsonForm<Request, Response> {
   readonly rules: JsonRules
   /** Topics and partitions have names here, which need the right to describe them. */
-  read(fields: JsonFields, guard: Guard, caller: Caller): Request
+  read(fields: JsonFields, services: FrontEndServices, caller: Caller): Request
   write(response: Response, fields: JsonFields, caller: Caller): object
 }
 

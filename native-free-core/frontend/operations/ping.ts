@@ -13,8 +13,8 @@ export const ping: Operation<codecs.PingRequest, codecs.PingResponse> = {
   read: codecs.readPingRequest,
   write: codecs.writePingResponse,
   json: { rules: {}, read: () => ({}), write: (response) => response },
-  run(guard, caller) {
-    guard.requireRight(caller, row)
-    return { brokerTimeMs: guard.context.loop.timeMs() }
+  run(services, caller) {
+    services.requireRight(caller, row)
+    return { brokerTimeMs: services.context.loop.timeMs() }
   },
 }

@@ -11,7 +11,7 @@ import { isTransactional } from '../transactions/transactional-writes.js'
 import { rowOf } from '../auth/authorize.js'
 import { isFarTooLarge } from '../requests/batch-size.js'
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { oneOf, optional, partition, topic } from '../requests/json-rules.js'
 import {
   nameOf,
@@ -71,18 +71,18 @@ export const produce = {
    * Hands the batch over, and counts it as in flight until `caller.produced` gets the outcome. With acks 0 there is no
    * outcome. Returns why the batch is refused, or undefined.
    */
-  append(guard: Guard, caller: Caller, produced: ProducedBatch): StreamBusError | undefined {
-    const error = this.handOver(guard, caller, produced)
-    if (error !== undefined) guard.context.metrics.refusedWrite(error.name)
+  append(services: FrontEndServices, caller: Caller, produced: ProducedBatch): StreamBusError | undefined {
+    const error = this.handOver(services, caller, produced)
+    if (error !== undefined) services.context.metrics.refusedWrite(error.name)
     return error
   },
 
-  handOver(guard: Guard, caller: Caller, produced: ProducedBatch): StreamBusError | undefined {
-    const { authorize, cluster, config, router } = guard.context
+  handOver(services: FrontEndServices, caller: Caller, produced: ProducedBatch): StreamBusError | undefined {
+    const { authorize, cluster, config, router } = services.context
     const { partitionId, acks, length } = produced
     const place = cluster.image().partitionById(partitionId)
     if (place === undefined || !authorize(caller.principal, row.operation, row.resource, place.topic.name)) {
-      return guard.refusedPartition(caller, row, partitionId, place)
+      return services.refusedPartition(caller, row, partitionId, place)
     }
     if (place.topic.isInternal === true) return writeToInternalTopic(place)
     if (holdsStreams(place.topic.configs)) return writeToStreamsTopic(place)
@@ -90,16 +90,18 @@ export const produce = {
     if (acks !== 1 && acks !== -1 && acks !== 0) {
       return new StreamBusError('INVALID_REQUIRED_ACKS', `acks is ${acks}; expected 0, 1 or -1`)
     }
-    if (guard.context.isStopping()) return stopping()
-    if (isFarTooLarge(place.topic, length)) return guard.errorOf(errorTable.MESSAGE_TOO_LARGE.code, partitionId)
+    if (services.context.isStopping()) return stopping()
+    if (isFarTooLarge(place.topic, length)) return services.errorOf(errorTable.MESSAGE_TOO_LARGE.code, partitionId)
     if (caller.inFlightBytes + length > config.maxInFlightBytesPerConnection && caller.inFlightBytes > 0) {
-      return guard.throttled('maxInFlightBytesPerConnection', config.maxInFlightBytesPerConnection)
+      return services.throttled('maxInFlightBytesPerConnection', config.maxInFlightBytesPerConnection)
     }
     if (caller.inFlightRequests >= config.maxInFlightRequestsPerConnection) {
-      return guard.throttled('maxInFlightRequestsPerConnection', config.maxInFlightRequestsPerConnection)
+      return services.throttled('maxInFlightRequestsPerConnection', config.maxInFlightRequestsPerConnection)
     }
     const proxy = router.forwarder ?? router.shardFor(partitionId).proxy
-    const code = isTransactional(produced) ? confirmAndSend(guard, caller, produced) : send(guard, caller, produced)
+    const code = isTransactional(produced)
+      ? confirmAndSend(services, caller, produced)
+      : send(services, caller, produced)
     if (code === 0) {
       caller.traffic.writtenRecords += recordsIn(produced)
       if (acks === 0) return undefined
@@ -111,19 +113,24 @@ export const produce = {
       const what = `a record batch of ${length} bytes for ${nameOf(place)}; at most ${proxy.largestBatchBytes}`
       return new StreamBusError('MESSAGE_TOO_LARGE', what)
     }
-    if (code !== errorTable.THROTTLING_QUOTA_EXCEEDED.code) return guard.refusalOf(code, partitionId, -1)
-    return guard.throttled('maxInFlightBytes', config.maxInFlightBytes)
+    if (code !== errorTable.THROTTLING_QUOTA_EXCEEDED.code) return services.refusalOf(code, partitionId, -1)
+    return services.throttled('maxInFlightBytes', config.maxInFlightBytes)
   },
 }
 
-function send({ context: { router }, packed }: Guard, caller: Caller, produced: ProducedBatch): number {
+function send({ context: { router }, packed }: FrontEndServices, caller: Caller, produced: ProducedBatch): number {
   const proxy = router.forwarder ?? router.shardFor(produced.partitionId).proxy
   return packed.concerns(caller, produced) ? packed.produce(proxy, caller, produced) : proxy.produce(caller, produced)
 }
 
-function confirmAndSend(guard: Guard, caller: Caller, produced: ProducedBatch): number {
-  const writer = { caller, owner: caller, addsPartitions: true, send: (one: ProducedBatch) => send(guard, caller, one) }
-  return guard.transactionalWrites.produce(writer, produced)
+function confirmAndSend(services: FrontEndServices, caller: Caller, produced: ProducedBatch): number {
+  const writer = {
+    caller,
+    owner: caller,
+    addsPartitions: true,
+    send: (one: ProducedBatch) => send(services, caller, one),
+  }
+  return services.transactionalWrites.produce(writer, produced)
 }
 
 /** As the batch's head says, which the shard has not checked yet. */

@@ -23,20 +23,20 @@ export const subscribeFiltered: Operation<FilteredRequest, Subscribed> = {
   json: {
     ...subscribe.json!,
     rules: { ...subscribe.json!.rules, filter: string(0, filterCharacters) },
-    read: (fields, guard, caller) => ({
-      ...subscribe.json!.read(fields, guard, caller),
+    read: (fields, services, caller) => ({
+      ...subscribe.json!.read(fields, services, caller),
       filter: fields['filter'] as string,
     }),
   },
-  run(guard, caller, request) {
+  run(services, caller, request) {
     const { filter, partitionId } = request
     if (filter.length > filterCharacters) {
       const what = `the filter has ${filter.length} characters; expected at most ${filterCharacters}`
       throw new StreamBusError('INVALID_FILTER', what)
     }
-    return addSubscription(guard, caller, request, ({ partition: { partition } }, offset, endOffset) =>
-      guard.context.filters.open({ filter, partitionId, partition, offset, endOffset }, senderOf(caller)),
+    return addSubscription(services, caller, request, ({ partition: { partition } }, offset, endOffset) =>
+      services.context.filters.open({ filter, partitionId, partition, offset, endOffset }, senderOf(caller)),
     )
   },
-  answered: (guard, response) => subscribe.answered!(guard, response),
+  answered: (services, response) => subscribe.answered!(services, response),
 }

@@ -9,7 +9,7 @@ import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import {
   either,
   integer,
@@ -64,7 +64,7 @@ export const subscribe: Operation<SubscribeRequest, Subscribed> = {
       creditBytes: optional(integer(1, u32)),
       encoding: readEncoding,
     },
-    read(fields, guard, caller) {
+    read(fields, services, caller) {
       const label = {
         topic: fields['topic'] as string,
         partition: fields['partition'] as number,
@@ -73,10 +73,10 @@ export const subscribe: Operation<SubscribeRequest, Subscribed> = {
       const from = (fields['from'] as number | string | undefined) ?? 'latest'
       const creditBytes = fields['creditBytes'] as number | undefined
       return {
-        partitionId: guard.partitionNamed(caller, label.topic, label.partition).partitionId,
+        partitionId: services.partitionNamed(caller, label.topic, label.partition).partitionId,
         subscriptionId: (fields['subscription'] as number | undefined) ?? caller.newSubscriptionId(),
-        offset: typeof from === 'number' ? from : (offsetByName[from] ?? offsetInToken(guard, caller, label, from)),
-        creditBytes: creditBytes ?? guard.context.config.maxCreditBytes,
+        offset: typeof from === 'number' ? from : (offsetByName[from] ?? offsetInToken(services, caller, label, from)),
+        creditBytes: creditBytes ?? services.context.config.maxCreditBytes,
         isAutomatic: creditBytes === undefined,
         label,
       }
@@ -91,51 +91,51 @@ export const subscribe: Operation<SubscribeRequest, Subscribed> = {
     }),
   },
 
-  run: (guard, caller, request) => addSubscription(guard, caller, request, () => undefined),
-  answered: (guard, { subscription }) => guard.context.router.subscriptions.advance(subscription),
+  run: (services, caller, request) => addSubscription(services, caller, request, () => undefined),
+  answered: (services, { subscription }) => services.context.router.subscriptions.advance(subscription),
 }
 
-function offsetInToken(guard: Guard, caller: Caller, label: SubscriptionLabel, token: string): number {
-  return offsetsOfToken(token, guard.topicNamed(caller, label.topic).topicId)[label.partition] ?? earliest
+function offsetInToken(services: FrontEndServices, caller: Caller, label: SubscriptionLabel, token: string): number {
+  return offsetsOfToken(token, services.topicNamed(caller, label.topic).topicId)[label.partition] ?? earliest
 }
 
 /** `openSource` returns where the records come from in place of the partition itself. */
 export async function addSubscription(
-  guard: Guard,
+  services: FrontEndServices,
   caller: Caller,
   request: SubscribeRequest,
   openSource: (place: PartitionPlace, offset: number, endOffset: number) => SourceToCome,
 ): Promise<Subscribed> {
   const { subscriptionId: id, partitionId, creditBytes, isAutomatic = false, label } = request
-  const place = guard.placeOf(caller, row, partitionId)
-  checkCredit(guard, creditBytes, 0)
-  refuseSubscription(guard, caller, id)
+  const place = services.placeOf(caller, row, partitionId)
+  checkCredit(services, creditBytes, 0)
+  refuseSubscription(services, caller, id)
   const state = await (place.partition.setId === undefined
-    ? guard.questions.describe(partitionId)
-    : stateInSet(guard, request))
+    ? services.questions.describe(partitionId)
+    : stateInSet(services, request))
   const { lastStableOffset: highWatermark, logStartOffset } = state
   const offset = startOf(request.offset, state, place)
   const source = await openSource(place, offset, highWatermark)
   try {
     if (caller.isClosed) throw new StreamBusError('NETWORK_EXCEPTION', 'the connection ended')
     // Rights may have been taken away meanwhile, and other requests may have come first.
-    guard.placeOf(caller, row, partitionId)
-    refuseSubscription(guard, caller, id)
+    services.placeOf(caller, row, partitionId)
+    refuseSubscription(services, caller, id)
   } catch (error) {
     source?.remove()
     throw error
   }
   const subscriber = caller
   const options = { subscriber, id, partitionId, offset, creditBytes, isAutomatic, label, source }
-  const subscription = guard.context.router.subscriptions.add(options)
+  const subscription = services.context.router.subscriptions.add(options)
   caller.subscriptions.set(id, subscription)
   caller.usage.addSubscriptions(1)
   return { offset, highWatermark, logStartOffset, subscription }
 }
 
 /** The caller's rights have changed: subscriptions that they do not reach any more end. */
-export function endForbidden(guard: Guard, caller: Caller): void {
-  const { authorize, cluster, router } = guard.context
+export function endForbidden(services: FrontEndServices, caller: Caller): void {
+  const { authorize, cluster, router } = services.context
   for (const subscription of caller.subscriptions.values()) {
     const place = cluster.image().partitionById(subscription.partitionId)
     if (place === undefined || authorize(caller.principal, row.operation, row.resource, place.topic.name)) continue
@@ -144,7 +144,10 @@ export function endForbidden(guard: Guard, caller: Caller): void {
 }
 
 /** This broker's copy may be behind what the client has written, or has read elsewhere. The leader knows the end. */
-async function stateInSet({ questions }: Guard, { partitionId, offset }: SubscribeRequest): Promise<PartitionState> {
+async function stateInSet(
+  { questions }: FrontEndServices,
+  { partitionId, offset }: SubscribeRequest,
+): Promise<PartitionState> {
   const state = await questions.describe(partitionId)
   try {
     const lastStableOffset = await questions.stableEnd(partitionId)
@@ -157,13 +160,13 @@ async function stateInSet({ questions }: Guard, { partitionId, offset }: Subscri
   }
 }
 
-function refuseSubscription(guard: Guard, { subscriptions, usage }: Caller, id: number): void {
+function refuseSubscription(services: FrontEndServices, { subscriptions, usage }: Caller, id: number): void {
   if (subscriptions.has(id)) throw new StreamBusError('SUBSCRIPTION_EXISTS', `subscription ${id} exists`)
-  const { maxSubscriptions, maxSubscriptionsPerConnection } = guard.context.config
+  const { maxSubscriptions, maxSubscriptionsPerConnection } = services.context.config
   if (subscriptions.size >= maxSubscriptionsPerConnection) {
-    throw guard.throttled('maxSubscriptionsPerConnection', maxSubscriptionsPerConnection)
+    throw services.throttled('maxSubscriptionsPerConnection', maxSubscriptionsPerConnection)
   }
-  if (usage.isFull('subscriptions', maxSubscriptions)) throw guard.throttled('maxSubscriptions', maxSubscriptions)
+  if (usage.isFull('subscriptions', maxSubscriptions)) throw services.throttled('maxSubscriptions', maxSubscriptions)
 }
 
 function startOf(wanted: number, state: PartitionState, place: PartitionPlace): number {

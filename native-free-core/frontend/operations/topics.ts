@@ -33,13 +33,13 @@ export const createTopic: Operation<codecs.CreateTopicRequest, codecs.CreateTopi
     }),
     write: (response) => response,
   },
-  run(guard, caller, request) {
+  run(services, caller, request) {
     const { name, partitions } = request
-    const { cluster } = guard.context
+    const { cluster } = services.context
     const replicationFactor =
       request.replicationFactor === -1 ? defaultFactor(cluster.image()) : request.replicationFactor
     const details = { partitions, replicationFactor, configs: shownConfigs(request.configs) }
-    return guard.administer(caller, this.name, name, details, async () => {
+    return services.administer(caller, this.name, name, details, async () => {
       const topicId = cluster.newTopicId()
       const plain = plainTopicEntries(recordOf(request.configs))
       const given = { name, topicId, partitions, replicationFactor, configs: plain }
@@ -58,9 +58,9 @@ export const deleteTopic: Operation<codecs.DeleteTopicRequest, Nothing> = {
     read: (fields) => ({ name: fields['topic'] as string }),
     write: (response) => response,
   },
-  run(guard, caller, { name }) {
-    return guard.administer(caller, this.name, name, {}, async () => {
-      await guard.context.cluster.change({ type: 'deleteTopic', version: 1, name })
+  run(services, caller, { name }) {
+    return services.administer(caller, this.name, name, {}, async () => {
+      await services.context.cluster.change({ type: 'deleteTopic', version: 1, name })
       return {}
     })
   },
@@ -75,11 +75,11 @@ export const alterTopicConfig: Operation<codecs.AlterTopicConfigRequest, Nothing
     read: (fields) => ({ name: fields['topic'] as string, configs: configsOf(fields) }),
     write: (response) => response,
   },
-  run(guard, caller, request) {
+  run(services, caller, request) {
     const { name } = request
-    return guard.administer(caller, this.name, name, { configs: shownConfigs(request.configs) }, async () => {
+    return services.administer(caller, this.name, name, { configs: shownConfigs(request.configs) }, async () => {
       const plain = plainTopicEntries(recordOf(request.configs))
-      await guard.context.cluster.change({ type: 'alterTopicConfig', version: 1, name, configs: plain })
+      await services.context.cluster.change({ type: 'alterTopicConfig', version: 1, name, configs: plain })
       return {}
     })
   },
@@ -98,9 +98,9 @@ export const addPartitions: Operation<codecs.AddPartitionsRequest, Nothing> = {
     }),
     write: (response) => response,
   },
-  run(guard, caller, { name, partitions, validateOnly }) {
-    return guard.administer(caller, this.name, name, { partitions, validateOnly }, async () => {
-      const { cluster } = guard.context
+  run(services, caller, { name, partitions, validateOnly }) {
+    return services.administer(caller, this.name, name, { partitions, validateOnly }, async () => {
+      const { cluster } = services.context
       const command = { type: 'addPartitions', version: 1, name, partitions } as const
       checkCommand(command)
       if (validateOnly) growthOf(cluster.image(), command)
@@ -124,14 +124,14 @@ export const describeTopic: Operation<codecs.DescribeTopicRequest, codecs.Descri
       partitions,
     }),
   },
-  async run(guard, caller, request) {
-    const found = guard.topicNamed(caller, request.name)
+  async run(services, caller, request) {
+    const found = services.topicNamed(caller, request.name)
     const { name, topicId, configs: changed } = found
-    const partitions = partitionInfosOf(guard.context.cluster, found)
-    guard.refuseTooMany(caller)
+    const partitions = partitionInfosOf(services.context.cluster, found)
+    services.refuseTooMany(caller)
     const details = partitions.map(async ({ partition, partitionId, leader }): Promise<codecs.PartitionDetail> => {
-      const shard = guard.context.router.shardNumberOf(partitionId)
-      const state = await guard.questions.describe(partitionId)
+      const shard = services.context.router.shardNumberOf(partitionId)
+      const state = await services.questions.describe(partitionId)
       const { logStartOffset, highWatermark, sizeBytes, segmentCount } = state
       return { partition, partitionId, leader, logStartOffset, highWatermark, sizeBytes, segmentCount, shard }
     })

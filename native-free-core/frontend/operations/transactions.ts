@@ -8,24 +8,24 @@ import * as inspection from '../transactions/inspection.js'
 import { audited } from '../auth/audit.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { senderOf } from '../auth/principal.js'
 import { checkOffsets } from '../groups/offset-checks.js'
 import { type Operation, writeNothing } from './operation.js'
 
-function admit(guard: Guard, caller: Caller, message: codecs.ApiName, name = ''): void {
-  guard.requireRight(caller, rowOf(message), name)
-  guard.refuseTooMany(caller)
-  guard.refuseWhenStopping()
+function admit(services: FrontEndServices, caller: Caller, message: codecs.ApiName, name = ''): void {
+  services.requireRight(caller, rowOf(message), name)
+  services.refuseTooMany(caller)
+  services.refuseWhenStopping()
 }
 
 export const initTransactions: Operation<codecs.InitTransactionsRequest, codecs.InitTransactionsResponse> = {
   name: 'InitTransactions',
   read: codecs.readInitTransactionsRequest,
   write: codecs.writeInitTransactionsResponse,
-  async run(guard, caller, { transactionalId: id, timeoutMs, producerId, producerEpoch: epoch }) {
-    admit(guard, caller, 'InitTransactions', id)
-    const next = await guard.transactions.init(caller, { id, timeoutMs, producerId, epoch })
+  async run(services, caller, { transactionalId: id, timeoutMs, producerId, producerEpoch: epoch }) {
+    admit(services, caller, 'InitTransactions', id)
+    const next = await services.transactions.init(caller, { id, timeoutMs, producerId, epoch })
     return { producerId: next.producerId, producerEpoch: next.epoch }
   },
 }
@@ -34,10 +34,10 @@ export const commitInTransaction: Operation<codecs.CommitInTransactionRequest, c
   name: 'CommitInTransaction',
   read: codecs.readCommitInTransactionRequest,
   write: codecs.writeCommitInTransactionResponse,
-  async run(guard, caller, { producerId, producerEpoch: epoch, ...commit }) {
-    admit(guard, caller, 'CommitInTransaction', commit.group)
-    await checkOffsets(guard, caller, commit.offsets)
-    const { transactions } = guard
+  async run(services, caller, { producerId, producerEpoch: epoch, ...commit }) {
+    admit(services, caller, 'CommitInTransaction', commit.group)
+    await checkOffsets(services, caller, commit.offsets)
+    const { transactions } = services
     const { partitionId, serial } = await transactions.joinGroup(caller, { producerId, epoch }, commit.group, true)
     return transactions.ask(caller, partitionId, 'commitOffsets', {
       producerId,
@@ -53,9 +53,9 @@ export const endTransaction: Operation<codecs.EndTransactionRequest, codecs.EndT
   name: 'EndTransaction',
   read: codecs.readEndTransactionRequest,
   write: codecs.writeEndTransactionResponse,
-  async run(guard, caller, { transactionalId: id, producerId, producerEpoch: epoch, commit: isCommit }) {
-    admit(guard, caller, 'EndTransaction', id)
-    const next = await guard.transactions.end(caller, { id, producerId, epoch, isCommit, raisesEpoch: true })
+  async run(services, caller, { transactionalId: id, producerId, producerEpoch: epoch, commit: isCommit }) {
+    admit(services, caller, 'EndTransaction', id)
+    const next = await services.transactions.end(caller, { id, producerId, epoch, isCommit, raisesEpoch: true })
     return { producerId: next.producerId, producerEpoch: next.epoch }
   },
 }
@@ -64,11 +64,11 @@ export const listTransactions: Operation<codecs.ListTransactionsRequest, codecs.
   name: 'ListTransactions',
   read: codecs.readListTransactionsRequest,
   write: codecs.writeListTransactionsResponse,
-  async run(guard, caller, { transactionalId }) {
-    admit(guard, caller, 'ListTransactions')
+  async run(services, caller, { transactionalId }) {
+    admit(services, caller, 'ListTransactions')
     // It asks every partition.
-    const list = await guard.inspections.run(senderOf(caller), () =>
-      inspection.listTransactions(guard, caller, transactionalId),
+    const list = await services.inspections.run(senderOf(caller), () =>
+      inspection.listTransactions(services, caller, transactionalId),
     )
     return { json: encodeUtf8(JSON.stringify(list)) }
   },
@@ -78,16 +78,19 @@ export const abortTransaction: Operation<codecs.AbortTransactionRequest, Record<
   name: 'AbortTransaction',
   read: codecs.readAbortTransactionRequest,
   write: writeNothing,
-  run(guard, caller, request) {
+  run(services, caller, request) {
     const what = {
       operation: 'AbortTransaction',
       resource: 'cluster',
       resourceName: '',
       details: { ...request },
     } as const
-    return audited(guard.context.audit, caller, what, async () => {
-      admit(guard, caller, 'AbortTransaction')
-      await inspection.abortTransaction(guard, caller, { producerId: request.producerId, epoch: request.producerEpoch })
+    return audited(services.context.audit, caller, what, async () => {
+      admit(services, caller, 'AbortTransaction')
+      await inspection.abortTransaction(services, caller, {
+        producerId: request.producerId,
+        epoch: request.producerEpoch,
+      })
       return {}
     })
   },

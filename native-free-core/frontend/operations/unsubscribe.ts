@@ -19,12 +19,12 @@ export const unsubscribe: Operation<codecs.UnsubscribeRequest, Record<string, ne
     read: (fields) => ({ subscriptionId: fields['subscription'] as number }),
     write: (response) => response,
   },
-  run(guard, caller, { subscriptionId }) {
-    guard.requireRight(caller, row)
+  run(services, caller, { subscriptionId }) {
+    services.requireRight(caller, row)
     const subscription = subscriptionOf(caller, subscriptionId)
     caller.subscriptions.delete(subscriptionId)
     caller.usage.addSubscriptions(-1)
-    guard.context.router.subscriptions.remove(subscription)
+    services.context.router.subscriptions.remove(subscription)
     return {}
   },
 }

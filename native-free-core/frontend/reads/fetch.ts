@@ -75,7 +75,7 @@ export interface FetchOptions {
 }
 
 /** Serves a fetch in place of this thread's shards. */
-export interface Detour {
+export interface RemoteFetch {
   /** Called again after the sink has kept the fetch back. */
   start(): void
   cancel(): void
@@ -116,7 +116,7 @@ export class Fetch implements ReplyHandler, ColdRead {
   readonly service: FetchService
   readonly shard: FetchShard
   readonly deadlineMs: number
-  detour: Detour | undefined
+  remoteFetch: RemoteFetch | undefined
   mode: Mode = 'now'
   requestId = -1
   isCancelled = false
@@ -154,7 +154,7 @@ export class Fetch implements ReplyHandler, ColdRead {
 export class FetchService {
   readonly knownEnds = new KnownEnds()
   /** Set in a cluster, where a partition may be elsewhere. */
-  detourOf: ((fetch: Fetch) => Detour) | undefined
+  remoteFetchOf: ((fetch: Fetch) => RemoteFetch) | undefined
   private readonly shardFor: (partitionId: number) => FetchShard
   private readonly reads: ReadProxy
   private readonly blocks: BlockPool
@@ -189,10 +189,10 @@ export class FetchService {
 
   /** The sink hears exactly once, unless the fetch is cancelled. */
   start(options: FetchOptions, sink: FetchSink): Fetch {
-    if (this.detourOf === undefined) return this.startHere(options, sink)
+    if (this.remoteFetchOf === undefined) return this.startHere(options, sink)
     const fetch = new Fetch(this, this.shardFor(options.partitionId), options, sink, this.nowMs())
-    fetch.detour = this.detourOf(fetch)
-    fetch.detour.start()
+    fetch.remoteFetch = this.remoteFetchOf(fetch)
+    fetch.remoteFetch.start()
     return fetch
   }
 
@@ -220,7 +220,7 @@ export class FetchService {
   cancel(fetch: Fetch): void {
     if (fetch.isCancelled) return
     fetch.isCancelled = true
-    if (fetch.detour !== undefined) return fetch.detour.cancel()
+    if (fetch.remoteFetch !== undefined) return fetch.remoteFetch.cancel()
     if (this.pollsOf(fetch).delete(fetch.options.client, fetch)) return
     if (fetch.mode !== 'now' && fetch.requestId >= 0) {
       fetch.shard.proxy.tell(RequestType.cancelFetch, fetch.requestId, fetch.partitionId, 8, () => undefined)
@@ -231,8 +231,8 @@ export class FetchService {
   /** For a fetch that was kept back: there is room now. */
   again(fetch: Fetch): void {
     if (fetch.isCancelled) return
-    if (fetch.detour === undefined) this.send(fetch, 'now')
-    else fetch.detour.start()
+    if (fetch.remoteFetch === undefined) this.send(fetch, 'now')
+    else fetch.remoteFetch.start()
   }
 
   private park(fetch: Fetch): void {

@@ -44,12 +44,12 @@ type Found = Extract<FromFilter, { kind: 'found' }>
 type OpenMessage = Omit<Extract<ToFilter, { kind: 'open' }>, 'kind' | 'id'>
 export type FilterRequest = Omit<OpenMessage, 'sender'>
 
-const mostFilters = fixedLimits.filteredSubscriptions
+const maxFilters = fixedLimits.filteredSubscriptions
 const idleMs = 30_000
-const mostFailureMs = 60_000
+const maxFailureMs = 60_000
 const lookIntervalMs = 1000
 /** One record takes a fraction of a second at most: see Candidate. The rest is for a machine that has no time. */
-const mostLooksWithoutProgress = 15
+const maxLooksWithoutProgress = 15
 const invalidFilter = errorTable.INVALID_FILTER.code
 const unknownTopicId = errorTable.UNKNOWN_TOPIC_ID.code
 
@@ -91,9 +91,9 @@ export class Filters {
   private refuseTooMany(sender: unknown): number | undefined {
     const own = Array.from(this.sources.values()).filter((source) => source.sender === sender)
     const count = own.length
-    if (this.sources.size < mostFilters && count < mostFilters / 2) return own[0]?.request.sender
+    if (this.sources.size < maxFilters && count < maxFilters / 2) return own[0]?.request.sender
     const what = `there are ${this.sources.size} filtered subscriptions, ${count} of them yours`
-    throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `${what}; at most ${mostFilters} and half of that may be`)
+    throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `${what}; at most ${maxFilters} and half of that may be`)
   }
 
   post(message: ToFilter): void {
@@ -131,7 +131,7 @@ export class Filters {
     const isStuck = Atomics.load(progress, FilterProgress.idIndex) !== 0 && count === this.lastCount
     this.lastCount = count
     this.looksWithoutProgress = isStuck ? this.looksWithoutProgress + 1 : 0
-    if (this.looksWithoutProgress >= mostLooksWithoutProgress) this.startAgain()
+    if (this.looksWithoutProgress >= maxLooksWithoutProgress) this.startAgain()
   }
 
   private startAgain(): void {
@@ -144,7 +144,7 @@ export class Filters {
     else if (suspect !== undefined) suspect.isSuspect = true
     // A thread that ends again and again though no record is to blame would end for ever.
     const nowMs = this.options.loop.nowMs()
-    const isHopeless = culprit === 0 && nowMs - this.lastFailureMs < mostFailureMs
+    const isHopeless = culprit === 0 && nowMs - this.lastFailureMs < maxFailureMs
     if (culprit === 0) this.lastFailureMs = nowMs
     for (const source of this.sources.values()) {
       if (isHopeless) source.end(errorTable.UNKNOWN_SERVER_ERROR.code)

@@ -7,15 +7,15 @@ import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { batchHeaderBytes, RecordBatchView } from '#core/storage/log/record-batch.js'
 import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
-import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { hasLevel4 } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
 import { fetchOnce } from './fetch-once.js'
-import type { BaseGuard } from '../requests/guard.js'
+import type { BaseServices } from '../requests/guard.js'
 import { type Principal, senderOf } from '../auth/principal.js'
-import { UnpackingRoom } from '../compression/unpacking-room.js'
+import { UnpackingBudget } from '../compression/unpacking-room.js'
 
-interface Asker {
+interface SearchCaller {
   readonly principal: Principal
   readonly isClosed: boolean
 }
@@ -27,21 +27,23 @@ interface Searched {
 
 /** Each search holds one batch, and a thread runs four at a time. */
 const searchBytes = defaultMaxDecompressedBytes / 4
-const searches = new WeakMap<BaseGuard, UnpackingRoom>()
+const searches = new WeakMap<BaseServices, UnpackingBudget>()
 
 /** See ListOffsets for negative times. */
 export async function offsetForTime(
-  guard: BaseGuard,
-  asker: Asker,
+  services: BaseServices,
+  caller: SearchCaller,
   partitionId: number,
   timestampMs: number,
 ): Promise<ListOffsetsResponse> {
-  const { questions, context } = guard
+  const { questions, context } = services
   if (timestampMs < 0 && timestampMs !== largestTime) return questions.offsetAt(partitionId, timestampMs)
   let best: TimestampOffset = { offset: -1, timestamp: -1 }
   for (let fromOffset = 0; ; ) {
     const first = await questions.searchTime(partitionId, timestampMs, fromOffset)
-    const searched = first.isRough ? await searchBatch(guard, asker, partitionId, timestampMs, first.offset) : undefined
+    const searched = first.isRough
+      ? await searchBatch(services, caller, partitionId, timestampMs, first.offset)
+      : undefined
     const found = searched === undefined ? first : searched.found
     if (found !== undefined && found.timestamp > best.timestamp) best = found
     // Otherwise the record that gave the batch its time lies below the log start.
@@ -54,18 +56,18 @@ export async function offsetForTime(
 
 /** Undefined: the batch can't be read here. */
 async function searchBatch(
-  guard: BaseGuard,
-  asker: Asker,
+  services: BaseServices,
+  caller: SearchCaller,
   partitionId: number,
   timestampMs: number,
   offset: number,
 ): Promise<Searched | undefined> {
-  const room = searches.get(guard) ?? new UnpackingRoom()
-  searches.set(guard, room)
-  await room.enter(senderOf(asker), searchBytes)
+  const unpackingBudget = searches.get(services) ?? new UnpackingBudget()
+  searches.set(services, unpackingBudget)
+  await unpackingBudget.enter(senderOf(caller), searchBytes)
   try {
-    if (asker.isClosed) return undefined
-    const bytes = await fetchOnce(guard.context.router, partitionId, offset, 1, { readsUncommitted: true })
+    if (caller.isClosed) return undefined
+    const bytes = await fetchOnce(services.context.router, partitionId, offset, 1, { readsUncommitted: true })
     if (bytes.length === 0) return undefined
     const batch = new RecordBatchView(bytes)
     const find = (records: Uint8Array): Searched => ({
@@ -73,31 +75,31 @@ async function searchBatch(
       endOffset: batch.lastOffset + 1,
     })
     // If the batch can't be unpacked, the answer is its start: a reader then gets older records, but misses none.
-    return batch.codec === 0 ? find(bytes) : await withUnpacked(guard, asker, batch, find).catch(() => undefined)
+    return batch.codec === 0 ? find(bytes) : await withUnpacked(services, caller, batch, find).catch(() => undefined)
   } catch (error) {
     const { code, name } = StreamBusError.from(error)
     // The record was deleted meanwhile.
     if (name === 'OFFSET_OUT_OF_RANGE') return { found: undefined, endOffset: offset + 1 }
-    throw guard.errorOf(code, partitionId)
+    throw services.errorOf(code, partitionId)
   } finally {
-    room.leave(searchBytes)
+    unpackingBudget.leave(searchBytes)
   }
 }
 
 async function withUnpacked(
-  { context, packed }: BaseGuard,
-  asker: Asker,
+  { context, packed }: BaseServices,
+  caller: SearchCaller,
   batch: RecordBatchView,
   find: (records: Uint8Array) => Searched,
 ): Promise<Searched | undefined> {
   const unpack = context.codecs.unpackerOf(batch.codec)
   const bytes = batch.bytes.subarray(batchHeaderBytes, batch.sizeBytes)
-  const sizeBytes = mostUnpackedBytes(batch.codec, bytes, defaultMaxDecompressedBytes)
+  const sizeBytes = maxUnpackedBytes(batch.codec, bytes, defaultMaxDecompressedBytes)
   if (unpack === undefined || sizeBytes > defaultMaxDecompressedBytes) return undefined
-  await packed.room.enter(senderOf(asker), sizeBytes)
+  await packed.unpackingBudget.enter(senderOf(caller), sizeBytes)
   try {
     return find(await unpack(bytes, sizeBytes))
   } finally {
-    packed.room.leave(sizeBytes)
+    packed.unpackingBudget.leave(sizeBytes)
   }
 }

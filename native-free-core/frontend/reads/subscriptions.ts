@@ -76,7 +76,7 @@ export class Subscription implements FetchSink {
   nextOffset: number
   creditBytes: number
   /** The most that it had at a time. */
-  mostCreditBytes: number
+  maxCreditBytes: number
   state: State = 'idle'
   /** Since when it has stood still, in state blocked. */
   blockedMs = 0
@@ -92,7 +92,7 @@ export class Subscription implements FetchSink {
     this.id = options.id
     this.partitionId = options.partitionId
     this.nextOffset = options.offset
-    this.creditBytes = this.mostCreditBytes = options.creditBytes
+    this.creditBytes = this.maxCreditBytes = options.creditBytes
     this.isAutomatic = options.isAutomatic
     this.label = options.label
     this.source = options.source
@@ -100,7 +100,7 @@ export class Subscription implements FetchSink {
 
   grant(creditBytes: number): void {
     this.creditBytes += creditBytes
-    if (this.creditBytes > this.mostCreditBytes) this.mostCreditBytes = this.creditBytes
+    if (this.creditBytes > this.maxCreditBytes) this.maxCreditBytes = this.creditBytes
   }
 
   get mayReceive(): boolean {

@@ -32,10 +32,10 @@ import { nameOf, stopping, unknownPartition } from './operation-texts.js'
 import { type Codecs, PackedBatches } from '../compression/packed-batches.js'
 import type { Principal } from '../auth/principal.js'
 import type { Router } from '../shards/router.js'
-import { ShardQuestions } from '../shards/shard-questions.js'
+import { ShardQueries } from '../shards/shard-questions.js'
 
 /** What every front end has, in whichever thread it runs. */
-export interface GuardContext
+export interface BaseOperationContext
   extends Pick<
     OperationContext,
     'loop' | 'codecs' | 'config' | 'authorize' | 'audit' | 'router' | 'metrics' | 'isStopping'
@@ -67,9 +67,9 @@ export interface OperationContext {
   readonly figures: Figures
 }
 
-export class BaseGuard<Context extends GuardContext = GuardContext> {
+export class BaseServices<Context extends BaseOperationContext = BaseOperationContext> {
   readonly context: Context
-  readonly questions: ShardQuestions
+  readonly questions: ShardQueries
   readonly packed: PackedBatches
   readonly groups: GroupProxy
   readonly transactions: TransactionProxy
@@ -77,7 +77,7 @@ export class BaseGuard<Context extends GuardContext = GuardContext> {
 
   constructor(context: Context) {
     this.context = context
-    this.questions = new ShardQuestions(context, {
+    this.questions = new ShardQueries(context, {
       errorOf: (code, partitionId) => this.errorOf(code, partitionId),
       throttled: (key, limit) => this.throttled(key, limit),
     })
@@ -221,7 +221,7 @@ export class BaseGuard<Context extends GuardContext = GuardContext> {
 }
 
 /** The guard of main, which also has what only StreamBus's own protocols offer. */
-export class Guard extends BaseGuard<OperationContext> {
+export class FrontEndServices extends BaseServices<OperationContext> {
   readonly lags: GroupLags = new GroupLags(this)
   readonly lagSampler: LagSampler = new LagSampler(this)
   readonly connections: ConnectionFinder = new ConnectionFinder(this)

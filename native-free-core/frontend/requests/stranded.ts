@@ -3,11 +3,11 @@
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Guard } from './guard.js'
+import type { FrontEndServices } from './guard.js'
 
 /** For a broker that is cut off. Undefined: it still reaches the leaders of all those partitions. */
-export function strandedError(
-  { context }: Guard,
+export function noMajorityError(
+  { context }: FrontEndServices,
   reads: Iterable<{ readonly partitionId: number }>,
 ): StreamBusError | undefined {
   for (const { partitionId } of reads) {

@@ -4,15 +4,15 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import type { EventLoop } from '../event-loop.js'
-import { WaitingLines } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
 
 const turnMs = 4
 
-export class Turns {
+export class TimeSlicer {
   private readonly loop: EventLoop
   private endsMs = 0
   private isUnderWay = false
-  private readonly waiting = new WaitingLines<() => void>(() => 0)
+  private readonly waiting = new RoundRobinQueue<() => void>(() => 0)
   private readonly onTurn = (): void => {
     this.isUnderWay = false
     const next = this.waiting.peek()

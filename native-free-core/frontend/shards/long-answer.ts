@@ -54,11 +54,11 @@ function take({ view, bytes, bodyPosition: at }: RingConsumer, asked: Asked, beg
 }
 
 function takeRest(asked: Asked, answer: BegunAnswer, answerId: number): void {
-  const { answerIdAt, fromAt, mostBytesAt, sizeBytes } = TakeAnswerRequest
+  const { answerIdAt, fromAt, maxBytesAt, sizeBytes } = TakeAnswerRequest
   const fill = (view: DataView, at: number): void => {
     view.setUint32(at + answerIdAt, answerId, true)
     view.setUint32(at + fromAt, answer.filledBytes, true)
-    view.setUint32(at + mostBytesAt, answerPartBytes, true)
+    view.setUint32(at + maxBytesAt, answerPartBytes, true)
   }
   const replyBytes = CoordinateReply.bytesAt + Math.min(answerPartBytes, answer.bytes.length - answer.filledBytes)
   const onReply = (replies: RingConsumer): void => take(replies, asked, answer)

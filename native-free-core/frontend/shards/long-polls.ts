@@ -6,33 +6,33 @@
 export class LongPolls<Fetch> {
   parkedBytes = 0
   /** By client; the first is served next. */
-  private readonly lines = new Map<unknown, Set<Fetch>>()
+  private readonly queues = new Map<unknown, Set<Fetch>>()
 
   get hasWaiting(): boolean {
-    return this.lines.size > 0
+    return this.queues.size > 0
   }
 
   add(client: unknown, fetch: Fetch): void {
-    const line = this.lines.get(client)
-    if (line === undefined) this.lines.set(client, new Set([fetch]))
-    else line.add(fetch)
+    const queue = this.queues.get(client)
+    if (queue === undefined) this.queues.set(client, new Set([fetch]))
+    else queue.add(fetch)
   }
 
   /** Whether it was waiting here. */
   delete(client: unknown, fetch: Fetch): boolean {
-    const line = this.lines.get(client)
-    if (line?.delete(fetch) !== true) return false
-    if (line.size === 0) this.lines.delete(client)
+    const queue = this.queues.get(client)
+    if (queue?.delete(fetch) !== true) return false
+    if (queue.size === 0) this.queues.delete(client)
     return true
   }
 
   shift(): Fetch | undefined {
-    for (const [client, line] of this.lines) {
-      const [fetch] = line
-      line.delete(fetch!)
+    for (const [client, queue] of this.queues) {
+      const [fetch] = queue
+      queue.delete(fetch!)
       // Behind the other clients.
-      this.lines.delete(client)
-      if (line.size > 0) this.lines.set(client, line)
+      this.queues.delete(client)
+      if (queue.size > 0) this.queues.set(client, queue)
       return fetch
     }
     return undefined

@@ -22,7 +22,7 @@ import { Doorbell } from '#core/threads/ring/doorbell.js'
 import { ringFrameBytes } from '#core/threads/ring/ring-layout.js'
 import { largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import type { ProduceStages } from './produce-stages.js'
-import { WaitingLines } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
 
 /** A record batch on its way to a shard: bytes[start, start + length). */
 export interface ProducedBatch {
@@ -116,7 +116,7 @@ export class ShardProxy {
   private reservedBytes = 0
   private readonly largestBody: number
   private needsRing = false
-  private readonly waiting = new WaitingLines<WaitingRequest>(({ body }) => body.length + waitingOverheadBytes)
+  private readonly waiting = new RoundRobinQueue<WaitingRequest>(({ body }) => body.length + waitingOverheadBytes)
   // Slots: the request id is the index.
   private readonly freeSlots: number[] = []
   private readonly owners: (ProduceOwner | undefined)[] = []

@@ -27,14 +27,14 @@ export interface PartitionState {
   readonly segmentCount: number
 }
 
-interface QuestionContext {
+interface ShardQueryContext {
   readonly router: Router
   readonly cluster?: Pick<TopicAccess, 'image'>
   readonly config: { readonly maxInFlightBytes: number }
 }
 
 /** What refusals are called. */
-interface QuestionErrors {
+interface ShardQueryErrors {
   errorOf(code: number, partitionId: number): StreamBusError
   throttled(key: string, limit: number): StreamBusError
 }
@@ -54,11 +54,11 @@ function foundIn(view: DataView, at: number): TimestampOffset {
 }
 
 /** All reject with what the shard refused, or when there is no room for another question. */
-export class ShardQuestions {
-  private readonly context: QuestionContext
-  private readonly errors: QuestionErrors
+export class ShardQueries {
+  private readonly context: ShardQueryContext
+  private readonly errors: ShardQueryErrors
 
-  constructor(context: QuestionContext, errors: QuestionErrors) {
+  constructor(context: ShardQueryContext, errors: ShardQueryErrors) {
     this.context = context
     this.errors = errors
   }

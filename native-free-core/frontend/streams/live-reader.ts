@@ -10,7 +10,7 @@ import type { Seek } from '#core/coordinators/streams/stream-commands.js'
 import type { StreamBatch } from '#core/coordinators/streams/stream-record.js'
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { PartitionTail, Watcher } from './partition-tail.js'
-import type { Sighting, StoredChunk } from './read-chunk.js'
+import type { StreamSnapshot, StoredChunk } from './read-chunk.js'
 import type { StoredStream } from './stored-stream.js'
 import { isEnd } from './stream-body.js'
 import { accepted, deletedMeanwhile } from './stream-errors.js'
@@ -21,7 +21,7 @@ export interface Reading {
   readonly stream: Pick<StoredStream, 'path' | 'partitionId' | 'ask'>
   readonly offset: string
   readonly sink: StreamSink
-  read(sighting: Sighting, from: number): Promise<StoredChunk>
+  read(snapshot: StreamSnapshot, from: number): Promise<StoredChunk>
 }
 
 export interface ReaderHost {

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the event loop.
  */
 import type { EventLoop } from '../event-loop.js'
-import { Turns } from '../requests/turns.js'
+import { TimeSlicer } from '../requests/turns.js'
 import { LiveReader, type ReaderHost, type Reading } from './live-reader.js'
 import { PartitionTail, type TailSources } from './partition-tail.js'
 import type { Following } from './stream-types.js'
@@ -16,7 +16,7 @@ export class LiveReaders implements ReaderHost {
   private readonly loop: EventLoop
   private readonly sources: TailSources
   private readonly count: (change: number) => void
-  private readonly turns: Turns
+  private readonly turns: TimeSlicer
   private readonly tails = new Map<number, PartitionTail>()
   private readonly dueMs = new Map<LiveReader, number>()
   private stopTicking: (() => void) | undefined
@@ -25,7 +25,7 @@ export class LiveReaders implements ReaderHost {
     this.loop = loop
     this.sources = sources
     this.count = count
-    this.turns = new Turns(loop)
+    this.turns = new TimeSlicer(loop)
   }
 
   add(reading: Reading): Following {

@@ -40,7 +40,7 @@ const pageStreams = 256
 /** A deleted stream normally goes with its last fork. Only a crash in between needs another look. */
 const forkReviewMs = 3_600_000
 
-export class PartitionSweep {
+export class StreamExpirySweep {
   private readonly context: SweepContext
   private readonly counts = new Map<number, number>()
   private dueMs = Number.POSITIVE_INFINITY

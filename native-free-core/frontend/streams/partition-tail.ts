@@ -7,7 +7,7 @@ import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { keyOfStreamBatch, readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
 import type { Block, BlockPool } from '../shards/block-pool.js'
 import type { Fetch, FetchService, FetchSink } from '../reads/fetch.js'
-import type { Turns } from '../requests/turns.js'
+import type { TimeSlicer } from '../requests/turns.js'
 
 export interface Watcher {
   /** One or more batches in a row. The messages are valid during the call only. */
@@ -34,9 +34,9 @@ export class PartitionTail implements FetchSink {
   private readonly watchers = new Map<string, Set<Watcher>>()
   readonly partitionId: number
   private readonly sources: TailSources
-  private readonly turns: Turns
+  private readonly turns: TimeSlicer
 
-  constructor(partitionId: number, sources: TailSources, turns: Turns) {
+  constructor(partitionId: number, sources: TailSources, turns: TimeSlicer) {
     this.partitionId = partitionId
     this.sources = sources
     this.turns = turns

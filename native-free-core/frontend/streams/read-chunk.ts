@@ -13,42 +13,42 @@ import { deletedMeanwhile, quoted } from './stream-errors.js'
 import type { StreamChunk } from './stream-types.js'
 
 /** What a reader knows about a stream. */
-export interface Sighting {
+export interface StreamSnapshot {
   readonly state: StreamState
   readonly seek?: Seek | undefined
 }
 
 /** Its `seek` lets the next read begin without a search. */
-export type StoredChunk = StreamChunk & Sighting
+export type StoredChunk = StreamChunk & StreamSnapshot
 
 /** The part of a stream that is stored under one key: its own, or that of a source. */
-interface Leg extends Sighting {
+interface Leg extends StreamSnapshot {
   readonly stream: StoredStream
   readonly until: number
 }
 
 /** Tiny appends are mostly headers, so the stored bytes of a chunk need a limit too. */
-const mostStoredBytes = 4 * streamLimits.chunkBytes
+const maxStoredBytes = 4 * streamLimits.chunkBytes
 
-export async function readChunk(stream: StoredStream, sighting: Sighting, from: number): Promise<StoredChunk> {
+export async function readChunk(stream: StoredStream, snapshot: StreamSnapshot, from: number): Promise<StoredChunk> {
   const chunk = new GrowingChunk(from)
-  let { seek } = sighting
-  for (const leg of await legsOf(stream, sighting, from)) {
+  let { seek } = snapshot
+  for (const leg of await legsOf(stream, snapshot, from)) {
     if (chunk.isFull || chunk.to >= leg.until) continue
     const offset = await readLeg(leg, chunk)
-    if (offset === undefined) throw await whyMissing(stream, sighting.state, chunk.to)
+    if (offset === undefined) throw await whyMissing(stream, snapshot.state, chunk.to)
     if (leg.stream === stream) seek = { position: chunk.to, offset }
   }
-  return { state: sighting.state, from, to: chunk.to, parts: chunk.parts, seek }
+  return { state: snapshot.state, from, to: chunk.to, parts: chunk.parts, seek }
 }
 
 /** Where the append ends that holds the data at `position`. At the end of the stream, that position. */
-export async function endOfAppend(stream: StoredStream, sighting: Sighting, position: number): Promise<number> {
-  const leg = (await legsOf(stream, sighting, position))[0]!
+export async function endOfAppend(stream: StoredStream, snapshot: StreamSnapshot, position: number): Promise<number> {
+  const leg = (await legsOf(stream, snapshot, position))[0]!
   if (position === leg.until) return position
   for (let offset = await findOffset(leg, position); ; ) {
     const { batches } = await leg.stream.page(leg.state, offset, { limit: 16 })
-    if (batches.length === 0) throw await whyMissing(stream, sighting.state, position)
+    if (batches.length === 0) throw await whyMissing(stream, snapshot.state, position)
     const found = batches.find(({ state }) => state.position > position)
     if (found !== undefined) return Math.min(found.state.position, leg.until)
     offset = batches.at(-1)!.state.lastOffset + 1
@@ -66,7 +66,7 @@ class GrowingChunk {
   }
 
   get isFull(): boolean {
-    return this.dataBytes >= streamLimits.chunkBytes || (this.dataBytes > 0 && this.storedBytes >= mostStoredBytes)
+    return this.dataBytes >= streamLimits.chunkBytes || (this.dataBytes > 0 && this.storedBytes >= maxStoredBytes)
   }
 
   /** A fork or a reader's offset may lie in the middle of the batch. */
@@ -82,7 +82,7 @@ class GrowingChunk {
 }
 
 /** The oldest comes first. The machine limits how deep forks may go. */
-async function legsOf(stream: StoredStream, { state, seek }: Sighting, from: number): Promise<Leg[]> {
+async function legsOf(stream: StoredStream, { state, seek }: StreamSnapshot, from: number): Promise<Leg[]> {
   const legs: Leg[] = [{ stream, state, seek, until: state.position }]
   for (let { source } = state; source !== undefined && from < source.position; source = legs[0]!.state.source) {
     const parent = stream.sibling(source.key)

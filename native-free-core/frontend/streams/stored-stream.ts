@@ -9,7 +9,7 @@ import type { StreamCommand, StreamOutcome } from '#core/coordinators/streams/st
 import { streamPartitionOf, streamProxyOf } from './stream-proxy.js'
 import { readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import type { StreamCaller } from './stream-types.js'
 
 export interface BatchPage {
@@ -21,11 +21,11 @@ export interface BatchPage {
 export class StoredStream {
   readonly caller: StreamCaller
   readonly path: string
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private readonly topic: TopicImage
 
-  constructor(guard: Guard, caller: StreamCaller, topic: TopicImage, path: string) {
-    this.guard = guard
+  constructor(services: FrontEndServices, caller: StreamCaller, topic: TopicImage, path: string) {
+    this.services = services
     this.caller = caller
     this.topic = topic
     this.path = path
@@ -37,14 +37,14 @@ export class StoredStream {
 
   /** Another stream of the same topic. */
   sibling(path: string): StoredStream {
-    return new StoredStream(this.guard, this.caller, this.topic, path)
+    return new StoredStream(this.services, this.caller, this.topic, path)
   }
 
   ask(command: StreamCommand): Promise<StreamOutcome> {
-    const { guard, topic } = this
-    const isTopicGone = guard.context.cluster.image().topicByName(topic.name)?.topicId !== topic.topicId
+    const { services, topic } = this
+    const isTopicGone = services.context.cluster.image().topicByName(topic.name)?.topicId !== topic.topicId
     if (isTopicGone) return Promise.resolve({ kind: 'missing' })
-    return streamProxyOf(guard).ask(this.caller, topic, this.path, command)
+    return streamProxyOf(services).ask(this.caller, topic, this.path, command)
   }
 
   /** The batches that have a record at or after `offset`, up to the one that wrote `state`. */
@@ -53,7 +53,7 @@ export class StoredStream {
     const batches: StreamBatch[] = []
     for (let fromOffset = offset; fromOffset >= 0 && fromOffset < belowOffset; ) {
       const range = { fromOffset, belowOffset, coverOffset: belowOffset, ...most }
-      const found = await this.guard.keys.batches(this.partitionId, encodeUtf8(this.path), range)
+      const found = await this.services.keys.batches(this.partitionId, encodeUtf8(this.path), range)
       forEachBatch(found.batches, 0, found.batches.length, (batch) => batches.push(readStreamBatch(batch)))
       if (batches.length > 0) return { batches, sizeBytes: found.batches.length }
       fromOffset = found.nextOffset

@@ -4,10 +4,10 @@
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Judged, StreamOutcome, Verdict } from '#core/coordinators/streams/stream-commands.js'
+import type { StreamVerdict, StreamOutcome, Verdict } from '#core/coordinators/streams/stream-commands.js'
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 
-type Refused = Pick<Judged, 'kind' | 'state' | 'producer'>
+type Refused = Pick<StreamVerdict, 'kind' | 'state' | 'producer'>
 type Wording = readonly [name: ErrorName, message: string, remedy?: string]
 
 /** Carries what a client needs to recover: the final offset, the current epoch, the expected sequence. */
@@ -54,7 +54,7 @@ function settingsOf({ contentType, isClosed, ttlSeconds, expiresAtMs, source }: 
 }
 
 /** Throws unless the command was carried out, now or earlier. */
-export function accepted(path: string, outcome: StreamOutcome): Judged {
+export function accepted(path: string, outcome: StreamOutcome): StreamVerdict {
   if (!('state' in outcome)) throw outcome.kind === 'sourceDeleted' ? deletedSource(path) : notFound(path)
   if (wordings[outcome.kind] !== undefined) throw new StreamRefusal(path, outcome)
   return outcome

@@ -26,7 +26,7 @@ interface Pending {
 }
 
 /** The unanswered requests for one stream. */
-interface Line {
+interface StreamQueue {
   readonly name: string
   readonly partitionId: number
   readonly key: string
@@ -42,11 +42,11 @@ interface Line {
 }
 
 const overheadBytes = 512
-const mostLoads = 8
+const maxLoads = 8
 
 export class StreamLoader {
   private readonly context: LoaderContext
-  private readonly lines = new Map<string, Line>()
+  private readonly queues = new Map<string, StreamQueue>()
   private readonly budget = { usedBytes: 0, maxBytes: streamLimits.heldBytes }
 
   constructor(context: LoaderContext) {
@@ -56,65 +56,65 @@ export class StreamLoader {
   /** `request` must stay unchanged until the reply. */
   ask(partitionId: number, key: string, request: Uint8Array): Promise<StreamReply> {
     const name = `${partitionId} ${key}`
-    const line = this.lines.get(name) ?? newLine(name, partitionId, key)
-    if (!mayWait(this.budget, line.heldBytes, request.length + overheadBytes)) {
+    const queue = this.queues.get(name) ?? newQueue(name, partitionId, key)
+    if (!mayWait(this.budget, queue.heldBytes, request.length + overheadBytes)) {
       return Promise.reject(throttled(`${this.budget.usedBytes} bytes of requests are waiting for their streams`))
     }
-    this.lines.set(name, line)
-    this.account(line, request, 1)
+    this.queues.set(name, queue)
+    this.account(queue, request, 1)
     return new Promise((resolve, reject) => {
-      if (line.returned.length > 0) line.later.push({ request, resolve, reject })
-      else void this.send(line, { request, resolve, reject })
+      if (queue.returned.length > 0) queue.later.push({ request, resolve, reject })
+      else void this.send(queue, { request, resolve, reject })
     })
   }
 
-  private async send(line: Line, pending: Pending): Promise<void> {
-    line.sentCount++
+  private async send(queue: StreamQueue, pending: Pending): Promise<void> {
+    queue.sentCount++
     try {
-      const reply = unpack(replyLayout, await this.context.send(line.partitionId, pending.request))
+      const reply = unpack(replyLayout, await this.context.send(queue.partitionId, pending.request))
       if (reply.outcome.kind === 'cold') {
-        line.returned.push(pending)
-        line.endOffset = reply.outcome.endOffset
+        queue.returned.push(pending)
+        queue.endOffset = reply.outcome.endOffset
       } else {
-        line.loadCount = 0
-        this.account(line, pending.request, -1)
+        queue.loadCount = 0
+        this.account(queue, pending.request, -1)
         pending.resolve(reply)
       }
     } catch (error) {
-      this.fail(line, pending, error)
+      this.fail(queue, pending, error)
     }
-    if (--line.sentCount === 0 && line.returned.length > 0) await this.load(line)
+    if (--queue.sentCount === 0 && queue.returned.length > 0) await this.load(queue)
   }
 
-  private async load(line: Line): Promise<void> {
-    const { partitionId, key } = line
+  private async load(queue: StreamQueue): Promise<void> {
+    const { partitionId, key } = queue
     try {
-      if (line.failure !== undefined) throw line.failure
-      if (++line.loadCount > mostLoads) throw throttled('more streams are in use than fit into shardHeapBytes')
-      const command = await this.context.lookUp(partitionId, key, line.endOffset)
+      if (queue.failure !== undefined) throw queue.failure
+      if (++queue.loadCount > maxLoads) throw throttled('more streams are in use than fit into shardHeapBytes')
+      const command = await this.context.lookUp(partitionId, key, queue.endOffset)
       this.context.send(partitionId, pack(requestLayout, { key, command })).catch((error: unknown) => {
-        line.failure = StreamBusError.from(error)
+        queue.failure = StreamBusError.from(error)
       })
-      for (const pending of takeWaiting(line)) void this.send(line, pending)
+      for (const pending of takeWaiting(queue)) void this.send(queue, pending)
     } catch (error) {
-      for (const pending of takeWaiting(line)) this.fail(line, pending, error)
+      for (const pending of takeWaiting(queue)) this.fail(queue, pending, error)
     }
   }
 
-  private fail(line: Line, pending: Pending, error: unknown): void {
-    this.account(line, pending.request, -1)
+  private fail(queue: StreamQueue, pending: Pending, error: unknown): void {
+    this.account(queue, pending.request, -1)
     pending.reject(error)
   }
 
-  private account(line: Line, request: Uint8Array, sign: 1 | -1): void {
+  private account(queue: StreamQueue, request: Uint8Array, sign: 1 | -1): void {
     const sizeBytes = sign * (request.length + overheadBytes)
     this.budget.usedBytes += sizeBytes
-    line.heldBytes += sizeBytes
-    if (line.heldBytes === 0) this.lines.delete(line.name)
+    queue.heldBytes += sizeBytes
+    if (queue.heldBytes === 0) this.queues.delete(queue.name)
   }
 }
 
-function newLine(name: string, partitionId: number, key: string): Line {
+function newQueue(name: string, partitionId: number, key: string): StreamQueue {
   return {
     name,
     partitionId,
@@ -129,7 +129,7 @@ function newLine(name: string, partitionId: number, key: string): Line {
   }
 }
 
-function takeWaiting({ returned, later }: Line): Pending[] {
+function takeWaiting({ returned, later }: StreamQueue): Pending[] {
   return returned.splice(0).concat(later.splice(0))
 }
 

@@ -5,7 +5,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { answerHandler, firstPartBytes } from '../shards/long-answer.js'
 import { murmur2, partitionForKey } from '#core/storage/log/murmur2.js'
 import { RequestType, StreamFrame } from '#core/threads/mailbox/shard-frames.js'
@@ -22,15 +22,15 @@ import type {
 import { StreamLoader } from './stream-loader.js'
 import { replyLayout, requestLayout } from '#core/coordinators/streams/stream-messages.js'
 
-export interface StreamAsker {
+export interface StreamRequester {
   readonly principal: { readonly name: string }
 }
 
-const proxies = new WeakMap<Guard, StreamProxy>()
+const proxies = new WeakMap<FrontEndServices, StreamProxy>()
 
-export function streamProxyOf(guard: Guard): StreamProxy {
-  if (!proxies.has(guard)) proxies.set(guard, new StreamProxy(guard))
-  return proxies.get(guard)!
+export function streamProxyOf(services: FrontEndServices): StreamProxy {
+  if (!proxies.has(services)) proxies.set(services, new StreamProxy(services))
+  return proxies.get(services)!
 }
 
 export function streamPartitionOf({ partitions }: TopicImage, key: string): PartitionImage {
@@ -39,13 +39,13 @@ export function streamPartitionOf({ partitions }: TopicImage, key: string): Part
 
 export class StreamProxy {
   readonly loader: StreamLoader
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
 
-  constructor(guard: Guard) {
-    this.guard = guard
+  constructor(services: FrontEndServices) {
+    this.services = services
     this.loader = new StreamLoader({
       send: (partitionId, request) => this.send(partitionId, request),
-      lookUp: (partitionId, key, endOffset) => lookUpStream(guard.keys, partitionId, key, endOffset),
+      lookUp: (partitionId, key, endOffset) => lookUpStream(services.keys, partitionId, key, endOffset),
     })
   }
 
@@ -54,7 +54,7 @@ export class StreamProxy {
    * After a retriable error, it may or may not have taken effect. Creating a fork takes several steps: wait for its
    * outcome before you send more, or reuse its messages' memory.
    */
-  ask({ principal }: StreamAsker, topic: TopicImage, key: string, command: StreamCommand): Promise<StreamOutcome> {
+  ask({ principal }: StreamRequester, topic: TopicImage, key: string, command: StreamCommand): Promise<StreamOutcome> {
     const owner = command.kind === 'create' ? murmur2(encodeUtf8(principal.name)) >>> 0 : 0
     return this.stepsIn(topic).run(key, command, owner)
   }
@@ -64,7 +64,7 @@ export class StreamProxy {
   }
 
   /** Serves what the forwarder has routed to this broker. */
-  async askHere(partitionId: number, request: Uint8Array): Promise<Uint8Array> {
+  async queryLocalShard(partitionId: number, request: Uint8Array): Promise<Uint8Array> {
     const { key } = unpack(requestLayout, request)
     return pack(replyLayout, await this.loader.ask(partitionId, key, request)).slice()
   }
@@ -75,7 +75,7 @@ export class StreamProxy {
       throw new StreamBusError('INVALID_REQUEST', `topic ${topic.name} doesn't hold streams`, { remedy })
     }
     const { partitionId } = streamPartitionOf(topic, key)
-    const { forwarder } = this.guard.context.router
+    const { forwarder } = this.services.context.router
     const request = pack(requestLayout, { key, command }).slice()
     this.checkSize(request)
     if (forwarder === undefined) return this.loader.ask(partitionId, key, request)
@@ -84,14 +84,14 @@ export class StreamProxy {
   }
 
   private checkSize({ length }: Uint8Array): void {
-    const { largestBatchBytes } = this.guard.context.router.proxies[0]!
+    const { largestBatchBytes } = this.services.context.router.proxies[0]!
     if (length <= largestBatchBytes) return
     const what = `the append has ${length} bytes; the broker takes ${largestBatchBytes}`
     throw new StreamBusError('MESSAGE_TOO_LARGE', what)
   }
 
   private send(partitionId: number, request: Uint8Array): Promise<Uint8Array> {
-    const { router, config } = this.guard.context
+    const { router, config } = this.services.context
     const { proxy } = router.shardFor(partitionId)
     const fill = (view: DataView, at: number): void => {
       view.setUint32(at + StreamFrame.lengthAt, request.length, true)
@@ -102,7 +102,7 @@ export class StreamProxy {
       const handler = answerHandler({ proxy, partitionId, resolve, reject })
       const sizeBytes = StreamFrame.requestAt + request.length
       const id = proxy.request(RequestType.stream, partitionId, sizeBytes, firstPartBytes, handler, false, fill)
-      if (id < 0) reject(this.guard.throttled('maxInFlightBytes', config.maxInFlightBytes))
+      if (id < 0) reject(this.services.throttled('maxInFlightBytes', config.maxInFlightBytes))
       router.flushShards()
     })
   }

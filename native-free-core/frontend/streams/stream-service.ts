@@ -5,16 +5,16 @@
 import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import type { CreateStream, Judged } from '#core/coordinators/streams/stream-commands.js'
-import { essenceOf, type StreamState } from '#core/coordinators/streams/stream-state.js'
+import type { CreateStream, StreamVerdict } from '#core/coordinators/streams/stream-commands.js'
+import { mediaTypeOf, type StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
 import { auditRefusal } from '../auth/audit.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 import { senderOf } from '../auth/principal.js'
-import { Turns } from '../requests/turns.js'
+import { TimeSlicer } from '../requests/turns.js'
 import { createDefaultTopic, defaultTopic } from './default-topic.js'
 import { LiveReaders } from './live-readers.js'
-import { endOfAppend, readChunk, type Sighting, type StoredChunk } from './read-chunk.js'
+import { endOfAppend, readChunk, type StreamSnapshot, type StoredChunk } from './read-chunk.js'
 import { ReadSlots } from './read-slots.js'
 import { StoredStream } from './stored-stream.js'
 import { accepted, deletedSource, invalid, notFound, quoted, StreamRefusal } from './stream-errors.js'
@@ -34,28 +34,28 @@ import { WriteBudget } from './write-budget.js'
 const operations = { read: 'ReadStream', append: 'AppendToStream', create: 'CreateStream', delete: 'DeleteStream' }
 /** Browsers and proxies resolve such segments, so the stream that was checked might not be the one that was meant. */
 const dotSegment = /(^|[/\\])\.\.?($|[/\\])/
-const services = new WeakMap<Guard, StreamService>()
+const streamServices = new WeakMap<FrontEndServices, StreamService>()
 
-export function streamsOf(guard: Guard): StreamService {
-  let service = services.get(guard)
-  if (service === undefined) services.set(guard, (service = new StreamService(guard)))
+export function streamsOf(services: FrontEndServices): StreamService {
+  let service = streamServices.get(services)
+  if (service === undefined) streamServices.set(services, (service = new StreamService(services)))
   return service
 }
 
 /** Offsets are those of stream-offset.ts, `-1` for the beginning, or `now`. */
 export class StreamService {
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private readonly slots = new ReadSlots()
   private readonly writes = new WriteBudget()
   private readonly readers: LiveReaders
-  private readonly turns: Turns
+  private readonly turns: TimeSlicer
   private topicCreation: Promise<void> | undefined
 
-  constructor(guard: Guard) {
-    const { loop, router, metrics } = guard.context
+  constructor(services: FrontEndServices) {
+    const { loop, router, metrics } = services.context
     const readersAt = metrics.writer.index('streambus_stream_readers')
-    this.guard = guard
-    this.turns = new Turns(loop)
+    this.services = services
+    this.turns = new TimeSlicer(loop)
     this.readers = new LiveReaders(loop, router, (change) => metrics.writer.add(readersAt, change))
   }
 
@@ -67,7 +67,7 @@ export class StreamService {
     const advice = caller.principal.ticket && { remedy: 'Check the path, or sign a ticket that allows this.' }
     const error = new StreamBusError('TOPIC_AUTHORIZATION_FAILED', message, advice)
     const what = { operation: operations[right], resource: 'topic', resourceName: topic, details: {} } as const
-    auditRefusal(this.guard.context.audit, caller, what, error)
+    auditRefusal(this.services.context.audit, caller, what, error)
     throw error
   }
 
@@ -79,7 +79,7 @@ export class StreamService {
   }
 
   /** The outcome is `created`, or `found` if the same stream exists. */
-  async create(caller: StreamCaller, name: StreamName, options: CreateOptions): Promise<Judged> {
+  async create(caller: StreamCaller, name: StreamName, options: CreateOptions): Promise<StreamVerdict> {
     this.requireRight(caller, name, 'create')
     if (/^__ds($|\/)/.test(name.path)) throw invalid('the protocol reserves paths below __ds', 'Use another path.')
     const { fork, body, closes, ttlSeconds, expiresAtMs, contentType = 'application/octet-stream' } = options
@@ -95,7 +95,7 @@ export class StreamService {
   }
 
   /** The outcome is `appended` or `repeated`. Appends to one stream are carried out in the order of the calls. */
-  async append(caller: StreamCaller, name: StreamName, options: AppendOptions): Promise<Judged> {
+  async append(caller: StreamCaller, name: StreamName, options: AppendOptions): Promise<StreamVerdict> {
     const stream = this.open(caller, name, 'append')
     const { body, contentType, closes, seq, producer, firstOffset } = options
     if (body.length > 0 && contentType === undefined) {
@@ -131,7 +131,7 @@ export class StreamService {
   /** The caller stops it when the client leaves or loses its right. */
   follow(caller: StreamCaller, name: StreamName, offset: string, sink: StreamSink): Following {
     const stream = this.open(caller, name, 'read')
-    return this.readers.add({ stream, offset, sink, read: (sighting, from) => this.readFrom(stream, sighting, from) })
+    return this.readers.add({ stream, offset, sink, read: (snapshot, from) => this.readFrom(stream, snapshot, from) })
   }
 
   /** Calls a writer back as soon as the stream is closed or gone, with the error that its next append would get. */
@@ -144,10 +144,10 @@ export class StreamService {
     return this.readers.add({ stream, offset: 'now', sink: { onChunk, onError }, read: skipToEnd })
   }
 
-  private readFrom(stream: StoredStream, sighting: Sighting, from: number): Promise<StoredChunk> {
-    if (from === sighting.state.position) return skipToEnd(sighting, from)
+  private readFrom(stream: StoredStream, snapshot: StreamSnapshot, from: number): Promise<StoredChunk> {
+    if (from === snapshot.state.position) return skipToEnd(snapshot, from)
     return this.slots.run(stream.partitionId, stream.caller, async () => {
-      const chunk = await readChunk(stream, sighting, from)
+      const chunk = await readChunk(stream, snapshot, from)
       // Turning a chunk into an answer can take long.
       if (this.turns.isOver()) await this.turns.next(senderOf(stream.caller))
       return chunk
@@ -165,7 +165,7 @@ export class StreamService {
     const found = accepted(source.path, outcome)
     const { state } = found
     const { contentType = state.contentType } = options
-    if (essenceOf(contentType) !== essenceOf(state.contentType)) {
+    if (mediaTypeOf(contentType) !== mediaTypeOf(state.contentType)) {
       throw new StreamRefusal(source.path, { kind: 'wrongType', state })
     }
     const start = forkPositionIn(state, offset)
@@ -182,7 +182,7 @@ export class StreamService {
   /** The metadata has the topic before every shard does, so all wait for a creation that is under way. */
   private ensureDefaultTopic(caller: StreamCaller): Promise<void> | undefined {
     if (this.topicNamed(defaultTopic) !== undefined) return this.topicCreation
-    this.topicCreation ??= createDefaultTopic(this.guard.context, caller).finally(() => {
+    this.topicCreation ??= createDefaultTopic(this.services.context, caller).finally(() => {
       this.topicCreation = undefined
     })
     return this.topicCreation
@@ -190,20 +190,20 @@ export class StreamService {
 
   private open(caller: StreamCaller, name: StreamName, right: StreamRight): StoredStream {
     this.requireRight(caller, name, right)
-    this.guard.refuseWhenStopping()
+    this.services.refuseWhenStopping()
     const topic = this.topicNamed(name.topic)
-    if (topic !== undefined) return new StoredStream(this.guard, caller, topic, name.path)
+    if (topic !== undefined) return new StoredStream(this.services, caller, topic, name.path)
     if (name.topic === defaultTopic && right !== 'create') throw notFound(name.path)
     const remedy = 'Check the name, or create the topic with the setting kind=streams.'
     throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${quoted(name.topic)}`, { remedy })
   }
 
   private topicNamed(name: string): TopicImage | undefined {
-    return this.guard.context.cluster.image().topicByName(name)
+    return this.services.context.cluster.image().topicByName(name)
   }
 }
 
-async function skipToEnd({ state, seek }: Sighting, from: number): Promise<StoredChunk> {
+async function skipToEnd({ state, seek }: StreamSnapshot, from: number): Promise<StoredChunk> {
   return { state, seek, from, to: state.position, parts: [] }
 }
 

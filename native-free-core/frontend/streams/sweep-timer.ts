@@ -3,28 +3,28 @@
  * Runs on: main. Touches: the metadata (reads).
  */
 import { holdsStreams } from '#core/base/config/topic-kind.js'
-import type { Guard } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/guard.js'
 
 export class SweepTimer {
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private readonly warn: (message: string) => void
   /** Infinity while a sweep runs. */
   private endedMs: number
 
-  constructor(guard: Guard, warn: (message: string) => void) {
-    this.guard = guard
+  constructor(services: FrontEndServices, warn: (message: string) => void) {
+    this.services = services
     this.warn = warn
-    this.endedMs = guard.context.loop.nowMs()
+    this.endedMs = services.context.loop.nowMs()
   }
 
   /** Call it about once a second. */
   async tick(): Promise<void> {
-    const { cluster, config, loop } = this.guard.context
+    const { cluster, config, loop } = this.services.context
     if (loop.nowMs() - this.endedMs < config.retentionCheckIntervalMs) return
     this.endedMs = Number.POSITIVE_INFINITY
     for (const topic of cluster.image().topics.filter(({ configs }) => holdsStreams(configs))) {
       const { sweepStreams } = await import('./sweep-streams.js')
-      await sweepStreams(this.guard, topic, this.warn)
+      await sweepStreams(this.services, topic, this.warn)
     }
     this.endedMs = loop.nowMs()
   }

@@ -5,11 +5,11 @@
  */
 import { shown } from '#core/coordinators/common/names.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { GroupAsker } from '../groups/group-proxy.js'
-import type { BaseGuard } from '../requests/guard.js'
+import type { CoordinatorCaller } from '../groups/group-proxy.js'
+import type { BaseServices } from '../requests/guard.js'
 import type { ProducerFacts } from '#core/storage/log/producer-state.js'
 import { producerFields, ProducersReply, producersReplyBytes, RequestType } from '#core/threads/mailbox/shard-frames.js'
-import { brokerAsker, writeMarker } from './errands.js'
+import { brokerCaller, writeMarker } from './errands.js'
 import type { TransactionDescription } from '#core/coordinators/transaction/messages.js'
 import type { ProducerEpoch } from '#core/coordinators/transaction/transaction.js'
 import type {
@@ -26,12 +26,12 @@ interface Opening extends Producer {
 }
 
 const questionsAtOnce = 32
-const mostListed = 1000
-const mostListedPartitions = 10_000
+const maxListed = 1000
+const maxListedPartitions = 10_000
 const everything = { id: '', producerId: -1, prefixes: ['*'], onlyUnfinished: true }
 
 /** Those in a transaction come first. */
-export function producersOf({ questions }: BaseGuard, partitionId: number): Promise<Producer[]> {
+export function producersOf({ questions }: BaseServices, partitionId: number): Promise<Producer[]> {
   const read = (view: DataView, at: number): Producer[] =>
     Array.from({ length: view.getUint32(at + ProducersReply.countAt, true) }, (_, index) => {
       const from = at + ProducersReply.producersAt + index * ProducersReply.producerBytes
@@ -43,21 +43,21 @@ export function producersOf({ questions }: BaseGuard, partitionId: number): Prom
   return questions.ask(RequestType.producers, partitionId, 8, producersReplyBytes, () => undefined, read)
 }
 
-async function openingsIn(guard: BaseGuard, partitionIds: readonly number[]) {
+async function openingsIn(services: BaseServices, partitionIds: readonly number[]) {
   const openings: Opening[] = []
   let isComplete = true
-  for (let first = 0; first < partitionIds.length && openings.length < mostListedPartitions; first += questionsAtOnce) {
+  for (let first = 0; first < partitionIds.length && openings.length < maxListedPartitions; first += questionsAtOnce) {
     const asking = partitionIds.slice(first, first + questionsAtOnce).map(async (partitionId) => {
-      const open = (await producersOf(guard, partitionId)).filter((one) => one.transactionFirstOffset >= 0)
+      const open = (await producersOf(services, partitionId)).filter((one) => one.transactionFirstOffset >= 0)
       openings.push(...open.map((one) => ({ ...one, partitionId })))
     })
     if ((await Promise.allSettled(asking)).some(({ status }) => status === 'rejected')) isComplete = false
   }
-  return { openings, isComplete: isComplete && openings.length < mostListedPartitions }
+  return { openings, isComplete: isComplete && openings.length < maxListedPartitions }
 }
 
 /** Of the topics that the caller may see, and that have a leader to ask. */
-function partitionsFor({ context }: BaseGuard, { principal }: GroupAsker): number[] {
+function partitionsFor({ context }: BaseServices, { principal }: CoordinatorCaller): number[] {
   return context.cluster
     .image()
     .topics.filter(
@@ -69,12 +69,12 @@ function partitionsFor({ context }: BaseGuard, { principal }: GroupAsker): numbe
 
 /** The producer's unfinished transaction, as its coordinator knows it. */
 async function unfinishedOf(
-  { transactions }: BaseGuard,
+  { transactions }: BaseServices,
   producerId: number,
 ): Promise<TransactionDescription | undefined> {
   const coordinatorId = transactions.partitionOfProducer(producerId)
   const found = await transactions.ask(
-    brokerAsker,
+    brokerCaller,
     coordinatorId,
     'describe',
     { ...everything, producerId },
@@ -84,13 +84,17 @@ async function unfinishedOf(
 }
 
 /** An empty `id` means all. */
-export async function listTransactions(guard: BaseGuard, caller: GroupAsker, id: string): Promise<TransactionList> {
-  const { topic } = guard.transactions
+export async function listTransactions(
+  services: BaseServices,
+  caller: CoordinatorCaller,
+  id: string,
+): Promise<TransactionList> {
+  const { topic } = services.transactions
   if (topic === undefined) return { transactions: [], isComplete: true }
-  const { openings, isComplete } = await openingsIn(guard, partitionsFor(guard, caller))
+  const { openings, isComplete } = await openingsIn(services, partitionsFor(services, caller))
   const answers = await Promise.allSettled(
     topic.partitions.map(({ partitionId }) =>
-      guard.transactions.ask(brokerAsker, partitionId, 'describe', { ...everything, id }),
+      services.transactions.ask(brokerCaller, partitionId, 'describe', { ...everything, id }),
     ),
   )
   const isKnown = answers.map((answer) => answer.status === 'fulfilled' && answer.value.isComplete)
@@ -103,41 +107,43 @@ export async function listTransactions(guard: BaseGuard, caller: GroupAsker, id:
       id === '' && isKnown[producerId % isKnown.length]! && !explained.has(`${producerId} ${partitionId}`),
   )
   // Most of them have merely ended between the two questions.
-  const again = await openingsIn(guard, [...new Set(suspects.map(({ partitionId }) => partitionId))])
+  const again = await openingsIn(services, [...new Set(suspects.map(({ partitionId }) => partitionId))])
   const stillOpen = new Set(again.openings.map((one) => `${one.partitionId} ${one.transactionFirstOffset}`))
   const hanging = suspects.filter((one) => stillOpen.has(`${one.partitionId} ${one.transactionFirstOffset}`))
-  const all = [...describeHanging(guard, hanging), ...describeKnown(guard, caller, known, openings)]
+  const all = [...describeHanging(services, hanging), ...describeKnown(services, caller, known, openings)]
   const rankOf = ({ partitions }: UnfinishedTransaction) =>
     Number(partitions.some(({ firstOffset }) => firstOffset >= 0))
   const transactions = all
     .sort((one, other) => rankOf(other) - rankOf(one) || other.ageMs - one.ageMs)
-    .slice(0, mostListed)
+    .slice(0, maxListed)
   return {
     transactions,
-    isComplete: isComplete && again.isComplete && !isKnown.includes(false) && all.length <= mostListed,
+    isComplete: isComplete && again.isComplete && !isKnown.includes(false) && all.length <= maxListed,
   }
 }
 
-function partitionOf({ context }: BaseGuard, partitionId: number, firstOffset: number): TransactionPartition[] {
+function partitionOf({ context }: BaseServices, partitionId: number, firstOffset: number): TransactionPartition[] {
   const place = context.cluster.image().partitionById(partitionId)
   return place === undefined ? [] : [{ topic: place.topic.name, partition: place.partition.partition, firstOffset }]
 }
 
 function describeKnown(
-  guard: BaseGuard,
-  { principal }: GroupAsker,
+  services: BaseServices,
+  { principal }: CoordinatorCaller,
   known: readonly TransactionDescription[],
   openings: readonly Opening[],
 ): UnfinishedTransaction[] {
-  const { authorize, loop } = guard.context
+  const { authorize, loop } = services.context
   const firstOffsets = new Map(
     openings.map((one) => [`${one.producerId} ${one.partitionId}`, one.transactionFirstOffset]),
   )
   let partitionCount = 0
   return known.flatMap(({ id, producerId, epoch, state, startedMs, timeoutMs, partitionIds }) => {
     const partitions = partitionIds
-      .slice(0, partitionCount < mostListedPartitions ? undefined : 1)
-      .flatMap((partitionId) => partitionOf(guard, partitionId, firstOffsets.get(`${producerId} ${partitionId}`) ?? -1))
+      .slice(0, partitionCount < maxListedPartitions ? undefined : 1)
+      .flatMap((partitionId) =>
+        partitionOf(services, partitionId, firstOffsets.get(`${producerId} ${partitionId}`) ?? -1),
+      )
       .filter(({ topic }) => authorize(principal, 'describe', 'topic', topic))
     partitionCount += partitions.length
     const maySee = authorize(principal, 'describe', 'transaction', id)
@@ -154,14 +160,14 @@ function describeKnown(
   })
 }
 
-function describeHanging(guard: BaseGuard, hanging: readonly Opening[]): UnfinishedTransaction[] {
+function describeHanging(services: BaseServices, hanging: readonly Opening[]): UnfinishedTransaction[] {
   const found = new Map<string, UnfinishedTransaction & { readonly partitions: TransactionPartition[] }>()
   for (const { producerId, epoch: producerEpoch, partitionId, transactionFirstOffset, lastTimestamp } of hanging) {
     const key = `${producerId} ${producerEpoch}`
-    const ageMs = lastTimestamp < 0 ? 0 : Math.max(0, Math.floor(guard.context.loop.timeMs()) - lastTimestamp)
+    const ageMs = lastTimestamp < 0 ? 0 : Math.max(0, Math.floor(services.context.loop.timeMs()) - lastTimestamp)
     const nameless = { transactionalId: null, state: 'hanging', timeoutMs: -1 } as const
     if (!found.has(key)) found.set(key, { ...nameless, producerId, producerEpoch, ageMs, partitions: [] })
-    found.get(key)!.partitions.push(...partitionOf(guard, partitionId, transactionFirstOffset))
+    found.get(key)!.partitions.push(...partitionOf(services, partitionId, transactionFirstOffset))
   }
   return [...found.values()]
 }
@@ -171,20 +177,20 @@ function describeHanging(guard: BaseGuard, hanging: readonly Opening[]): Unfinis
  * is aborted. Otherwise the partitions are told directly: those named, or all. Rejects with INVALID_TXN_STATE.
  */
 export async function abortTransaction(
-  guard: BaseGuard,
-  caller: GroupAsker,
+  services: BaseServices,
+  caller: CoordinatorCaller,
   { producerId, epoch }: ProducerEpoch,
-  partitionIds: readonly number[] = partitionsFor(guard, caller),
+  partitionIds: readonly number[] = partitionsFor(services, caller),
 ): Promise<void> {
-  const { transactions } = guard
+  const { transactions } = services
   const none = new StreamBusError(
     'INVALID_TXN_STATE',
     `producer ${producerId} has no open transaction with epoch ${epoch}`,
   )
   if (transactions.topic === undefined || producerId < 0) throw none
   // Partitions first: what is still open there after the coordinator has forgotten it will never get a marker.
-  const { openings } = await openingsIn(guard, partitionIds)
-  const known = await unfinishedOf(guard, producerId)
+  const { openings } = await openingsIn(services, partitionIds)
+  const known = await unfinishedOf(services, producerId)
   const own = openings.filter((one) => one.producerId === producerId && one.epoch === epoch)
   const isKnown = known?.state === 'open' && known.epoch === epoch
   const hanging = own.filter(({ partitionId }) => known?.partitionIds.includes(partitionId) !== true)
@@ -197,5 +203,5 @@ export async function abortTransaction(
     throw new StreamBusError('INVALID_TXN_STATE', message)
   }
   const marker = { producerId, epoch, serial: 0, isCommit: false }
-  for (const one of hanging) await writeMarker(guard, one.partitionId, marker, one.transactionFirstOffset)
+  for (const one of hanging) await writeMarker(services, one.partitionId, marker, one.transactionFirstOffset)
 }

@@ -8,8 +8,8 @@
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import { decode, encode } from '#core/coordinators/common/shapes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { GroupAsker } from '../groups/group-proxy.js'
-import type { GuardContext } from '../requests/guard.js'
+import type { CoordinatorCaller } from '../groups/group-proxy.js'
+import type { BaseOperationContext } from '../requests/guard.js'
 import { InternalTopics } from '../requests/internal-topics.js'
 import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -26,7 +26,7 @@ export const transactionTopic = '__transaction_state'
 
 /** Sends an encoded message to the coordinator of a partition. */
 export type SendToCoordinator = (
-  caller: GroupAsker,
+  caller: CoordinatorCaller,
   partitionId: number,
   api: number,
   body: Uint8Array,
@@ -40,12 +40,12 @@ interface Groups {
 export class TransactionProxy {
   /** For the one message that may concern another broker, on a front end that doesn't forward. */
   relay: SendToCoordinator | undefined
-  private readonly context: GuardContext
+  private readonly context: BaseOperationContext
   private readonly groups: Groups
   private readonly topics: InternalTopics
   private lastAllocation: Promise<unknown> = Promise.resolve()
 
-  constructor(context: GuardContext, groups: Groups) {
+  constructor(context: BaseOperationContext, groups: Groups) {
     this.context = context
     this.groups = groups
     this.topics = new InternalTopics(context.cluster)
@@ -65,26 +65,26 @@ export class TransactionProxy {
     })
   }
 
-  init(caller: GroupAsker, asked: Omit<Asked<'init'>, 'spareProducerId'>): Promise<ProducerEpoch> {
+  init(caller: CoordinatorCaller, asked: Omit<Asked<'init'>, 'spareProducerId'>): Promise<ProducerEpoch> {
     return this.withSpareId(asked.id, (partitionId, spareProducerId) =>
       this.ask(caller, partitionId, 'init', { ...asked, spareProducerId }),
     )
   }
 
-  end(caller: GroupAsker, asked: Omit<Asked<'end'>, 'spareProducerId'>): Promise<ProducerEpoch> {
+  end(caller: CoordinatorCaller, asked: Omit<Asked<'end'>, 'spareProducerId'>): Promise<ProducerEpoch> {
     return this.withSpareId(asked.id, (partitionId, spareProducerId) =>
       this.ask(caller, partitionId, 'end', { ...asked, spareProducerId }),
     )
   }
 
   /** Resolves with the transaction's serial. */
-  async join(caller: GroupAsker, asked: Asked<'join'>): Promise<number> {
+  async join(caller: CoordinatorCaller, asked: Asked<'join'>): Promise<number> {
     const partitionId = this.partitionOfProducer(asked.producerId)
     return (await this.ask(caller, partitionId, 'join', asked, this.relay)).serial
   }
 
   /** Adds the group's partition of __consumer_offsets to the transaction, or confirms that it was added. */
-  async joinGroup(caller: GroupAsker, producer: ProducerEpoch, group: string, mayAdd: boolean) {
+  async joinGroup(caller: CoordinatorCaller, producer: ProducerEpoch, group: string, mayAdd: boolean) {
     const { partitions } = await this.groups.stateTopic()
     const { partitionId } = partitions[groupPartitionOf(group, partitions.length)]!
     const { producerId, epoch } = producer
@@ -105,7 +105,7 @@ export class TransactionProxy {
   }
 
   async ask<Name extends MessageName>(
-    caller: GroupAsker,
+    caller: CoordinatorCaller,
     partitionId: number,
     name: Name,
     asked: Asked<Name>,

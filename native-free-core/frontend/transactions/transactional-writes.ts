@@ -7,15 +7,15 @@
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { GroupAsker } from '../groups/group-proxy.js'
-import type { GuardContext } from '../requests/guard.js'
+import type { CoordinatorCaller } from '../groups/group-proxy.js'
+import type { BaseOperationContext } from '../requests/guard.js'
 import { mayWait, type ProducedBatch, type ProduceOwner, waitingOverheadBytes } from '../shards/shard-proxy.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { BatchAttribute, batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'
 import type { TransactionProxy } from './transaction-proxy.js'
 
 export interface TransactionalWriter {
-  readonly caller: GroupAsker
+  readonly caller: CoordinatorCaller
   readonly owner: ProduceOwner
   /** Its producer uses each epoch for one transaction, and a write adds its partition. Older clients add first. */
   readonly addsPartitions: boolean
@@ -30,7 +30,7 @@ interface Waiting {
 }
 
 /** The batches of one producer, in their order. */
-interface Line {
+interface ProducerQueue {
   readonly producerId: number
   readonly waiting: Waiting[]
   sizeBytes: number
@@ -52,13 +52,13 @@ function headerOf({ bytes, start }: ProducedBatch): DataView {
 }
 
 export class TransactionalWrites {
-  private readonly context: GuardContext
+  private readonly context: BaseOperationContext
   private readonly proxy: Pick<TransactionProxy, 'join'>
   /** By producer id and principal. */
-  private readonly lines = new Map<string, Line>()
+  private readonly queues = new Map<string, ProducerQueue>()
   private sweepAt = 0
 
-  constructor(context: GuardContext, proxy: Pick<TransactionProxy, 'join'>) {
+  constructor(context: BaseOperationContext, proxy: Pick<TransactionProxy, 'join'>) {
     this.context = context
     this.proxy = proxy
   }
@@ -70,80 +70,80 @@ export class TransactionalWrites {
     const epoch = header.getInt16(BatchLayout.producerEpochAt)
     if (producerId < 0) return refusalCode('transactional')
     if (batch.acks === 0) return errorTable.INVALID_REQUIRED_ACKS.code
-    const line = this.lineOf(producerId, writer.caller.principal.name)
-    const serial = line.waiting.length === 0 ? this.knownSerial(line, { writer, batch, epoch }) : -1
+    const queue = this.lineOf(producerId, writer.caller.principal.name)
+    const serial = queue.waiting.length === 0 ? this.knownSerial(queue, { writer, batch, epoch }) : -1
     if (serial >= 0) return send(writer, batch, serial)
     const { waitingBudget } = this.context.router
     const cost = batch.length + waitingOverheadBytes
-    if (!mayWait(waitingBudget, line.sizeBytes, cost)) return errorTable.THROTTLING_QUOTA_EXCEEDED.code
+    if (!mayWait(waitingBudget, queue.sizeBytes, cost)) return errorTable.THROTTLING_QUOTA_EXCEEDED.code
     waitingBudget.usedBytes += cost
-    line.sizeBytes += cost
+    queue.sizeBytes += cost
     const bytes = new Uint8Array(batch.bytes.subarray(batch.start, batch.start + batch.length))
-    if (line.waiting.push({ writer, epoch, batch: { ...batch, bytes, start: 0 } }) === 1) void this.work(line)
+    if (queue.waiting.push({ writer, epoch, batch: { ...batch, bytes, start: 0 } }) === 1) void this.work(queue)
     return 0
   }
 
-  private lineOf(producerId: number, principal: string): Line {
+  private lineOf(producerId: number, principal: string): ProducerQueue {
     const key = `${producerId} ${principal}`
-    const known = this.lines.get(key)
+    const known = this.queues.get(key)
     if (known !== undefined) return known
-    if (this.lines.size >= this.sweepAt) this.sweep()
-    const line = { producerId, waiting: [], sizeBytes: 0 }
-    this.lines.set(key, line)
-    return line
+    if (this.queues.size >= this.sweepAt) this.sweep()
+    const queue = { producerId, waiting: [], sizeBytes: 0 }
+    this.queues.set(key, queue)
+    return queue
   }
 
   private sweep(): void {
     const nowMs = this.context.loop.nowMs()
-    for (const [key, { waiting, confirmed }] of this.lines) {
-      if (waiting.length === 0 && (confirmed?.untilMs ?? nowMs) <= nowMs) this.lines.delete(key)
+    for (const [key, { waiting, confirmed }] of this.queues) {
+      if (waiting.length === 0 && (confirmed?.untilMs ?? nowMs) <= nowMs) this.queues.delete(key)
     }
-    this.sweepAt = 2 * this.lines.size + 256
+    this.sweepAt = 2 * this.queues.size + 256
   }
 
   /** -1: the coordinator has to be asked. */
-  private knownSerial({ confirmed }: Line, { writer, batch, epoch }: Waiting): number {
+  private knownSerial({ confirmed }: ProducerQueue, { writer, batch, epoch }: Waiting): number {
     const isKnown = writer.addsPartitions && confirmed?.epoch === epoch && confirmed.partitionIds.has(batch.partitionId)
     return isKnown && this.context.loop.nowMs() < confirmed.untilMs ? confirmed.serial : -1
   }
 
   /** One question at a time, for all the batches that have come meanwhile. */
-  private async work(line: Line): Promise<void> {
+  private async work(queue: ProducerQueue): Promise<void> {
     const { router } = this.context
     // The other batches of the same request come first.
     await Promise.resolve()
-    while (line.waiting.length > 0) {
-      const [first] = line.waiting as [Waiting]
+    while (queue.waiting.length > 0) {
+      const [first] = queue.waiting as [Waiting]
       const isAlike = ({ epoch, writer }: Waiting): boolean =>
         epoch === first.epoch && writer.addsPartitions === first.writer.addsPartitions
-      const unlike = line.waiting.findIndex((one) => !isAlike(one))
-      const round = line.waiting.slice(0, unlike < 0 ? undefined : unlike)
-      const { serial, code } = await this.confirm(line, round).then(
+      const unlike = queue.waiting.findIndex((one) => !isAlike(one))
+      const round = queue.waiting.slice(0, unlike < 0 ? undefined : unlike)
+      const { serial, code } = await this.confirm(queue, round).then(
         (confirmed) => ({ serial: confirmed, code: 0 }),
         (error: unknown) => ({ serial: -1, code: StreamBusError.from(error).code }),
       )
       for (const { writer, batch } of round) {
-        line.sizeBytes -= batch.length + waitingOverheadBytes
+        queue.sizeBytes -= batch.length + waitingOverheadBytes
         router.waitingBudget.usedBytes -= batch.length + waitingOverheadBytes
         const refusal = code === 0 ? send(writer, batch, serial) : code
         if (refusal === 0) continue
         writer.owner.produced({ ...batch, code: refusal, baseOffset: -1, logStartOffset: -1, batchBytes: batch.length })
       }
-      line.waiting.splice(0, round.length)
+      queue.waiting.splice(0, round.length)
       router.flushShards()
     }
   }
 
-  private async confirm(line: Line, round: readonly Waiting[]): Promise<number> {
+  private async confirm(queue: ProducerQueue, round: readonly Waiting[]): Promise<number> {
     const [{ epoch, writer }] = round as [Waiting]
     const partitionIds = [
-      ...new Set(round.filter((one) => this.knownSerial(line, one) < 0).map(({ batch }) => batch.partitionId)),
+      ...new Set(round.filter((one) => this.knownSerial(queue, one) < 0).map(({ batch }) => batch.partitionId)),
     ]
-    if (partitionIds.length === 0) return line.confirmed!.serial
+    if (partitionIds.length === 0) return queue.confirmed!.serial
     const untilMs = this.context.loop.nowMs() + confirmedMs
     const mayAdd = writer.addsPartitions
-    const serial = await this.proxy.join(writer.caller, { producerId: line.producerId, epoch, partitionIds, mayAdd })
-    const { confirmed } = line
+    const serial = await this.proxy.join(writer.caller, { producerId: queue.producerId, epoch, partitionIds, mayAdd })
+    const { confirmed } = queue
     if (confirmed?.epoch === epoch && confirmed.serial === serial) {
       confirmed.untilMs = untilMs
       for (const partitionId of partitionIds) confirmed.partitionIds.add(partitionId)
@@ -151,8 +151,8 @@ export class TransactionalWrites {
     }
     // Batches that relied on the earlier answer belong to a transaction that has ended, and may not be in this one.
     const isOutdated = round.some(({ batch }) => !partitionIds.includes(batch.partitionId))
-    line.confirmed = { epoch, serial, partitionIds: new Set(partitionIds), untilMs }
-    return isOutdated ? this.confirm(line, round) : serial
+    queue.confirmed = { epoch, serial, partitionIds: new Set(partitionIds), untilMs }
+    return isOutdated ? this.confirm(queue, round) : serial
   }
 }
 

@@ -9,7 +9,7 @@ import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import type { AuditEntry } from '../auth/audit.js'
 import type { ConnectionSearch, ConnectionsFound } from '../figures/connection-list.js'
-import type { ReadTally } from '../figures/read-tallies.js'
+import type { ReadCount } from '../figures/read-tallies.js'
 import type { ReadRings } from '../reads/read-proxy.js'
 import type { TokenEntry } from '../auth/token-table.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
@@ -71,7 +71,7 @@ export type ToKafka =
   | { readonly kind: 'stop' }
 
 /** For a coordinator that may be on another broker, which only main can reach. */
-export interface CoordinatorQuestion {
+export interface CoordinatorCall {
   readonly type: 'coordinate'
   readonly principal: string
   readonly partitionId: number
@@ -79,18 +79,18 @@ export interface CoordinatorQuestion {
   readonly body: Uint8Array
 }
 
-export type KafkaQuestion = MetadataCommand | CoordinatorQuestion | 'producerId' | 'quorum'
+export type KafkaWorkerCall = MetadataCommand | CoordinatorCall | 'producerId' | 'quorum'
 
 export type FromKafka =
   | { readonly kind: 'listening'; readonly ports: KafkaPorts; readonly addresses: KafkaAddresses }
   | { readonly kind: 'failed'; readonly code: number; readonly message: string; readonly remedy: string }
-  | { readonly kind: 'question'; readonly id: number; readonly question: KafkaQuestion }
+  | { readonly kind: 'question'; readonly id: number; readonly question: KafkaWorkerCall }
   | { readonly kind: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly message: string }
   | { readonly kind: 'audit'; readonly entry: AuditEntry }
   /** Once a second, with the console's figures since the last one. */
   | {
       readonly kind: 'alive'
-      readonly reads: ReadonlyMap<number, ReadTally>
+      readonly reads: ReadonlyMap<number, ReadCount>
       readonly refusedWrites: ReadonlyMap<ErrorName, number>
     }
   | { readonly kind: 'connections'; readonly id: number; readonly found: ConnectionsFound }

@@ -12,7 +12,7 @@ import { BatchLayout, type BatchProblem, batchHeaderBytes, checkBatchHeader, Rec
 /** Reads at a position until `into` is full or the file ends; returns how many bytes came. */
 export type ReadAt = (into: Uint8Array, position: number) => number
 
-const leastWindowBytes = 512
+const minWindowBytes = 512
 /** From this size on a batch's header is read alone when only headers are wanted. */
 const largeBatchBytes = 8 * 1024
 
@@ -34,7 +34,7 @@ export class BatchScanner {
   private windowEnd = 0
 
   constructor(windowBytes = 64 * 1024) {
-    this.window = new Uint8Array(Math.max(windowBytes, leastWindowBytes))
+    this.window = new Uint8Array(Math.max(windowBytes, minWindowBytes))
   }
 
   /** Starts over on the batches in [start, end) of a file. */
@@ -102,7 +102,7 @@ export class BatchScanner {
     if (position < this.windowStart || position + count > this.windowEnd) {
       // The first header is read alone, too: many walks are of one batch.
       const isSkipping = !this.withCrc && (this.sizeBytes === 0 || this.sizeBytes >= largeBatchBytes)
-      const length = Math.min(isSkipping ? leastWindowBytes : this.window.length, this.end - position)
+      const length = Math.min(isSkipping ? minWindowBytes : this.window.length, this.end - position)
       this.windowStart = position
       this.windowEnd = position + this.read(this.window.subarray(0, Math.max(length, 0)), position)
     }

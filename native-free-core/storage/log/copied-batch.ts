@@ -9,7 +9,7 @@ import { BatchAttribute, batchHeaderBytes, BatchLayout, type BatchProblem } from
 export const copyMark = -0x434f_5059
 
 /** As in the gap batches of replication. */
-export const mostCopiedOffsets = 2 ** 30
+export const maxCopiedOffsets = 2 ** 30
 
 /** The batch begins at `position`, and may be too short to be one. */
 export function isCopied(view: DataView, position: number, lengthBytes: number): boolean {
@@ -22,7 +22,7 @@ export function checkCopiedBatch(view: DataView, position: number): BatchProblem
   if ((attributes & ~BatchAttribute.codecMask) !== 0) return 'attributes'
   const isEmpty = view.getInt32(position + BatchLayout.recordCountAt) === 0
   if (isEmpty && attributes !== 0) return 'count'
-  if (view.getInt32(position + BatchLayout.lastOffsetDeltaAt) >= mostCopiedOffsets) return 'count'
+  if (view.getInt32(position + BatchLayout.lastOffsetDeltaAt) >= maxCopiedOffsets) return 'count'
   for (let at = BatchLayout.producerIdAt; at < BatchLayout.recordCountAt; at += 2) {
     if (view.getInt16(position + at) !== -1) return 'producer'
   }

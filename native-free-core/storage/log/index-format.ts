@@ -76,7 +76,7 @@ export function lookUpTimeOffset(view: DataView, count: number, relativeOffset: 
  * How many entries from the start on ascend strictly, as they must; what follows was torn. A first entry of zeros is a
  * blank: no entry names the batch at position 0.
  */
-export function soundOffsetEntries(view: DataView): number {
+export function validOffsetEntries(view: DataView): number {
   const count = Math.floor(view.byteLength / offsetEntryBytes)
   let offset = -1
   let position = 0
@@ -94,7 +94,7 @@ export function soundOffsetEntries(view: DataView): number {
  * How many entries from the start on ascend strictly, as they must; what follows was torn. A first entry for the time 0
  * can't be told from a blank and counts as one: indexes may be sparser than they could be, never wrong.
  */
-export function soundTimeEntries(view: DataView): number {
+export function validTimeEntries(view: DataView): number {
   const count = Math.floor(view.byteLength / timeEntryBytes)
   let offset = -1
   let timestamp = 0

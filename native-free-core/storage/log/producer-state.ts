@@ -47,7 +47,7 @@ interface ProducerEntry {
   endedSerial: number
   markerOffset: number
   transactionFirstOffset: number
-  /** The time of the first look that found nothing new of it, or `heardLately`. In memory only. */
+  /** The time of the first look that found nothing new of it, or `recentlyActive`. In memory only. */
   silentSinceMs: number
 }
 
@@ -55,7 +55,7 @@ interface ProducerEntry {
  * Something came of the producer since the last look at who is silent. No integer: V8 would lay the entries out for
  * small integers, and convert all of them at the first look (measured: 90 ms for 100,000, else 10).
  */
-const heardLately = Number.NEGATIVE_INFINITY
+const recentlyActive = Number.NEGATIVE_INFINITY
 
 export type ProducerVerdict =
   | { readonly kind: 'append' }
@@ -138,7 +138,7 @@ export class ProducerState {
   ): void {
     if (producerId < 0) return
     const producer = this.producerFor(producerId, epoch)
-    producer.silentSinceMs = heardLately
+    producer.silentSinceMs = recentlyActive
     const { batches } = producer
     const batch = batches.length < rememberedBatchCount ? emptyBatch() : batches.shift()!
     batch.baseSequence = baseSequence
@@ -158,7 +158,7 @@ export class ProducerState {
         endedSerial: -1,
         markerOffset: -1,
         transactionFirstOffset: -1,
-        silentSinceMs: heardLately,
+        silentSinceMs: recentlyActive,
       }
       this.producers.set(producerId, producer)
     } else if (producer.epoch !== epoch) {
@@ -228,7 +228,7 @@ export class ProducerState {
   ): AbortedTransaction | undefined {
     const producer = this.producerFor(producerId, epoch)
     const firstOffset = producer.transactionFirstOffset
-    producer.silentSinceMs = heardLately
+    producer.silentSinceMs = recentlyActive
     producer.endedSerial = serial
     producer.markerOffset = markerOffset
     this.close(producerId, producer)
@@ -277,9 +277,9 @@ export class ProducerState {
   }
 
   /** A batch that is in the log already came again: its producer lives. */
-  hear(producerId: number): void {
+  markActive(producerId: number): void {
     const producer = this.producers.get(producerId)
-    if (producer !== undefined) producer.silentSinceMs = heardLately
+    if (producer !== undefined) producer.silentSinceMs = recentlyActive
   }
 
   /**
@@ -290,7 +290,7 @@ export class ProducerState {
   expire(nowMs: number, expirationMs: number): number {
     const before = this.producers.size
     for (const [producerId, producer] of this.producers) {
-      if (producer.silentSinceMs === heardLately) producer.silentSinceMs = nowMs
+      if (producer.silentSinceMs === recentlyActive) producer.silentSinceMs = nowMs
       else if (nowMs - producer.silentSinceMs >= expirationMs) this.delete(producerId, producer)
     }
     return before - this.producers.size
@@ -299,7 +299,7 @@ export class ProducerState {
   /** How long each producer has been silent, in ms; 0 for those heard since the last look. */
   silences(nowMs: number): number[] {
     return Array.from(this.producers.values(), ({ silentSinceMs }) =>
-      silentSinceMs === heardLately ? 0 : nowMs - silentSinceMs,
+      silentSinceMs === recentlyActive ? 0 : nowMs - silentSinceMs,
     )
   }
 

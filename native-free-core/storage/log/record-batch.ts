@@ -418,9 +418,9 @@ export class RecordReader {
   protected index = 0
   /** @internal Offsets of the batch before the current record that have no record any more: compaction took it. */
   protected missingCount = 0
-  private mostMissing = 0
+  private maxMissing = 0
   /** @internal A record with more can't be read. */
-  protected mostHeaders = Number.POSITIVE_INFINITY
+  protected maxHeaders = Number.POSITIVE_INFINITY
 
   /**
    * Throws CORRUPT_MESSAGE or UNSUPPORTED_COMPRESSION_TYPE; the batch's header must have been validated.
@@ -440,7 +440,7 @@ export class RecordReader {
     this.recordCount = batch.recordCount
     this.index = 0
     this.missingCount = 0
-    this.mostMissing = batch.lastOffsetDelta + 1 - this.recordCount
+    this.maxMissing = batch.lastOffsetDelta + 1 - this.recordCount
     return this
   }
 
@@ -488,7 +488,7 @@ export class RecordReader {
   /** Offsets ascend, and leave room for the records that follow. */
   private passGap(offsetDelta: number): void {
     const missingCount = offsetDelta - this.index
-    const isInOrder = missingCount >= this.missingCount && missingCount <= this.mostMissing
+    const isInOrder = missingCount >= this.missingCount && missingCount <= this.maxMissing
     if (!isInOrder) throw this.corrupt('an offset delta out of order')
     this.missingCount = missingCount
   }
@@ -509,7 +509,7 @@ export class RecordReader {
 
   private skipHeaders(): void {
     const { cursor } = this
-    if (this.headerCount < 0 || this.headerCount > this.mostHeaders) throw this.corrupt(`${this.headerCount} headers`)
+    if (this.headerCount < 0 || this.headerCount > this.maxHeaders) throw this.corrupt(`${this.headerCount} headers`)
     for (let index = 0; index < this.headerCount; index++) {
       cursor.skip(cursor.int32())
       const valueBytes = cursor.int32()

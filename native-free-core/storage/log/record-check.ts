@@ -14,7 +14,7 @@ const twoBytes = 0x3fff
 
 export class RecordCheck {
   /** The least and the largest timestamp delta of the records checked so far. */
-  leastDelta = Number.POSITIVE_INFINITY
+  minDelta = Number.POSITIVE_INFINITY
   largestDelta = Number.NEGATIVE_INFINITY
   /** Where the records checked so far end. */
   position = 0
@@ -25,7 +25,7 @@ export class RecordCheck {
   /** The topic is compacted. */
   needsKeys = false
   /** The offsets of the batch that have no record. Only a copied batch has any. */
-  mostMissing = 0
+  maxMissing = 0
   /** Those of them before the last record checked. */
   private missingCount = 0
   /** Where the long varint or the headers end that were read last; -1: they are wrong. */
@@ -34,7 +34,7 @@ export class RecordCheck {
 
   /** For a batch whose `count` records are bytes[start, end). */
   check(bytes: Uint8Array, start: number, end: number, count: number): BatchProblem | 'ok' {
-    this.leastDelta = Number.POSITIVE_INFINITY
+    this.minDelta = Number.POSITIVE_INFINITY
     this.largestDelta = Number.NEGATIVE_INFINITY
     this.missingCount = 0
     const problem = this.walk(bytes, start, end, 0, count)
@@ -43,7 +43,7 @@ export class RecordCheck {
 
   /** For the records [first, last) of a batch, which begin at `start`. May end earlier: see `headersLeft`. */
   walk(bytes: Uint8Array, start: number, end: number, first: number, last: number): BatchProblem | 'ok' {
-    let least = this.leastDelta
+    let least = this.minDelta
     let largest = this.largestDelta
     let at = start
     let until = last
@@ -130,7 +130,7 @@ export class RecordCheck {
       }
       if (at !== stop) return 'recordLength'
     }
-    this.leastDelta = least
+    this.minDelta = least
     this.largestDelta = largest
     this.position = at
     return 'ok'
@@ -139,7 +139,7 @@ export class RecordCheck {
   /** Offsets ascend, and leave room for the records that follow. */
   private passGap(zigzag: number, index: number): boolean {
     const missingCount = (zigzag >>> 1) - index
-    if ((zigzag & 1) === 1 || missingCount < this.missingCount || missingCount > this.mostMissing) return false
+    if ((zigzag & 1) === 1 || missingCount < this.missingCount || missingCount > this.maxMissing) return false
     this.missingCount = missingCount
     return true
   }

@@ -11,7 +11,7 @@ import { xerialBlocks } from './xerial.js'
  * What the bytes of a batch unpack to, by the id of their codec; zstd may hold less. Beyond `enoughBytes` it stops
  * counting. Throws for what the codec can't have written.
  */
-export function mostUnpackedBytes(codec: number, bytes: Uint8Array, enoughBytes: number): number {
+export function maxUnpackedBytes(codec: number, bytes: Uint8Array, enoughBytes: number): number {
   switch (codecNames[codec]) {
     case 'gzip':
       return gzipUnpackedBytes(bytes)
@@ -20,7 +20,7 @@ export function mostUnpackedBytes(codec: number, bytes: Uint8Array, enoughBytes:
     case 'lz4':
       return lz4UnpackedBytes(bytes, enoughBytes)
     case 'zstd':
-      return zstdMostBytes(bytes, enoughBytes)
+      return zstdMaxBytes(bytes, enoughBytes)
     case 'none':
     case undefined:
       throw new Error(`codec ${codec} does not pack`)
@@ -29,14 +29,14 @@ export function mostUnpackedBytes(codec: number, bytes: Uint8Array, enoughBytes:
 
 const gzipMagic = 0x1f8b08
 /** Header and trailer around the least content. */
-const leastGzipBytes = 20
+const minGzipBytes = 20
 /** Deflate packs no better than this. */
 const deflateRatio = 1032
 
 /** What a gzip file of one member says at its end. */
 export function gzipUnpackedBytes(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  if (bytes.length < leastGzipBytes || view.getUint32(0) >>> 8 !== gzipMagic) throw new Error('no gzip file')
+  if (bytes.length < minGzipBytes || view.getUint32(0) >>> 8 !== gzipMagic) throw new Error('no gzip file')
   const size = view.getUint32(bytes.length - 4, true)
   if (size > bytes.length * deflateRatio) throw new Error('a gzip file that is cut off')
   return size
@@ -125,7 +125,7 @@ const ZstdBlock = { raw: 0, rle: 1, compressed: 2 } as const
  * For all frames in `bytes`. A compressed block counts as large as it may become, so the result is up to 128 KiB too
  * much for each frame. It stops counting beyond `enoughBytes`. Throws for what is no zstd frame.
  */
-export function zstdMostBytes(bytes: Uint8Array, enoughBytes: number): number {
+export function zstdMaxBytes(bytes: Uint8Array, enoughBytes: number): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const total = { unpackedBytes: 0 }
   let position = 0

@@ -12,7 +12,7 @@ const headerBytes = 16
 const blockBytes = 64 * 1024
 
 /** Smaller blocks, on average, have no purpose but to keep readers busy: 32 KiB pack to 1.5 KB at best. */
-const leastBlockBytes = 64
+const minBlockBytes = 64
 
 /** The raw blocks in `bytes`. Throws if a block is cut off, or if there are far too many. */
 export function xerialBlocks(bytes: Uint8Array): Uint8Array[] {
@@ -24,7 +24,7 @@ export function xerialBlocks(bytes: Uint8Array): Uint8Array[] {
     const size = position + 4 <= bytes.length ? view.getUint32(position) : -1
     if (size < 0 || size > bytes.length - position - 4) throw new Error('a snappy block that is cut off')
     blocks.push(bytes.subarray(position + 4, position + 4 + size))
-    if (blocks.length > 16 + bytes.length / leastBlockBytes) throw new Error('a snappy frame with tiny blocks')
+    if (blocks.length > 16 + bytes.length / minBlockBytes) throw new Error('a snappy frame with tiny blocks')
     position += 4 + size
   }
   return blocks

@@ -30,16 +30,16 @@ const typeAt = 68
 const serialAt = 73
 /** Length 16, no attributes, both deltas 0, a key of 4 bytes; then a value of 6 bytes. Lengths are zigzag varints. */
 const recordStart = [32, 0, 0, 0, 8, 0, 0, 0, 0, 12]
-const mostSerial = 0x7fff_ffff
+const maxSerial = 0x7fff_ffff
 
 export function nextSerial(serial: number): number {
-  return (serial + 1) & mostSerial
+  return (serial + 1) & maxSerial
 }
 
 /** Serials wrap, so the nearer side counts. Every serial comes after -1, which stands for none. */
 export function isSerialAfter(serial: number, earlier: number): boolean {
-  const distance = (serial - earlier) & mostSerial
-  return serial >= 0 && (earlier < 0 || (distance > 0 && distance <= mostSerial / 2))
+  const distance = (serial - earlier) & maxSerial
+  return serial >= 0 && (earlier < 0 || (distance > 0 && distance <= maxSerial / 2))
 }
 
 export function encodeMarker({ producerId, epoch, serial, isCommit }: Marker, timestamp: number): Uint8Array {

@@ -49,7 +49,7 @@ export interface WorkerSettings {
   /** A module that exports createDisk(), in place of the real disk; tests only. */
   readonly diskModule: string | undefined
   /** How many files of partitions the thread keeps open; absent: any number. */
-  readonly mostOpenFiles?: number
+  readonly maxOpenFiles?: number
   /** A RewriteCounter's, the same for all threads. Only tests without compaction leave it out. */
   readonly rewriteCounter?: SharedArrayBuffer
   /** A BrokerClock's. Only tests leave it out. */

@@ -43,7 +43,7 @@ export interface RegisteredBroker {
 }
 
 /** An injected fault of the network. */
-export interface Disturbance {
+export interface NetworkFault {
   readonly brokers: readonly number[]
   readonly direction: 'in' | 'out' | 'both'
   /** Absent: the traffic is dropped. */
@@ -67,7 +67,7 @@ export type ToPeerWorker =
   | { readonly kind: 'readmit' }
   | { readonly kind: 'tls'; readonly tls: PeerTls }
   | { readonly kind: 'shards'; readonly rings: readonly PeerRings[] }
-  | { readonly kind: 'disturb'; readonly disturbances: readonly Disturbance[] }
+  | { readonly kind: 'disturb'; readonly disturbances: readonly NetworkFault[] }
   | { readonly kind: 'text'; readonly brokerId: number; readonly text: string }
   | { readonly kind: 'packet'; readonly channel: number; readonly packet: Uint8Array }
   | { readonly kind: 'closeChannel'; readonly channel: number; readonly reason: string }

@@ -178,7 +178,7 @@ export const EndsReply = {
   lastStableOffsetAt: 32,
 } as const
 /** In one frame. Its reply is no larger than that of a fetch. */
-export const mostSurveyed = 200
+export const maxSurveyed = 200
 
 export interface PartitionEnd {
   readonly partitionId: number
@@ -215,9 +215,9 @@ export const MarkerRequest = {
  * producers: has no fields. Reply: a count u32 @8, and from @16 on that many producers, those in a transaction first.
  * Each has the six f64 of `producerFields`.
  */
-export const ProducersReply = { countAt: 8, producersAt: 16, producerBytes: 48, mostProducers: 160 } as const
+export const ProducersReply = { countAt: 8, producersAt: 16, producerBytes: 48, maxProducers: 160 } as const
 export const producersReplyBytes =
-  ProducersReply.producersAt + ProducersReply.mostProducers * ProducersReply.producerBytes
+  ProducersReply.producersAt + ProducersReply.maxProducers * ProducersReply.producerBytes
 export const producerFields = [
   'producerId',
   'epoch',
@@ -263,7 +263,7 @@ export const StreamFrame = { lengthAt: 8, requestAt: 12 } as const
 /** Longer answers wait on the shard until the front end has reserved room for them. */
 export const shortAnswerBytes = 1024
 /** takeAnswer: the answer's id u32 @8, from which byte on u32 @12, at most so many u32 @16. */
-export const TakeAnswerRequest = { answerIdAt: 8, fromAt: 12, mostBytesAt: 16, sizeBytes: 24 } as const
+export const TakeAnswerRequest = { answerIdAt: 8, fromAt: 12, maxBytesAt: 16, sizeBytes: 24 } as const
 
 /**
  * awaitEvents waits on the shard until members of groups have to be told something, since a shard can only answer.
@@ -280,4 +280,4 @@ export const UnreadRequest = { countAt: 8, offsetsAt: 16, offsetBytes: 16, parti
  */
 export const UnreadReply = { statesAt: 8, stateBytes: 24 } as const
 /** The most offsets in one request: one that lies in a segment takes the shard some small reads. */
-export const mostUnreadOffsets = 8
+export const maxUnreadOffsets = 8

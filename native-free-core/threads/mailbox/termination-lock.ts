@@ -25,9 +25,9 @@ export class TerminationLock {
     }
   }
 
-  /** Main: blocks while the worker holds the lock, for `mostMs` at most. The worker never gets it again. */
-  close(mostMs: number): void {
+  /** Main: blocks while the worker holds the lock, for `maxMs` at most. The worker never gets it again. */
+  close(maxMs: number): void {
     Atomics.or(this.word, 0, State.closed)
-    Atomics.wait(this.word, 0, State.closed | State.held, mostMs)
+    Atomics.wait(this.word, 0, State.closed | State.held, maxMs)
   }
 }

@@ -11,9 +11,9 @@
  */
 
 /** A look costs 0.8 µs and 400 bytes of heap. */
-export const heapLookIntervalMs = 10
+export const heapSampleIntervalMs = 10
 
-export class HeapAccount {
+export class HeapAllocationTracker {
   private usedBytes: number
 
   /** `usedBytes`: of the heap, now. */

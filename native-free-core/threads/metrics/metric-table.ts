@@ -49,7 +49,7 @@ export const authenticationFailureLabels = ['token', 'missing', 'mechanism'] as 
 export const stageLabels = ['receive', 'ring', 'gather', 'commit', 'reply', 'send', 'total'] as const
 export const kafkaRequestLabels = ['Produce', 'Fetch', 'Metadata', 'OffsetCommit', 'other'] as const
 export const kafkaCloseLabels = ['protocol', 'memory', 'timeout', 'access', 'error'] as const
-export const errandLabels = ['file', 'folder', 'publish', 'fill'] as const
+export const syncTaskLabels = ['file', 'folder', 'publish', 'fill'] as const
 export const quantileLabels = ['0.5', '0.99', '1'] as const
 
 const frontEnds = ['main', 'frontEnd'] as const
@@ -217,7 +217,7 @@ export const metricTable = {
   streambus_sync_errand_seconds: shardRow('histogram', 'seconds',
     'Duration of background work on files, as the shard sees it. file: sync a segment. folder: sync a folder. '
     + 'publish: replace a file. fill: allocate the journal\'s file.',
-    { labels: ['errand'], labelValues: errandLabels, buckets: coarse }),
+    { labels: ['errand'], labelValues: syncTaskLabels, buckets: coarse }),
   streambus_settled_bytes_total: shardRow('counter', 'bytes',
     'Bytes moved from the journal to segments.'),
   streambus_settle_lag_bytes: shardRow('gauge', 'bytes',

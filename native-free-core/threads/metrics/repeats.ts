@@ -7,21 +7,21 @@ interface Seen {
   lastMs: number
 }
 
-export class Repeats {
+export class RepeatCounter {
   private readonly maxKeys: number
-  private readonly forgetAfterMs: number
+  private readonly resetAfterMs: number
   /** In the order in which they came last. */
   private readonly seen = new Map<string, Seen>()
 
-  constructor(maxKeys: number, forgetAfterMs: number) {
+  constructor(maxKeys: number, resetAfterMs: number) {
     this.maxKeys = maxKeys
-    this.forgetAfterMs = forgetAfterMs
+    this.resetAfterMs = resetAfterMs
   }
 
   /** How often the key has come, this time included, since it was last silent for long. */
   add(key: string, nowMs: number): number {
     const before = this.seen.get(key)
-    const count = before === undefined || nowMs - before.lastMs > this.forgetAfterMs ? 1 : before.count + 1
+    const count = before === undefined || nowMs - before.lastMs > this.resetAfterMs ? 1 : before.count + 1
     this.seen.delete(key)
     this.seen.set(key, { count, lastMs: nowMs })
     if (this.seen.size > this.maxKeys) this.seen.delete(this.seen.keys().next().value!)

@@ -7,13 +7,13 @@
  * and with them every request, batch and buffer, until the next full one: at 50,000 requests a second, pauses of 6 to
  * 19 ms eight times a second.
  */
-const fewestPlaces = 256
-const mostPlaces = 65_536
+const minPlaces = 256
+const maxPlaces = 65_536
 
 /** A power of two of places, each for the numbers that are equal modulo their count. */
 export class RequestsByNumber<Request> {
-  private requests = emptyPlaces<Request>(fewestPlaces)
-  private numbers = new Uint32Array(fewestPlaces)
+  private requests = emptyPlaces<Request>(minPlaces)
+  private numbers = new Uint32Array(minPlaces)
   /** Those that a later request took the place of: they wait longer than so many others. */
   private readonly overtaken = new Map<number, Request>()
   private inPlaces = 0
@@ -32,7 +32,7 @@ export class RequestsByNumber<Request> {
 
   /** `number`: uint32, not in use; the one after the last, or beyond. */
   add(number: number, request: Request): void {
-    if (this.inPlaces * 2 > this.requests.length && this.requests.length < mostPlaces) this.grow()
+    if (this.inPlaces * 2 > this.requests.length && this.requests.length < maxPlaces) this.grow()
     this.lastNumber = number
     this.put(number, request)
   }
@@ -80,8 +80,8 @@ export class RequestsByNumber<Request> {
   }
 
   clear(): void {
-    this.requests = emptyPlaces(fewestPlaces)
-    this.numbers = new Uint32Array(fewestPlaces)
+    this.requests = emptyPlaces(minPlaces)
+    this.numbers = new Uint32Array(minPlaces)
     this.overtaken.clear()
     this.inPlaces = 0
   }

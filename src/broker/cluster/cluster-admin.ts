@@ -2,7 +2,7 @@
  * Serves ManageCluster on any broker: checks what an operator asks for, and writes it to the metadata.
  * Runs on: main. Touches: the metadata.
  */
-import { Census } from '#core/cluster/placement/census.js'
+import { PlacementIndex } from '#core/cluster/placement/census.js'
 import type { ClusterState } from '#core/cluster/placement/cluster-state.js'
 import { checkCopies } from '#core/cluster/placement/copy-rules.js'
 import { isLocalTopic } from '#core/cluster/placement/holding.js'
@@ -73,7 +73,7 @@ export class ClusterAdmin implements ClusterManagement {
 
   private async drain(brokerId: number): Promise<object> {
     const { cluster, image } = this.state()
-    const used = cluster.sets.filter((set) => Census.of(image).at(set).length > 0)
+    const used = cluster.sets.filter((set) => PlacementIndex.of(image).at(set).length > 0)
     const needed = Math.max(1, ...used.map(({ replicationFactor }) => replicationFactor))
     const left = this.staying().filter((id) => id !== brokerId).length
     if (left < needed) {
@@ -105,7 +105,7 @@ export class ClusterAdmin implements ClusterManagement {
   private preview(): object {
     const { image, cluster } = this.state()
     const isChanging = cluster.sets.some(({ members }) => members.some(({ state }) => state !== 'voting'))
-    if (!isChanging && Census.of(image).moving.length === 0) return previewRebalance(image)
+    if (!isChanging && PlacementIndex.of(image).moving.length === 0) return previewRebalance(image)
     throw refusal('copies are moving. Try again when `streambus cluster status` shows no moves')
   }
 
@@ -126,7 +126,7 @@ export class ClusterAdmin implements ClusterManagement {
       partitions.flatMap(homesOf).every((home) => factorOf(image.cluster, home) === replicationFactor)
     const topics = meant.filter((topic) => !isLocalTopic(topic) && !fits(topic))
     for (const topic of topics) checkCopies(topic, replicationFactor)
-    this.options.checkRoom(topics, replicationFactor)
+    this.options.checkCapacity(topics, replicationFactor)
     for (let at = 0; at < topics.length; at += proposalsAtOnce) {
       const some = topics.slice(at, at + proposalsAtOnce)
       await Promise.all(

@@ -51,7 +51,7 @@ export class ClusterControl {
       shardCount,
       peers,
       nowMs: () => performance.now(),
-      onNews: (isUrgent) => {
+      onReportsChanged: (isUrgent) => {
         if (isUrgent) this.review()
       },
     })
@@ -108,7 +108,9 @@ export class ClusterControl {
   /** The brokers that should get no new partitions now. A broker that has just started can't know yet. */
   unfitBrokers(): number[] {
     const state = this.state()
-    return state.unfitBrokers().filter((id) => state.troubleOf(id) !== undefined || state.downForMs(id) > unfitAfterMs)
+    return state
+      .unfitBrokers()
+      .filter((id) => state.diskProblemOf(id) !== undefined || state.downForMs(id) > unfitAfterMs)
   }
 
   document(): ClusterDocument {

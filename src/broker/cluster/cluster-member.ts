@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { clusterSamples } from '#core/threads/metrics/cluster-samples.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Forwarding } from '#core/frontend/forwarding/forwarding.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { registrationOf } from '#core/cluster/metadata/broker-commands.js'
 import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { FromQuorum } from '#core/cluster/quorum/quorum-control.js'
@@ -24,13 +24,13 @@ import { CutOffMonitor } from './cut-off-monitor.js'
 import { Membership, type MembershipOptions } from './membership.js'
 import type { PeerProxy } from './peer-proxy.js'
 import { QuorumProxy } from './quorum-proxy.js'
-import { Renewal } from './renewal.js'
+import { RegistrationRenewer } from './renewal.js'
 import { shareFigures } from './share-figures.js'
-import { WaitingRoom } from './waiting-room.js'
+import { StartupProbeServer } from './waiting-room.js'
 
 export interface MemberOptions
   extends Omit<MembershipOptions, 'metadata' | 'state'>,
-    Pick<ControlOptions, 'endOf' | 'checkRoom'> {
+    Pick<ControlOptions, 'endOf' | 'checkCapacity'> {
   readonly tls: TlsMaterial | undefined
   readonly wantedShards: number
   /** Ends the wait for other brokers. */
@@ -40,11 +40,11 @@ export interface MemberOptions
 }
 
 const pollMs = 20
-const mostVersionsAhead = 1000
+const maxVersionsAhead = 1000
 /** In election timeouts: how long a change waits for other brokers to apply it, and a stop for new leaders. */
 const spreadTimeouts = 2
 const handOverTimeouts = 10
-const questionTimeoutMs = 5000
+const callTimeoutMs = 5000
 
 const cancelled = (): StreamBusError => new StreamBusError('SHUTTING_DOWN', 'the start was cancelled')
 
@@ -54,8 +54,8 @@ export class ClusterMember {
   private readonly options: MemberOptions
   private readonly quorum: QuorumProxy
   private readonly membership: Membership
-  private readonly renewal: Renewal
-  private readonly room: WaitingRoom
+  private readonly renewal: RegistrationRenewer
+  private readonly room: StartupProbeServer
   /** Brokers that are stopping too, and so take nothing over. */
   private readonly leaving = new Set<number>()
   private metadata: MetadataProxy | undefined
@@ -73,8 +73,8 @@ export class ClusterMember {
     const onFatal = (error: StreamBusError): void => this.fail(error)
     const state = () => this.startedControl?.state()
     this.membership = new Membership(this.quorum, { ...options, metadata: () => this.metadata, state, onFatal })
-    this.renewal = new Renewal(this.quorum, () => this.register())
-    this.room = new WaitingRoom(options.log, options.onWaiting)
+    this.renewal = new RegistrationRenewer(this.quorum, () => this.register())
+    this.room = new StartupProbeServer(options.log, options.onWaiting)
     options.signal?.addEventListener('abort', () => this.interrupt?.(cancelled()), { once: true })
   }
 
@@ -128,9 +128,9 @@ export class ClusterMember {
   }
 
   /** It stops with the guard's router. */
-  startForwarding(guard: Guard): void {
-    new Forwarding(guard, this.control.leaders, this.peers)
-    shareFigures(guard, this.peers, this.control)
+  startForwarding(services: FrontEndServices): void {
+    new Forwarding(services, this.control.leaders, this.peers)
+    shareFigures(services, this.peers, this.control)
   }
 
   /** The gateway listens. */
@@ -184,7 +184,7 @@ export class ClusterMember {
     }
     const isOwn = leader === this.options.config.brokerId
     const asking = () =>
-      isOwn ? this.metadata!.describeQuorum() : this.peers.ask(leader, 'describeQuorum', {}, questionTimeoutMs)
+      isOwn ? this.metadata!.describeQuorum() : this.peers.ask(leader, 'describeQuorum', {}, callTimeoutMs)
     const progress = leader < 0 ? undefined : await asking()
     if (isQuorumProgress(progress) && progress.members.length > 0) return progress
     throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'the metadata has no leader; see `streambus cluster status`')
@@ -243,7 +243,7 @@ export class ClusterMember {
       propose: (command) => metadata.propose(command),
       replaceDisk: (brokerId) => this.membership.replaceDisk(brokerId),
       endOf: this.options.endOf,
-      checkRoom: this.options.checkRoom,
+      checkCapacity: this.options.checkCapacity,
     })
     const voters = () => this.quorum.status.voters
     this.monitor = new CutOffMonitor({ config, log, peers, control: this.control, image: () => metadata.image, voters })
@@ -256,7 +256,7 @@ export class ClusterMember {
 
   /** Nobody waits for a broker that is far behind. */
   private whenApplied(version: number): Promise<void> | undefined {
-    return version <= this.metadata!.image.version + mostVersionsAhead ? this.fleet?.whenApplied(version) : undefined
+    return version <= this.metadata!.image.version + maxVersionsAhead ? this.fleet?.whenApplied(version) : undefined
   }
 
   private noteProgress(): boolean {

@@ -23,5 +23,5 @@ export interface ControlOptions {
   /** The high watermark of this broker's copy. */
   endOf(partitionId: number): Promise<number>
   /** Throws TOO_MANY_PARTITIONS unless the brokers have room for that many copies of the topics. */
-  checkRoom(topics: readonly TopicImage[], replicationFactor: number): void
+  checkCapacity(topics: readonly TopicImage[], replicationFactor: number): void
 }

@@ -2,15 +2,15 @@
  * What the Kafka thread is told about the cluster.
  * Runs on: main, only with kafkaPort. Touches: the peers.
  */
-import { Census } from '#core/cluster/placement/census.js'
+import { PlacementIndex } from '#core/cluster/placement/census.js'
 import { ListedBrokers } from '#core/cluster/reports/listed-brokers.js'
 import type { ClusterView } from '#core/frontend/workers/kafka-messages.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ClusterControl } from './cluster-control.js'
 
 const subject = 'kafkaAddresses'
-const mostAsked = 3
-const questionTimeoutMs = 5000
+const maxAsked = 3
+const callTimeoutMs = 5000
 
 export class KafkaView {
   private readonly listed = new ListedBrokers()
@@ -24,19 +24,19 @@ export class KafkaView {
     this.control = control
     peers.handle(subject, () => this.listed.known(performance.now()))
     const asked = new Set<number>()
-    const askNewcomers = (): void => {
+    const queryNewPeers = (): void => {
       for (const { brokerId: other, isUp } of peers.links()) {
-        if (!isUp || asked.has(other) || asked.size >= mostAsked) continue
+        if (!isUp || asked.has(other) || asked.size >= maxAsked) continue
         asked.add(other)
-        peers.ask(other, subject, {}, questionTimeoutMs).then(
+        peers.ask(other, subject, {}, callTimeoutMs).then(
           (known) => this.listed.inherit(known, performance.now()),
           // Brokers before 0.11 refuse the question. Absent brokers are then merely left out.
           () => undefined,
         )
       }
     }
-    peers.onLink(askNewcomers)
-    askNewcomers()
+    peers.onLink(queryNewPeers)
+    queryNewPeers()
   }
 
   of(image: MetadataImage): ClusterView {
@@ -49,7 +49,7 @@ export class KafkaView {
     }))
     const sets = (image.cluster?.sets ?? []).map(({ setId }) => control.leaders.of(setId))
     const leadsNothing = (): boolean =>
-      sets.every(({ brokerId }) => brokerId !== self) && Census.of(image).at({ brokerId: self }).length === 0
+      sets.every(({ brokerId }) => brokerId !== self) && PlacementIndex.of(image).at({ brokerId: self }).length === 0
     return {
       brokers: this.listed.update(brokers, minority !== undefined, performance.now()),
       sets,

@@ -90,14 +90,14 @@ export class Membership {
     const registered = metadata()?.image.brokerById(config.brokerId)?.peerAddress ?? ''
     if (config.clusterPeers.includes(registered)) this.peerAddress = registered
     const { identity } = this
-    const ban = this.judge({ brokerId: config.brokerId, identity })
+    const ban = this.checkAdmission({ brokerId: config.brokerId, identity })
     if (ban !== undefined) throw banned(ban)
     this.peers = await PeerProxy.start({
       config,
       log,
       startWorker,
       identity,
-      admit: (peer) => this.judge(peer),
+      admit: (peer) => this.checkAdmission(peer),
       onRefused: (refusal) => this.wasRefused(refusal),
       onFound: () => this.refresh(),
       onFailure: onFatal,
@@ -221,7 +221,7 @@ export class Membership {
     return readIdentity(this.peers!.identityOf(brokerId))
   }
 
-  private judge({ brokerId, identity }: PeerIdentity): string | undefined {
+  private checkAdmission({ brokerId, identity }: PeerIdentity): string | undefined {
     const peer = readIdentity(identity)
     if (peer?.brokerId !== brokerId) return `release ${releaseVersion} can't read the hello of broker ${brokerId}`
     const { voters } = this.quorum.status

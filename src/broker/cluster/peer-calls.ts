@@ -15,7 +15,7 @@ interface Envelope {
   readonly error?: Pick<StreamBusError, 'code' | 'message' | 'remedy'>
 }
 
-interface Question {
+interface PendingCall {
   readonly brokerId: number
   readonly timer: NodeJS.Timeout
   resolve(answer: unknown): void
@@ -26,7 +26,7 @@ export class PeerCalls {
   private readonly sendText: (brokerId: number, text: string) => void
   private readonly log: Log
   private readonly handlers = new Map<string, PeerHandler>()
-  private readonly questions = new Map<number, Question>()
+  private readonly pendingCalls = new Map<number, PendingCall>()
   /** Random, so that a late answer to an earlier run of this broker matches nothing. */
   private nextId = Math.floor(Math.random() * 2 ** 50)
 
@@ -48,13 +48,14 @@ export class PeerCalls {
     return new Promise((resolve, reject) => {
       this.send(brokerId, { subject, id, message })
       const timer = setTimeout(() => this.fail(id, `did not answer within ${timeoutMs} ms`), timeoutMs)
-      this.questions.set(id, { brokerId, timer, resolve, reject })
+      this.pendingCalls.set(id, { brokerId, timer, resolve, reject })
     })
   }
 
   /** Rejects the open questions to a broker. */
   lose(brokerId: number): void {
-    for (const [id, question] of this.questions) if (question.brokerId === brokerId) this.fail(id, "can't be reached")
+    for (const [id, question] of this.pendingCalls)
+      if (question.brokerId === brokerId) this.fail(id, "can't be reached")
   }
 
   receive(from: number, text: string): void {
@@ -67,7 +68,7 @@ export class PeerCalls {
     const { subject, id, message, error } = JSON.parse(text) as Envelope
     if (id === undefined) return void (await this.handlers.get(subject ?? '')?.(message, from))
     if (subject !== undefined) return this.send(from, { id, ...(await this.answer(subject, message, from)) })
-    if (this.questions.get(id)?.brokerId !== from) return
+    if (this.pendingCalls.get(id)?.brokerId !== from) return
     if (error === undefined) return this.take(id).resolve(message)
     const failure = StreamBusError.fromCode(error.code, error.message, error.remedy)
     this.take(id).reject(failure)
@@ -89,9 +90,9 @@ export class PeerCalls {
     question.reject(new StreamBusError('NETWORK_EXCEPTION', `broker ${question.brokerId} ${what}`))
   }
 
-  private take(id: number): Question {
-    const question = this.questions.get(id)!
-    this.questions.delete(id)
+  private take(id: number): PendingCall {
+    const question = this.pendingCalls.get(id)!
+    this.pendingCalls.delete(id)
     clearTimeout(question.timer)
     return question
   }

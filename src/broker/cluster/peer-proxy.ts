@@ -9,7 +9,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
 import type { PeerRings } from '#core/threads/mailbox/peer-frames.js'
 import type {
-  Disturbance,
+  NetworkFault,
   FromPeerWorker,
   PeerIdentity,
   PeerRefusal,
@@ -148,7 +148,7 @@ export class PeerProxy implements Peers, PeerChannels {
   }
 
   /** Replaces the injected faults. */
-  disturb(disturbances: readonly Disturbance[]): void {
+  disturb(disturbances: readonly NetworkFault[]): void {
     this.post({ kind: 'disturb', disturbances })
   }
 
@@ -211,7 +211,7 @@ export class PeerProxy implements Peers, PeerChannels {
     else if (message.kind === 'link') this.noteLink(message.link)
     else if (message.kind === 'fault') this.table.noteFault(message.address, message.fault)
     else if (message.kind === 'listening') this.port = message.port
-    else if (message.kind === 'admit') void this.judge(message.id, message.peer)
+    else if (message.kind === 'admit') void this.checkAdmission(message.id, message.peer)
     else if (message.kind === 'admitted') this.identities.set(message.peer.brokerId, message.peer.identity)
     else if (message.kind === 'refused') options.onRefused?.(message.refusal)
     else if (message.kind === 'warning') options.log.warn(message.message)
@@ -242,7 +242,7 @@ export class PeerProxy implements Peers, PeerChannels {
     else log.warn(`cluster: the link to broker ${brokerId} is broken, so its traffic goes through broker ${via}`)
   }
 
-  private async judge(id: number, peer: PeerIdentity): Promise<void> {
+  private async checkAdmission(id: number, peer: PeerIdentity): Promise<void> {
     try {
       this.post({ kind: 'verdict', id, refusal: await this.options.admit(peer) })
     } catch (error) {

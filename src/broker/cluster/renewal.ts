@@ -7,7 +7,7 @@ import type { QuorumProxy } from './quorum-proxy.js'
 
 const retryMs = 100
 
-export class Renewal {
+export class RegistrationRenewer {
   /** Since this start. */
   isRegistered = false
   private readonly quorum: QuorumProxy

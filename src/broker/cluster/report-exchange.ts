@@ -7,7 +7,7 @@ import {
   isBrokerReport,
   type KafkaAddresses,
   type Reports,
-  type Sighting,
+  type LatestReport,
 } from '#core/cluster/reports/broker-report.js'
 import type { Peers } from '#core/cluster/reports/peers.js'
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
@@ -20,7 +20,7 @@ export interface ExchangeOptions {
   readonly peers: Peers
   nowMs(): number
   /** `isUrgent`: a leader has changed, a move is ready, or a broker has come or gone. */
-  onNews(isUrgent: boolean): void
+  onReportsChanged(isUrgent: boolean): void
 }
 
 /** A broker or a shard that has been silent for this long counts as down. */
@@ -32,15 +32,15 @@ const subject = 'report'
 export class ReportExchange {
   private readonly options: ExchangeOptions
   private readonly startedMs: number
-  private readonly sightings = new Map<number, Sighting>()
+  private readonly sightings = new Map<number, LatestReport>()
   private readonly shards = new Map<number, { readonly report: ShardReport; readonly seenMs: number }>()
   private pulled: { readonly atMs: number; readonly bytes: number; readonly perSecond: number }
   private tickedMs: number
   private sentMs = Number.NEGATIVE_INFINITY
   /** By broker: its last report, without what changes by itself. */
   private readonly contents = new Map<number, string>()
-  private hasNews = true
-  private hasOwnNews = true
+  private hasChanges = true
+  private hasOwnChanges = true
   private kafka: KafkaAddresses | undefined
 
   constructor(options: ExchangeOptions) {
@@ -52,13 +52,13 @@ export class ReportExchange {
       if (!isBrokerReport(message) || from === options.brokerId) return
       // A broker that is starting drops the report that greets its link. Its own first report shows that it listens.
       if (this.sightings.get(from)?.report === undefined) options.peers.send(from, subject, this.ownReport())
-      options.onNews(this.keep(from, message))
+      options.onReportsChanged(this.keep(from, message))
     })
     options.peers.onLink(({ brokerId, isUp }) => {
-      this.hasOwnNews = true
+      this.hasOwnChanges = true
       if (isUp) return options.peers.send(brokerId, subject, this.ownReport())
       this.markDown(brokerId)
-      options.onNews(true)
+      options.onReportsChanged(true)
     })
   }
 
@@ -81,7 +81,7 @@ export class ReportExchange {
     const own = this.ownReport()
     const isUrgent = this.keep(this.options.brokerId, own)
     if (isUrgent) this.send(own)
-    this.options.onNews(isUrgent)
+    this.options.onReportsChanged(isUrgent)
   }
 
   /**
@@ -102,22 +102,22 @@ export class ReportExchange {
     for (const brokerId of brokerIds) {
       if (!this.sightings.has(brokerId)) this.sightings.set(brokerId, { report: undefined, seenMs: nowMs })
     }
-    if (this.hasOwnNews || nowMs - this.sentMs >= repeatMs) {
+    if (this.hasOwnChanges || nowMs - this.sentMs >= repeatMs) {
       this.measurePulling(nowMs)
       const own = this.ownReport()
       this.keep(this.options.brokerId, own)
       this.send(own)
-      this.hasNews = true
+      this.hasChanges = true
     }
-    const { hasNews } = this
-    this.hasNews = false
-    return hasNews
+    const { hasChanges } = this
+    this.hasChanges = false
+    return hasChanges
   }
 
   private markDown(brokerId: number): void {
     const known = this.sightings.get(brokerId)
     if (known !== undefined) this.sightings.set(brokerId, { ...known, report: undefined })
-    this.hasNews ||= known?.report !== undefined
+    this.hasChanges ||= known?.report !== undefined
   }
 
   /** Returns whether the report has urgent news. */
@@ -127,8 +127,8 @@ export class ReportExchange {
     const content = JSON.stringify([report.shards, report.kafka, report.failingLinks])
     if (before !== undefined && content === this.contents.get(brokerId)) return false
     this.contents.set(brokerId, content)
-    this.hasNews = true
-    this.hasOwnNews ||= brokerId === this.options.brokerId
+    this.hasChanges = true
+    this.hasOwnChanges ||= brokerId === this.options.brokerId
     if (before?.kafka === undefined && report.kafka !== undefined) return true
     return before === undefined || urgentPartOf(before) !== urgentPartOf(report)
   }
@@ -136,7 +136,7 @@ export class ReportExchange {
   private send(report: BrokerReport): void {
     const { peers } = this.options
     this.sentMs = this.options.nowMs()
-    this.hasOwnNews = false
+    this.hasOwnChanges = false
     for (const { brokerId, isUp } of peers.links()) if (isUp) peers.send(brokerId, subject, report)
   }
 

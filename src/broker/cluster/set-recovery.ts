@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { ClusterState } from '#core/cluster/placement/cluster-state.js'
 import { isCount, listOf } from '#core/base/text/json-shape.js'
 import type { RecoveryList, RecoveryRisk } from '#core/cluster/status/management.js'
-import { mostSteps } from '#core/cluster/placement/placement-commands.js'
+import { maxSteps } from '#core/cluster/placement/placement-commands.js'
 import { planRecoveries, type Recovery } from '#core/cluster/planner/plan-recovery.js'
 import { partitionsText } from '#core/cluster/status/shares.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -70,7 +70,7 @@ export class SetRecovery {
     { cluster: { placementVersion } }: ClusterState,
     open: readonly Recovery[],
   ): Promise<Recovery[]> {
-    const steps = open.flatMap((recovery) => recovery.steps).slice(0, mostSteps)
+    const steps = open.flatMap((recovery) => recovery.steps).slice(0, maxSteps)
     if (steps.length === 0) return []
     try {
       await this.options.propose({ type: 'changePlacement', version: 1, placementVersion, steps })

@@ -3,19 +3,19 @@
  * Runs on: main. Touches: the peers.
  */
 import type { Peers } from '#core/cluster/reports/peers.js'
-import { totalQuestions } from '#core/frontend/figures/total-questions.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
-import { brokerQuestions } from './broker-questions.js'
+import { totalQueries } from '#core/frontend/figures/total-questions.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
+import { brokerQueries } from './broker-questions.js'
 import type { ClusterControl } from './cluster-control.js'
 
-export function shareFigures(guard: Guard, peers: Peers, control: ClusterControl): void {
-  const company = {
-    guard,
+export function shareFigures(services: FrontEndServices, peers: Peers, control: ClusterControl): void {
+  const clusterPeers = {
+    services,
     peers,
     isUp: (brokerId: number) => control.isUp(brokerId),
     reportOf: (brokerId: number) => control.reportOf(brokerId),
   }
-  const { figures } = guard.context
-  figures.others.join(company, [...totalQuestions, ...brokerQuestions])
+  const { figures } = services.context
+  figures.others.join(clusterPeers, [...totalQueries, ...brokerQueries])
   figures.joinCluster(control.events)
 }

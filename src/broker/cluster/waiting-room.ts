@@ -15,9 +15,9 @@ import type { TlsMaterial } from '../gateway/transport.js'
 const shortestPauseMs = 1000
 const longestPauseMs = 30_000
 /** Beyond this, the oldest connection is closed. */
-const mostSockets = 64
+const maxSockets = 64
 
-export class WaitingRoom {
+export class StartupProbeServer {
   private readonly log: Log
   private readonly onWaiting: ((text: string) => void) | undefined
   private readonly sockets = new Set<Socket>()
@@ -57,7 +57,7 @@ export class WaitingRoom {
 
   private keep(socket: Socket): void {
     this.sockets.add(socket.on('close', () => this.sockets.delete(socket)))
-    if (this.sockets.size <= mostSockets) return
+    if (this.sockets.size <= maxSockets) return
     const [oldest] = this.sockets
     this.sockets.delete(oldest!.destroy())
   }

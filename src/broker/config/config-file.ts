@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { isMap, isSeq, LineCounter, parseDocument, type Document } from 'yaml'
 import { ConfigError, type ConfigProblem, type Excerpt } from './config-problems.js'
-import { configText, falseSpaceIn } from './config-text.js'
+import { configText, findLookalikeSpace } from './config-text.js'
 
 /** One key, or the keys and indexes that lead to a value within others. */
 export type KeyPath = string | readonly (string | number)[]
@@ -35,7 +35,7 @@ export function configFileOf(file: string, text: string): ConfigFile {
   const problems = document.errors.map(
     (error): ConfigProblem => ({ ...at(error.pos[0], error.pos[1]), message: plain(error.message) }),
   )
-  const space = problems.length > 0 ? falseSpaceIn(text) : undefined
+  const space = problems.length > 0 ? findLookalikeSpace(text) : undefined
   if (space !== undefined) problems.unshift({ ...at(space.position, space.position + 1), message: space.message })
   const nothing: ConfigFile = { values: {}, problems, placeOf: () => ({ place: file }) }
   if (problems.length > 0 || document.contents === null) return nothing

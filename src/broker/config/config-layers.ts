@@ -77,7 +77,7 @@ export function readOptions(options: Partial<BrokerConfig>): LoadedConfig {
 }
 
 /** The same of a process that was given no file: defaults, the environment, overrides. */
-export function readSurroundings(environment: Variables, overrides: Partial<BrokerConfig> = {}): LoadedConfig {
+export function readConfigWithoutFile(environment: Variables, overrides: Partial<BrokerConfig> = {}): LoadedConfig {
   const problems: ConfigProblem[] = []
   return combine(undefined, [environmentLayer(environment, problems), optionLayer(overrides)], problems)
 }

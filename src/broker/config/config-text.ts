@@ -17,7 +17,7 @@ export function configText(bytes: Uint8Array, file: string, fallback?: 'latin1')
 }
 
 /** For YAML that can't be parsed: the first character that looks like a space, but isn't one to YAML. */
-export function falseSpaceIn(text: string): { readonly position: number; readonly message: string } | undefined {
+export function findLookalikeSpace(text: string): { readonly position: number; readonly message: string } | undefined {
   const found = /^[ -]*\t(?=[ \t]*[^\s#])|^[^#"'\n]*?\u00a0/m.exec(text)
   if (found === null) return undefined
   const what = found[0].endsWith('\t') ? 'the line is indented with a tab' : 'this is a no-break space'

@@ -11,7 +11,7 @@ import {
   type Layer,
   type LoadedConfig,
   optionLayer,
-  readSurroundings,
+  readConfigWithoutFile,
   type Values,
   withUnit,
 } from './config-layers.js'
@@ -33,7 +33,7 @@ export function readConfig(
   environment: Variables,
   overrides: Partial<BrokerConfig> = {},
 ): LoadedConfig {
-  if (file === undefined) return readSurroundings(environment, overrides)
+  if (file === undefined) return readConfigWithoutFile(environment, overrides)
   const problems: ConfigProblem[] = []
   const layers = [fileLayer(file, problems), environmentLayer(environment, problems), optionLayer(overrides)]
   return combine(file, layers, problems)

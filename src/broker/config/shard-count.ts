@@ -5,11 +5,11 @@
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 
-const mostShards = 8
+const maxShards = 8
 
 /** The smaller of 8 and the allowed cores minus one, for main; at least one. */
 export function defaultShardCount(allowedCores = availableParallelism()): number {
-  return Math.max(1, Math.min(mostShards, allowedCores - 1))
+  return Math.max(1, Math.min(maxShards, allowedCores - 1))
 }
 
 /** Cores that this process may run on, in order; undefined where the system does not say. */

@@ -60,7 +60,7 @@ export class BinarySession extends Session {
     if (frame.length === 0) throw malformed('an empty frame')
     this.tap?.sawFrame(frame, false)
     const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
-    const startedMs = this.lastHeardMs
+    const startedMs = this.lastReceivedMs
     let at = 0
     let messageCount = 0
     while (at < frame.length && !this.isClosed && !this.isRejected) {
@@ -101,7 +101,7 @@ export class BinarySession extends Session {
       return this.answerError(apiNumber, correlationId, new StreamBusError('INVALID_REQUEST', what), startedMs)
     }
     const reader = new ByteReader(frame).window(body, end)
-    reader.mostElements = fixedLimits.requestElements
+    reader.maxElements = fixedLimits.requestElements
     let request: unknown
     try {
       // A body is read whole before anything happens: what can't be read ends the connection.
@@ -124,7 +124,7 @@ export class BinarySession extends Session {
     startedMs: number,
   ): void {
     const batch = produce.read(frame, view, body, end, correlationId, startedMs)
-    const error = produce.append(this.guard, this, batch)
+    const error = produce.append(this.services, this, batch)
     if (error !== undefined && batch.acks !== 0) this.answerError(produceApi, correlationId, error, startedMs)
   }
 
@@ -134,7 +134,7 @@ export class BinarySession extends Session {
       body.i64(baseOffset)
       body.i64(logStartOffset)
       this.out.end()
-    } else this.out.error(produceApi, token, this.errorBodyOf(this.guard.refusalOf(code, partitionId, baseOffset)))
+    } else this.out.error(produceApi, token, this.errorBodyOf(this.services.refusalOf(code, partitionId, baseOffset)))
     this.context.metrics.answered(produceKind, performance.now() - startedMs, code !== 0)
     this.context.router.flushLater(this)
   }
@@ -203,11 +203,11 @@ export class BinarySession extends Session {
       if (operation.failed !== undefined) return
       if (apiNumber === helloApi) this.greeted(response as codecs.HelloResponse)
       this.answer(apiNumber, correlationId, startedMs, (body) => operation.write(body, response))
-      operation.answered?.(this.guard, response)
+      operation.answered?.(this.services, response)
       if (apiNumber === helloApi || apiNumber === authenticateApi) this.watchLeaders()
     }
     const refuse = (error: unknown): void => {
-      if (operation.failed !== undefined) return operation.failed(this.guard, this, request, error)
+      if (operation.failed !== undefined) return operation.failed(this.services, this, request, error)
       // Without a version that both sides speak, there is no connection.
       if (apiNumber === helloApi) throw error
       const answer = (): void => this.answerError(apiNumber, correlationId, error, startedMs)
@@ -215,7 +215,7 @@ export class BinarySession extends Session {
       else answer()
     }
     try {
-      const response = operation.run(this.guard, this, request)
+      const response = operation.run(this.services, this, request)
       if (!(response instanceof Promise)) return succeed(response)
       this.inFlightRequests++
       response
@@ -240,7 +240,7 @@ export class BinarySession extends Session {
 
   private fetch(request: codecs.FetchRequest, correlationId: number, startedMs: number): void {
     try {
-      this.track((sink) => fetch.start(this.guard, this, request, sink), {
+      this.track((sink) => fetch.start(this.services, this, request, sink), {
         onBatches: (block, highWatermark, logStartOffset) => {
           if (block === undefined) {
             const nothing = { highWatermark, logStartOffset, batches: new Uint8Array(0) }
@@ -248,7 +248,7 @@ export class BinarySession extends Session {
           } else this.sendFetched(block, correlationId, highWatermark, logStartOffset, startedMs)
         },
         onFetchError: (code, highWatermark, logStartOffset) => {
-          const error = fetch.errorOf(this.guard, request, code, highWatermark, logStartOffset)
+          const error = fetch.errorOf(this.services, request, code, highWatermark, logStartOffset)
           this.answerError(fetchApi, correlationId, error, startedMs)
         },
       })
@@ -303,9 +303,9 @@ export class BinarySession extends Session {
     return new PlainBatches(batches, {
       readable: this.readableCodecs,
       codecs: this.context.codecs,
-      room: this.guard.packed.room,
+      unpackingBudget: this.services.packed.unpackingBudget,
       sender: senderOf(this),
-      mostBytes: this.maxFrameBytes - frameHeadBytes,
+      maxBytes: this.maxFrameBytes - frameHeadBytes,
     })
   }
 
@@ -376,7 +376,7 @@ export class BinarySession extends Session {
   }
 
   protected sendEnd(subscription: Subscription, code: number, logStartOffset: number): void {
-    const error = this.errorBodyOf(this.guard.errorOf(code, subscription.partitionId))
+    const error = this.errorBodyOf(this.services.errorOf(code, subscription.partitionId))
     const body = this.out.begin(codecs.Api.SubscriptionEnd, 0, 0)
     codecs.writeSubscriptionEndPush(body, { subscriptionId: subscription.id, ...error, logStartOffset })
     this.out.end()

@@ -40,9 +40,9 @@ interface Reading {
 }
 
 const produceKind = requestKinds.indexOf('Produce')
-const leastSpanMs = 900
+const minSpanMs = 900
 /** Over one second, the rate of a producer that sends in bursts is off by a fifth, and disagrees with its topic's. */
-const mostSpanMs = 3500
+const maxSpanMs = 3500
 
 export class BrokerSampler {
   private readonly sources: SamplerSources
@@ -83,13 +83,13 @@ export class BrokerSampler {
 
   /** The last few seconds, read once a second at most: however many ask, they get the same. */
   now(): BrokerSample {
-    if (this.latest !== undefined && this.sources.nowMs() - this.looked.atMs < leastSpanMs) return this.latest
+    if (this.latest !== undefined && this.sources.nowMs() - this.looked.atMs < minSpanMs) return this.latest
     const reading = this.read()
     // Threads publish their counts ten times a second, so a rate over a short span would be wrong.
-    const sampled = reading.atMs - this.sampled.atMs < leastSpanMs ? this.sampledBefore : this.sampled
+    const sampled = reading.atMs - this.sampled.atMs < minSpanMs ? this.sampledBefore : this.sampled
     // Nobody has watched for a while: the sample is nearer.
     const last = this.looked.atMs < sampled.atMs ? sampled : this.looked
-    this.recent = this.recent.filter(({ atMs }) => reading.atMs - atMs < mostSpanMs)
+    this.recent = this.recent.filter(({ atMs }) => reading.atMs - atMs < maxSpanMs)
     const before = this.recent[0] ?? last
     this.recent.push(reading)
     this.latest = this.between(before, reading, this.sources.gauges.recent().eventLoopDelayP99Ms)

@@ -9,7 +9,7 @@ import type { EventLoop } from '#core/frontend/event-loop.js'
 let clocks: readonly BrokerClock[] = []
 
 /** Makes `timeMs` the time of a cluster's broker. Returns what undoes that. */
-export function goByClock(clock: BrokerClock): () => void {
+export function useBrokerClock(clock: BrokerClock): () => void {
   clocks = [...clocks, clock]
   return () => void (clocks = clocks.filter((other) => other !== clock))
 }

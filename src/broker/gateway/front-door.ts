@@ -36,10 +36,12 @@ export const closeCodes = {
   down: 4503,
 } as const
 
-type DoorConfig = Pick<BrokerConfig, 'host' | 'allowedHosts' | 'allowedOrigins'> & { readonly advertisedHost?: string }
+type OriginPolicyConfig = Pick<BrokerConfig, 'host' | 'allowedHosts' | 'allowedOrigins'> & {
+  readonly advertisedHost?: string
+}
 
-export class FrontDoor {
-  private readonly config: DoorConfig
+export class OriginPolicy {
+  private readonly config: OriginPolicyConfig
   private readonly isOpenToAll: () => boolean
   private hosts: ReadonlySet<string> = new Set()
   private origins: ReadonlySet<string> = new Set()
@@ -47,7 +49,7 @@ export class FrontDoor {
   private certificateNames: readonly string[] = []
 
   /** `isOpenToAll`: whether clients need neither a token nor a certificate. */
-  constructor(config: DoorConfig, isOpenToAll: () => boolean) {
+  constructor(config: OriginPolicyConfig, isOpenToAll: () => boolean) {
     this.config = config
     this.isOpenToAll = isOpenToAll
     this.reconfigure()

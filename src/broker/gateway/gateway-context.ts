@@ -3,7 +3,7 @@
  * Runs on: main. Touches: types only.
  */
 import type { OperationContext } from '#core/frontend/requests/guard.js'
-import type { Turns } from '#core/frontend/requests/turns.js'
+import type { TimeSlicer } from '#core/frontend/requests/turns.js'
 import type { AuthenticationFailures } from '#core/frontend/auth/authentication-failures.js'
 import type { Authenticator } from '#core/frontend/auth/authenticator.js'
 import type { LeaderPushes } from './leader-pushes.js'
@@ -13,7 +13,7 @@ export interface GatewayContext extends OperationContext {
   readonly failures: AuthenticationFailures
   /** Logs a warning. */
   warn(message: string): void
-  readonly turns: Turns
+  readonly turns: TimeSlicer
   /** Undefined: the broker is on its own. */
   readonly leaderPushes: LeaderPushes | undefined
 }

@@ -22,7 +22,7 @@ import { chooseTransport, preloadTransport } from './choose-transport.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
 import { eventLoop } from './event-loop.js'
 import { exposureOf } from './front-end-rule.js'
-import { binarySubprotocol, FrontDoor, jsonSubprotocol, type Subprotocol, type Verdict } from './front-door.js'
+import { binarySubprotocol, OriginPolicy, jsonSubprotocol, type Subprotocol, type Verdict } from './front-door.js'
 import type { GatewayContext } from './gateway-context.js'
 import { type FilterListener, type FilterPort, Filters } from '#core/frontend/reads/filters.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
@@ -32,10 +32,10 @@ import { JsonSession } from './json-session.js'
 import { Health } from './health.js'
 import { LeaderPushes } from './leader-pushes.js'
 import { MainGauges } from './main-gauges.js'
-import { Turns } from '#core/frontend/requests/turns.js'
+import { TimeSlicer } from '#core/frontend/requests/turns.js'
 import { Backlog } from '#core/frontend/http/backlog.js'
 import { Observer } from './observer.js'
-import { Guard } from '#core/frontend/requests/guard.js'
+import { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { Principal } from '#core/frontend/auth/principal.js'
 import { ProduceStages } from '#core/frontend/shards/produce-stages.js'
 import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
@@ -43,15 +43,15 @@ import { Router } from '#core/frontend/shards/router.js'
 import type { Session } from './session.js'
 import { endSilentSessions } from './session-timeouts.js'
 import { slowSubscriptions } from './slow-subscriptions.js'
-import { StrandedSessions } from './stranded-sessions.js'
+import { CutOffSessionCloser } from './stranded-sessions.js'
 import { ticketCrypto } from './ticket-crypto.js'
 import { type TunnelOrigin, TunnelSession } from './tunnel-session.js'
-import { shuttingDown, turnAway } from './turn-away.js'
+import { shuttingDown, rejectConnection } from './turn-away.js'
 import { codecs } from './unpackers.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
-import type { CoordinatorQuestion } from '#core/frontend/workers/kafka-messages.js'
+import type { CoordinatorCall } from '#core/frontend/workers/kafka-messages.js'
 import { SweepTimer } from '#core/frontend/streams/sweep-timer.js'
-import { brokerAsker, Errands } from '#core/frontend/transactions/errands.js'
+import { brokerCaller, MarkerWriter } from '#core/frontend/transactions/errands.js'
 import {
   type Acceptance,
   isApiPath,
@@ -75,7 +75,7 @@ export interface GatewayOptions {
   readonly startFilters: (listener: FilterListener, router: Router) => FilterPort
   readonly localKeys?: KeyTarget
   /** In a cluster: called before the first request. */
-  readonly startForwarding?: (guard: Guard) => void
+  readonly startForwarding?: (services: FrontEndServices) => void
   readonly log: GatewayLog
   /** How many files the system lets this process have open; undefined: any number. */
   readonly openFiles?: number | undefined
@@ -124,13 +124,13 @@ export class Gateway {
   readonly frontEndReason: string
   private readonly config: BrokerConfig
   private readonly historyIntervalMs: number | undefined
-  private readonly door: FrontDoor
+  private readonly originPolicy: OriginPolicy
   private readonly api: LazyApi
   private readonly transport: Transport
   private readonly router: Router
   private readonly filters: Filters
   private readonly context: GatewayContext
-  private readonly guard: Guard
+  private readonly services: FrontEndServices
   private readonly authenticator: Authenticator
   private readonly failures: AuthenticationFailures
   private readonly connections: Connections<Session>
@@ -138,7 +138,7 @@ export class Gateway {
   private readonly observer: Observer
   private readonly tunnelBacklog = new Backlog()
   private connectionsOpened = 0
-  private errands: Errands | undefined
+  private markerWriter: MarkerWriter | undefined
   private sweep: NodeJS.Timeout | undefined
   private isStopping = false
   private listeningPort = 0
@@ -179,16 +179,16 @@ export class Gateway {
     const audit = new AuditTrail({ audit: this.audited }, nowMs)
     this.connections = new Connections({
       limits: config,
-      mostByOpenFiles: maxSockets - maxUntrustedSockets - fixedLimits.adminConnections,
-      mostNewcomers: () => this.mostNewcomers(),
+      maxByOpenFiles: maxSockets - maxUntrustedSockets - fixedLimits.adminConnections,
+      maxUnauthenticated: () => this.maxUnauthenticated(),
       hasLogins: () => this.authenticator.isRequired,
       metrics: this.metrics,
       log: options.log,
       audit,
       nowMs,
     })
-    this.door = new FrontDoor(config, isOpenToAll)
-    this.door.answerTo(options.tls?.names ?? [])
+    this.originPolicy = new OriginPolicy(config, isOpenToAll)
+    this.originPolicy.answerTo(options.tls?.names ?? [])
     const isKnown = (partitionId: number): boolean => options.cluster.image().partitionById(partitionId) !== undefined
     this.router = new Router({
       loop: eventLoop,
@@ -219,11 +219,11 @@ export class Gateway {
       threads,
       frontEnds: options.otherFrontEnds ?? (() => []),
       isStopping: () => this.isStopping,
-      worstGroups: (limit) => this.guard.lags.worst(limit),
-      worstPartitions: (summary) => this.guard.lags.worstPartitions(summary),
+      worstGroups: (limit) => this.services.lags.worst(limit),
+      worstPartitions: (summary) => this.services.lags.worstPartitions(summary),
     })
     this.health.tlsExpiresAtMs = options.tls?.expiresAtMs
-    const turns = new Turns(eventLoop)
+    const turns = new TimeSlicer(eventLoop)
     this.observer = new Observer({
       cluster: options.cluster,
       intervalMs: options.historyIntervalMs,
@@ -231,7 +231,7 @@ export class Gateway {
       reads: this.metrics.reads,
       refusedWrites: this.metrics.refusedWrites,
       router: this.router,
-      questions: () => this.guard.questions,
+      questions: () => this.services.questions,
       threads: () => [...threads, ...(options.otherFrontEnds?.() ?? [])],
       proxies: this.router.proxies,
       gauges: this.gauges,
@@ -274,13 +274,13 @@ export class Gateway {
       status: () => this.health.status(),
       isStopping: () => this.isStopping,
     }
-    this.guard = new Guard(this.context)
-    options.startForwarding?.(this.guard)
+    this.services = new FrontEndServices(this.context)
+    options.startForwarding?.(this.services)
     const sources: HttpSources = {
-      door: this.door,
+      originPolicy: this.originPolicy,
       authenticator: this.authenticator,
       failures: this.failures,
-      requireStatusRight: (requester) => this.guard.requireRight(requester, rowOf('ClusterStatus')),
+      requireStatusRight: (requester) => this.services.requireRight(requester, rowOf('ClusterStatus')),
       notReady: () => this.health.notReady(),
       notServing: () => this.health.notServing(),
       damagedSegments: () => this.health.damagedSegments,
@@ -289,12 +289,12 @@ export class Gateway {
     }
     this.api = new LazyApi(
       {
-        guard: this.guard,
+        services: this.services,
         authenticator: this.authenticator,
         failures: this.failures,
         connections: this.connections,
-        doorRefusal: (host, origin, address) => {
-          const refusal = this.door.refusalOf(host, origin)
+        originRefusal: (host, origin, address) => {
+          const refusal = this.originPolicy.refusalOf(host, origin)
           if (refusal !== undefined) this.connections.refused(refusal.reason, address, refusal.error.message)
           return refusal?.error
         },
@@ -342,8 +342,8 @@ export class Gateway {
     return this.router.subscriptions.count
   }
 
-  get connectionFinder(): Guard['connections'] {
-    return this.guard.connections
+  get connectionFinder(): FrontEndServices['connections'] {
+    return this.services.connections
   }
 
   get port(): number {
@@ -362,25 +362,25 @@ export class Gateway {
 
   /** The high watermark of a partition, by this broker's copy if it has one. */
   async endOf(partitionId: number): Promise<number> {
-    return (await this.guard.questions.describe(partitionId)).highWatermark
+    return (await this.services.questions.describe(partitionId)).highWatermark
   }
 
   imageChanged(): void {
-    this.errands?.review()
+    this.markerWriter?.review()
   }
 
   /** Passes a message of the Kafka thread to a coordinator, wherever it is. The thread has checked the rights. */
-  coordinate({ principal: name, partitionId, api, body }: CoordinatorQuestion): Promise<Uint8Array> {
+  coordinate({ principal: name, partitionId, api, body }: CoordinatorCall): Promise<Uint8Array> {
     // Closed, so that nobody keeps it for events.
-    const caller = { ...brokerAsker, isClosed: true, principal: new Principal({ name, roles: [], topics: [] }, '') }
-    const answer = this.guard.groups.send(caller, partitionId, api, body)
+    const caller = { ...brokerCaller, isClosed: true, principal: new Principal({ name, roles: [], topics: [] }, '') }
+    const answer = this.services.groups.send(caller, partitionId, api, body)
     this.router.flushShards()
     return answer
   }
 
   /** The values of the configuration, which everybody here shares, have changed. */
   reconfigure(): void {
-    this.door.reconfigure()
+    this.originPolicy.reconfigure()
     this.router.reconfigure()
   }
 
@@ -389,17 +389,17 @@ export class Gateway {
     this.gauges.start()
     this.observer.start()
     this.router.start()
-    const streamSweeps = new SweepTimer(this.guard, (message) => this.context.warn(message))
-    this.errands = new Errands(this.guard)
-    this.errands.review()
-    const stranded = new StrandedSessions()
+    const streamSweeps = new SweepTimer(this.services, (message) => this.context.warn(message))
+    this.markerWriter = new MarkerWriter(this.services)
+    this.markerWriter.review()
+    const cutOffCloser = new CutOffSessionCloser()
     this.sweep = setInterval(() => {
-      this.errands?.review()
+      this.markerWriter?.review()
       endSilentSessions(this.connections.all, performance.now())
-      stranded.sweep(this.guard, this.connections.all, performance.now())
+      cutOffCloser.sweep(this.services, this.connections.all, performance.now())
       this.endExpired()
       void streamSweeps.tick()
-      this.guard.lagSampler.tick(this.historyIntervalMs)
+      this.services.lagSampler.tick(this.historyIntervalMs)
     }, sweepIntervalMs)
   }
 
@@ -418,7 +418,7 @@ export class Gateway {
   /** Accepts nothing new and answers SHUTTING_DOWN to what would change anything; what is under way goes on. */
   beginStop(): void {
     this.isStopping = true
-    this.errands?.stop()
+    this.markerWriter?.stop()
     this.transport.stopListening()
   }
 
@@ -441,10 +441,10 @@ export class Gateway {
   // ---- connections
 
   private accept(request: UpgradeRequest): Acceptance {
-    const verdict = this.door.admit(request)
+    const verdict = this.originPolicy.admit(request)
     if (!verdict.allowed) return this.refuse(verdict, request.remoteAddress)
     const { protocol } = verdict
-    if (this.isStopping) return turnAway(protocol, shuttingDown())
+    if (this.isStopping) return rejectConnection(protocol, shuttingDown())
     const { remoteAddress, certificateName } = request
     const origin: TunnelOrigin = {
       upgrade: request,
@@ -461,7 +461,7 @@ export class Gateway {
   }
 
   private open(socket: Socket, protocol: Subprotocol, origin: TunnelOrigin): SocketHandler {
-    const session = new sessionClasses[protocol](this.context, this.guard, socket, origin)
+    const session = new sessionClasses[protocol](this.context, this.services, socket, origin)
     this.metrics.opened(session.isJson)
     this.connections.add(session)
     session.start()
@@ -469,7 +469,7 @@ export class Gateway {
   }
 
   /** uWebSockets.js keeps a frame of each until it is whole: there they are limited by the memory that this takes. */
-  private mostNewcomers(): number {
+  private maxUnauthenticated(): number {
     const { maxUnauthenticatedConnections, maxFrameBytes } = this.config
     if (this.frontEnd === 'ws') return maxUnauthenticatedConnections
     const fitting = Math.floor(fixedLimits.uwsUnauthenticatedBytes / maxFrameBytes)
@@ -501,12 +501,12 @@ export class Gateway {
   async replaceTls(material: TlsMaterial): Promise<void> {
     await this.transport.replaceTls(material)
     this.health.tlsExpiresAtMs = material.expiresAtMs
-    this.door.answerTo(material.names)
+    this.originPolicy.answerTo(material.names)
   }
 
   private refuse(verdict: Verdict & { readonly allowed: false }, address: string): Acceptance {
     this.connections.refused(verdict.reason, address, verdict.error.message)
-    return turnAway(verdict.protocol, verdict.error, verdict.closeCode)
+    return rejectConnection(verdict.protocol, verdict.error, verdict.closeCode)
   }
 }
 

@@ -8,14 +8,14 @@ import type { AuthenticationFailures } from '#core/frontend/auth/authentication-
 import type { Authenticator } from '#core/frontend/auth/authenticator.js'
 import { consoleAnswer, type ConsoleFiles } from './console-page.js'
 import type { Requester } from '#core/frontend/auth/audit.js'
-import type { FrontDoor } from './front-door.js'
+import type { OriginPolicy } from './front-door.js'
 import { nobody, type Principal } from '#core/frontend/auth/principal.js'
 import { bearerOf } from '#core/frontend/http/bearer.js'
 import type { Exchange } from '#core/frontend/http/exchange.js'
 import { type HttpAnswer, type HttpRequest, notCached } from './transport.js'
 
 export interface HttpSources {
-  readonly door: FrontDoor
+  readonly originPolicy: OriginPolicy
   readonly authenticator: Authenticator
   readonly failures: AuthenticationFailures
   /** Throws CLUSTER_AUTHORIZATION_FAILED. */
@@ -60,10 +60,11 @@ function requestOf(exchange: Exchange): HttpRequest {
 }
 
 function answerHttp(request: HttpRequest, sources: HttpSources): HttpAnswer {
-  const { door } = sources
+  const { originPolicy } = sources
   // Probes ask by address, and a foreign page may know that a broker is up.
   const isHealth = request.path.startsWith('/health/')
-  if (!isHealth && !door.isAllowedHost(request.host)) return errorAnswer(403, door.hostError(request.host))
+  if (!isHealth && !originPolicy.isAllowedHost(request.host))
+    return errorAnswer(403, originPolicy.hostError(request.host))
   if (request.method !== 'GET' && request.method !== 'HEAD') {
     const error = new StreamBusError('INVALID_REQUEST', `${request.method} ${request.path}: expected GET or HEAD`)
     return { ...errorAnswer(405, error), headers: { allow: 'GET, HEAD' } }

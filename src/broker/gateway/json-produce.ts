@@ -9,7 +9,7 @@ import { maxRecordHeaders } from '#core/storage/log/record-batch.js'
 import { type HeaderBytes, noHeaders, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { exactInteger } from '#core/base/text/json-integer.js'
 import type { NewRecord } from '#core/frontend/http/record-formats.js'
-import { invalid, JsonBytes, mostFrameLevels, recordFields, type RequestFrame } from './json-requests.js'
+import { invalid, JsonBytes, maxFrameLevels, recordFields, type RequestFrame } from './json-requests.js'
 import { closeBrace, closeBracket, JsonScanner, openBrace, openBracket } from '#core/base/text/json-scanner.js'
 
 /** A builder that has grown beyond this is not kept. */
@@ -25,7 +25,7 @@ const fieldByLength: number[] = []
 for (const [index, name] of recordFields.entries()) fieldByLength[name.length] = index
 
 let builder = new RecordBatchBuilder(16 * 1024)
-const sharedScanner = new JsonScanner(mostFrameLevels)
+const sharedScanner = new JsonScanner(maxFrameLevels)
 
 export interface ProducedBatch {
   /** Valid until the next request. */

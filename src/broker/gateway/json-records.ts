@@ -13,10 +13,10 @@ import {
   RecordBatchView,
   RecordReader,
 } from '#core/storage/log/record-batch.js'
-import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { JsonScanner } from '#core/base/text/json-scanner.js'
 import type { ReadEncoding } from '#core/frontend/requests/json-rules.js'
-import type { Turns } from '#core/frontend/requests/turns.js'
+import type { TimeSlicer } from '#core/frontend/requests/turns.js'
 import type { RecordText } from '#core/frontend/http/record-formats.js'
 import { unpackerOf } from './unpackers.js'
 
@@ -42,7 +42,7 @@ export interface ReadOptions {
   /** How large a record's text may be. */
   readonly maxBytes: number
   readonly maxUnpackedBytes: number
-  readonly turns: Pick<Turns, 'isOver' | 'next'>
+  readonly turns: Pick<TimeSlicer, 'isOver' | 'next'>
   /** Whose turns it takes. */
   readonly sender: unknown
 }
@@ -218,8 +218,8 @@ async function unpack(batch: RecordBatchView, maxBytes: number): Promise<Uint8Ar
   }
   const packed = batch.bytes.subarray(position + batchHeaderBytes, position + batch.sizeBytes)
   try {
-    const mostBytes = mostUnpackedBytes(codec, packed, maxBytes + 1)
-    if (mostBytes <= maxBytes) return await unpacker(packed, mostBytes)
+    const boundBytes = maxUnpackedBytes(codec, packed, maxBytes + 1)
+    if (boundBytes <= maxBytes) return await unpacker(packed, boundBytes)
   } catch (cause) {
     throw new StreamBusError('CORRUPT_MESSAGE', `${where} can't be unpacked as ${codecNames[codec]}`, { cause })
   }

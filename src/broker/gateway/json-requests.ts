@@ -19,11 +19,11 @@ export interface JsonRequest {
 
 const safe = Number.MAX_SAFE_INTEGER
 /** More fields than any operation has. */
-const mostFields = 32
+const maxFields = 32
 /** An id, each of its characters written as an escape. */
-const mostIdBytes = 2000
+const maxIdBytes = 2000
 /** Above jsonValueLevels: the answer to a value with too many can name it. */
-export const mostFrameLevels = 1000
+export const maxFrameLevels = 1000
 const idRule = either(string(0, 200), integer(-safe, safe))
 
 /** The fields of one record, which `json-produce` reads off the frame. */
@@ -42,7 +42,7 @@ export const jsonFields: Readonly<Record<string, readonly string[]>> = Object.fr
   Object.entries(jsonRules).map(([op, rules]) => [op, Object.keys(rules)]),
 )
 
-const scanner = new JsonScanner(mostFrameLevels)
+const scanner = new JsonScanner(maxFrameLevels)
 
 /** JSON text as bytes. */
 export class JsonBytes {
@@ -85,7 +85,7 @@ export class RequestFrame extends JsonBytes {
     while (scanner.next(closeBrace)) {
       const { nameStart, nameEnd, position } = scanner
       if (!scanner.skipValue()) throw this.broken()
-      if (++this.fieldCount > mostFields) continue
+      if (++this.fieldCount > maxFields) continue
       this.names.push(this.stringAt(nameStart - 1, nameEnd + 1))
       this.starts.push(position)
       this.ends.push(scanner.position)
@@ -96,19 +96,19 @@ export class RequestFrame extends JsonBytes {
 
   private broken(): StreamBusError {
     const { position, isTooDeep } = scanner
-    if (isTooDeep) return malformed(`the frame has more than ${mostFrameLevels} levels at byte ${position}`)
+    if (isTooDeep) return malformed(`the frame has more than ${maxFrameLevels} levels at byte ${position}`)
     const found = position < this.bytes.length ? this.shown(position, position + 20) : 'the end'
     return malformed(`the frame is not JSON at byte ${position}: ${found}`)
   }
 
   /** What answers are matched by; undefined: there is none, or none that is allowed. */
   get id(): JsonId {
-    const id = this.parsed('id', mostIdBytes)
+    const id = this.parsed('id', maxIdBytes)
     return idRule.matches(id) ? (id as JsonId) : undefined
   }
 
   get op(): unknown {
-    return this.parsed('op', mostIdBytes)
+    return this.parsed('op', maxIdBytes)
   }
 
   /** Where a field's value begins; -1: there is no such field. */
@@ -125,11 +125,11 @@ export class RequestFrame extends JsonBytes {
     return this.levels[this.names.indexOf(name)] ?? 0
   }
 
-  private parsed(name: string, mostBytes = fixedLimits.requestBytes): unknown {
+  private parsed(name: string, maxBytes = fixedLimits.requestBytes): unknown {
     const start = this.startOf(name)
     const end = this.endOf(name)
     // No field is more than a list of strings, or an object of them: millions of small objects are not made.
-    if (start < 0 || end - start > mostBytes || this.levelsOf(name) > 1) return undefined
+    if (start < 0 || end - start > maxBytes || this.levelsOf(name) > 1) return undefined
     return JSON.parse(this.bytes.toString('utf8', start, end))
   }
 

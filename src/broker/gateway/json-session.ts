@@ -65,7 +65,7 @@ export class JsonSession extends Session {
     if (isBinary) throw new StreamBusError('MALFORMED_FRAME', 'a binary frame; streambus.json.v1 has text frames only')
     const text = new RequestFrame(frame)
     const { id } = text
-    const startedMs = this.lastHeardMs
+    const startedMs = this.lastReceivedMs
     let request: JsonRequest
     try {
       request = text.check()
@@ -81,7 +81,7 @@ export class JsonSession extends Session {
   private mayAsk(request: JsonRequest, startedMs: number): void {
     const token = request['token'] as string | undefined
     try {
-      if (token !== undefined) void authenticate.run(this.guard, this, { mechanism: 'TOKEN', token })
+      if (token !== undefined) void authenticate.run(this.services, this, { mechanism: 'TOKEN', token })
       else if (!this.isAuthenticated) throw tokenMissing(`${request.op} came without a token`)
     } catch (error) {
       this.refuseSlowly(request, StreamBusError.from(error), startedMs)
@@ -146,9 +146,9 @@ export class JsonSession extends Session {
       if (this.isClosed) return
       this.reply(id, form.write(response, request, this))
       this.count(op, startedMs, false)
-      operation.answered?.(this.guard, response)
+      operation.answered?.(this.services, response)
     }
-    const response = operation.run(this.guard, this, form.read(request, this.guard, this))
+    const response = operation.run(this.services, this, form.read(request, this.services, this))
     if (!(response instanceof Promise)) return succeed(response)
     this.inFlightRequests++
     response
@@ -159,13 +159,13 @@ export class JsonSession extends Session {
   }
 
   private partitionOf(request: JsonRequest): PartitionImage {
-    return this.guard.partitionNamed(this, request['topic'] as string, request['partition'] as number)
+    return this.services.partitionNamed(this, request['topic'] as string, request['partition'] as number)
   }
 
   // ---- produce
 
   private produce(request: JsonRequest, text: RequestFrame, startedMs: number): void {
-    const topic = this.guard.topicNamed(this, request['topic'] as string)
+    const topic = this.services.topicNamed(this, request['topic'] as string)
     const named = request['partition'] === undefined ? undefined : this.partitionOf(request)
     const { bytes, firstKey } = readRecords(text, trueTimeOr(eventLoop.timeMs()), maxMessageBytesOf(topic))
     const { partition, partitionId } = named ?? this.partitionFor(topic, firstKey)
@@ -173,7 +173,7 @@ export class JsonSession extends Session {
     const token = this.nextToken
     this.nextToken = (this.nextToken + 1) >>> 0
     const batch = { token, partitionId, acks, bytes, start: 0, length: bytes.length, startedMs }
-    const error = produce.append(this.guard, this, batch)
+    const error = produce.append(this.services, this, batch)
     if (error !== undefined) throw error
     if (acks !== 0) this.produces.add(token, { id: request.id, topic: topic.name, partition })
   }
@@ -188,7 +188,7 @@ export class JsonSession extends Session {
     const produced = this.produces.take(token)
     if (produced === undefined) return
     const { id, topic, partition } = produced
-    if (code !== 0) return this.refuse(id, 'produce', this.guard.refusalOf(code, partitionId, baseOffset), startedMs)
+    if (code !== 0) return this.refuse(id, 'produce', this.services.refusalOf(code, partitionId, baseOffset), startedMs)
     this.reply(id, { topic, partition, offset: baseOffset })
     this.count('produce', startedMs, false)
   }
@@ -196,11 +196,11 @@ export class JsonSession extends Session {
   // ---- fetch and subscriptions
 
   private fetch(request: JsonRequest, startedMs: number): void {
-    const asked = fetch.json.read(request, this.guard, this)
+    const asked = fetch.json.read(request, this.services, this)
     // The rules of the operation have checked these fields.
     const label = request as unknown as SubscriptionLabel & { readonly id: JsonId }
     const { id, topic, partition } = label
-    this.track((sink) => fetch.start(this.guard, this, asked, sink), {
+    this.track((sink) => fetch.start(this.services, this, asked, sink), {
       onBatches: (block, highWatermark, logStartOffset) => {
         const { offset } = asked
         const head = { topic, partition, highWatermark, logStartOffset }
@@ -208,7 +208,7 @@ export class JsonSession extends Session {
         else this.writeFetched(id, head, this.recordsOf(block, block.start, block.end, offset, label), startedMs)
       },
       onFetchError: (code, highWatermark, logStartOffset) => {
-        this.refuse(id, 'fetch', fetch.errorOf(this.guard, asked, code, highWatermark, logStartOffset), startedMs)
+        this.refuse(id, 'fetch', fetch.errorOf(this.services, asked, code, highWatermark, logStartOffset), startedMs)
       },
     })
   }
@@ -312,7 +312,7 @@ export class JsonSession extends Session {
   groupChanged(): void {}
 
   protected sendEnd(subscription: Subscription, code: number, logStartOffset: number): void {
-    const error = errorOf(this.guard.errorOf(code, subscription.partitionId))
+    const error = errorOf(this.services.errorOf(code, subscription.partitionId))
     const { topic, partition } = subscription.label!
     this.putText(
       JSON.stringify({

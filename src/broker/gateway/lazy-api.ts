@@ -2,17 +2,17 @@
  * Loads the HTTP API with its first request, so that a broker without HTTP clients doesn't pay for it.
  * Runs on: main. Touches: nothing.
  */
-import type { Turns } from '#core/frontend/requests/turns.js'
+import type { TimeSlicer } from '#core/frontend/requests/turns.js'
 import type { Exchange } from '#core/frontend/http/exchange.js'
 import type { HttpApi, HttpApiOptions } from '#core/frontend/http/http-api.js'
 
 export class LazyApi {
   loaded: HttpApi | undefined
   private readonly options: HttpApiOptions
-  private readonly turns: Turns
+  private readonly turns: TimeSlicer
   private loading: Promise<HttpApi> | undefined
 
-  constructor(options: HttpApiOptions, turns: Turns) {
+  constructor(options: HttpApiOptions, turns: TimeSlicer) {
     this.turns = turns
     this.options = options
   }
@@ -34,7 +34,7 @@ export class LazyApi {
     const { HttpApi } = await import('#core/frontend/http/http-api.js')
     const { routeTable } = await import('#core/frontend/http/route-table.js')
     const { httpFormats } = await import('./http-formats.js')
-    const formats = httpFormats(this.turns, this.options.guard.context.config)
+    const formats = httpFormats(this.turns, this.options.services.context.config)
     return (this.loaded = new HttpApi(this.options, routeTable, formats))
   }
 }

@@ -4,7 +4,7 @@
  */
 import { type EventLoopUtilization, performance, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
-import { HeapAccount, heapLookIntervalMs } from '#core/threads/metrics/heap-account.js'
+import { HeapAllocationTracker, heapSampleIntervalMs } from '#core/threads/metrics/heap-account.js'
 import { quantileLabels } from '#core/threads/metrics/metric-table.js'
 import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
@@ -30,7 +30,7 @@ export class MainGauges {
   private readonly collections = new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) this.writer.observe(this.pauseAt, duration / 1000)
   })
-  private readonly heap = new HeapAccount(getHeapStatistics().used_heap_size)
+  private readonly heap = new HeapAllocationTracker(getHeapStatistics().used_heap_size)
   private nextHeapLookMs = 0
   private readonly pauseAt: number
   private readonly allocatedAt: number
@@ -61,7 +61,7 @@ export class MainGauges {
   /** Now and then, the more often the more is allocated. */
   lookAtHeap(nowMs: number): void {
     if (nowMs < this.nextHeapLookMs) return
-    this.nextHeapLookMs = nowMs + heapLookIntervalMs
+    this.nextHeapLookMs = nowMs + heapSampleIntervalMs
     this.noteHeap()
   }
 

@@ -53,7 +53,7 @@ export class NodeConnection implements HttpConnection {
   }
 
   /** Serves a pipelined request after those before it: until then it wouldn't notice the socket's end. */
-  inTurn(response: ServerResponse, serve: () => void): void {
+  serveInOrder(response: ServerResponse, serve: () => void): void {
     if (response.socket !== null) return serve()
     if (++this.pipelinedCount > fixedLimits.httpRequestsPerSocket) return void this.socket.destroy()
     response.once('socket', () => {

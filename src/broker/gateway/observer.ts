@@ -16,7 +16,7 @@ import type { Figures } from '#core/frontend/figures/figures.js'
 import { History, type Past, sampleIntervalMs } from '#core/frontend/figures/history.js'
 import { HistoryLog } from '#core/frontend/figures/history-log.js'
 import { OtherBrokers } from '#core/frontend/figures/other-brokers.js'
-import type { ReadTallies } from '#core/frontend/figures/read-tallies.js'
+import type { ReadCounters } from '#core/frontend/figures/read-tallies.js'
 import { Searches } from '#core/frontend/figures/searches.js'
 import type { Names } from '#core/frontend/figures/seen-messages.js'
 import { naming, pastOf } from '#core/frontend/figures/shared-history.js'
@@ -24,12 +24,12 @@ import { TopicFigures } from '#core/frontend/figures/topic-figures.js'
 import { TopicList } from '#core/frontend/figures/topic-list.js'
 import { announceEvent } from '#core/frontend/figures/total-questions.js'
 import { Totals } from '#core/frontend/figures/totals.js'
-import { Troubles } from '#core/frontend/figures/troubles.js'
+import { ProblemDetector } from '#core/frontend/figures/troubles.js'
 import { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import { theBroker } from '#core/frontend/auth/principal.js'
 import type { Router } from '#core/frontend/shards/router.js'
-import type { ShardQuestions } from '#core/frontend/shards/shard-questions.js'
-import type { Turns } from '#core/frontend/requests/turns.js'
+import type { ShardQueries } from '#core/frontend/shards/shard-questions.js'
+import type { TimeSlicer } from '#core/frontend/requests/turns.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { releaseVersion } from '#core/version.js'
 import { BrokerSampler, type SamplerSources } from './broker-sampler.js'
@@ -42,13 +42,13 @@ export interface ObserverOptions extends Omit<SamplerSources, 'connectionCount' 
   readonly intervalMs: number | undefined
   /** Of the shards. */
   readonly boards: readonly SharedArrayBuffer[]
-  readonly reads: ReadTallies
+  readonly reads: ReadCounters
   /** By error. */
   readonly refusedWrites: Map<string, number>
   readonly sessions: ReadonlySet<Session>
   readonly router: Router
-  readonly questions: () => ShardQuestions
-  readonly turns: Turns
+  readonly questions: () => ShardQueries
+  readonly turns: TimeSlicer
   /** Why the broker is not ready; undefined: it is. */
   readonly problem: () => StreamBusError | undefined
   readonly warn: (message: string) => void
@@ -76,7 +76,7 @@ export class Observer implements Figures {
   clusterEvents: ClusterEvents | undefined
   private readonly options: ObserverOptions
   private readonly sampler: BrokerSampler
-  private readonly troubles = new Troubles()
+  private readonly troubles = new ProblemDetector()
   private readonly log: HistoryLog
   private recalled: Promise<void> | undefined
   private inherited: Promise<void> | undefined
@@ -157,12 +157,12 @@ export class Observer implements Figures {
 
   started(isAfterCrash: boolean): void {
     const how = isAfterCrash ? 'started again after a crash' : 'started'
-    this.tell('good', `The broker ${how}, version ${releaseVersion}`)
+    this.addEvent('good', `The broker ${how}, version ${releaseVersion}`)
   }
 
   /** Call it while the shards still take records. Resolves when they have the last events, or after a moment. */
   async stopping(): Promise<void> {
-    this.tell('change', 'The broker stops')
+    this.addEvent('change', 'The broker stops')
     this.keepEvents()
     if (this.log.isWritten) return
     await Promise.race([this.log.written(), delay(lastWriteMs, undefined, { ref: false })])
@@ -170,10 +170,10 @@ export class Observer implements Figures {
 
   /** The configuration was read again, and values in force have changed. */
   reconfigured(changes: readonly string[]): void {
-    if (changes.length > 0) this.tell('change', `The configuration was read again: ${changes.join(', ')}`, false)
+    if (changes.length > 0) this.addEvent('change', `The configuration was read again: ${changes.join(', ')}`, false)
   }
 
-  private tell(kind: EventKind, text: string, isForAll = true): void {
+  private addEvent(kind: EventKind, text: string, isForAll = true): void {
     this.history.happened({ timeMs: eventLoop.timeMs(), kind, text, topic: '', principal: '', isForAll })
   }
 

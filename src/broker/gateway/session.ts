@@ -19,13 +19,13 @@ import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic
 import type { Tap } from '#core/frontend/figures/attachments.js'
 import type { SeenConnection } from '#core/frontend/figures/connection-state.js'
 import { everyCodec } from '#core/frontend/compression/plain-batches.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { endForbiddenFetches } from '#core/frontend/operations/fetch.js'
 import { endForbidden } from '#core/frontend/operations/subscribe.js'
 import { nobody, type Principal, senderOf } from '#core/frontend/auth/principal.js'
 import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
-import { endedAsSlow } from './slow-consumer.js'
+import { closedAsSlowConsumer } from './slow-consumer.js'
 import type { Socket, SocketHandler } from './transport.js'
 import { Usage } from '#core/frontend/connections/usage.js'
 
@@ -57,11 +57,11 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   isClosed = false
   /** It failed to authenticate, and hears so in a moment: what it sends until then is not looked at. */
   isRejected = false
-  lastHeardMs: number
+  lastReceivedMs: number
   readonly openedMs: number
   readonly idleTimeoutMs: number
   protected readonly context: GatewayContext
-  protected readonly guard: Guard
+  protected readonly services: FrontEndServices
   protected readonly socket: Socket
   readonly fetches = new Set<Fetch>()
   private nextSubscription = 1
@@ -80,9 +80,9 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   private readonly origin: SessionOrigin
   private rejection: NodeJS.Timeout | undefined
 
-  constructor(context: GatewayContext, guard: Guard, socket: Socket, origin: SessionOrigin) {
+  constructor(context: GatewayContext, services: FrontEndServices, socket: Socket, origin: SessionOrigin) {
     this.context = context
-    this.guard = guard
+    this.services = services
     this.socket = socket
     this.origin = origin
     this.connectionId = origin.connectionId
@@ -91,7 +91,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     if (this.isAuthenticated) socket.trust()
     this.idleTimeoutMs = context.config.idleTimeoutMs
     this.openedMs = performance.now()
-    this.lastHeardMs = this.openedMs
+    this.lastReceivedMs = this.openedMs
   }
 
   abstract readonly isJson: boolean
@@ -123,7 +123,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
 
   /** The idle timeout counts from here. */
   get lastActiveMs(): number {
-    return this.lastHeardMs
+    return this.lastReceivedMs
   }
 
   /** Called once the connection is counted, for a protocol in which the broker speaks first. */
@@ -131,7 +131,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
 
   onMessage(bytes: Uint8Array, isBinary: boolean): void {
     if (this.isClosed || this.isRejected) return
-    this.lastHeardMs = performance.now()
+    this.lastReceivedMs = performance.now()
     this.context.metrics.received(bytes.length)
     this.traffic.receivedBytes += bytes.length
     // A login is small, and a client may not send much before it is done.
@@ -216,8 +216,8 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     const wasAuthenticated = this.isAuthenticated
     this.principal = principal
     if (wasAuthenticated) {
-      endForbiddenFetches(this.guard, this, this.fetches)
-      return endForbidden(this.guard, this)
+      endForbiddenFetches(this.services, this, this.fetches)
+      return endForbidden(this.services, this)
     }
     this.socket.trust()
     this.origin.onAuthenticated(this)
@@ -376,7 +376,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     if (this.isClosed) return false
     if (sizeBytes > this.largeFrameBytes && sizeBytes > fixedLimits.jsonFrameBytes && !this.isFull)
       this.largeFrameBytes = sizeBytes
-    if (!endedAsSlow(this.socket, sizeBytes, this.context.config, this.largeFrameBytes)) return true
+    if (!closedAsSlowConsumer(this.socket, sizeBytes, this.context.config, this.largeFrameBytes)) return true
     this.onClose()
     return false
   }

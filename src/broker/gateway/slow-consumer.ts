@@ -13,7 +13,7 @@ type SendLimits = Pick<BrokerConfig, 'maxSendBufferBytes' | 'maxFrameBytes'>
  * True when `sizeBytes` more would be too much: then the socket was closed. `largeBytes` is the size of a frame with a
  * very large record, behind which other answers still need room.
  */
-export function endedAsSlow(socket: Socket, sizeBytes: number, limits: SendLimits, largeBytes = 0): boolean {
+export function closedAsSlowConsumer(socket: Socket, sizeBytes: number, limits: SendLimits, largeBytes = 0): boolean {
   const { maxSendBufferBytes, maxFrameBytes } = limits
   const buffered = socket.bufferedBytes()
   const moreBytes = Math.max(maxFrameBytes, Math.min(largeBytes + maxFrameBytes / 4, 2 * maxFrameBytes))

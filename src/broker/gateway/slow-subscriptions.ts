@@ -30,8 +30,8 @@ export interface SlowSources {
   endOf(partitionId: number): Promise<number>
 }
 
-const mostShown = 20
-const mostPartitionsAsked = 400
+const maxShown = 20
+const maxPartitionsAsked = 400
 /** A shard that stands still must not keep the operator from the rest of the status. */
 const patienceMs = 1000
 
@@ -41,7 +41,7 @@ export async function slowSubscriptions({ sessions, placeOf, endOf }: SlowSource
   for (const session of sessions) {
     for (const { partitionId, nextOffset, state } of session.subscriptions.values()) {
       // Who follows the tail has everything.
-      if (state === 'tail' || (!ends.has(partitionId) && ends.size === mostPartitionsAsked)) continue
+      if (state === 'tail' || (!ends.has(partitionId) && ends.size === maxPartitionsAsked)) continue
       ends.set(partitionId, 0)
       behind.push({ session, partitionId, nextOffset })
     }
@@ -55,7 +55,7 @@ export async function slowSubscriptions({ sessions, placeOf, endOf }: SlowSource
     .map((one) => ({ ...one, lag: ends.get(one.partitionId)! - one.nextOffset }))
     .filter(({ lag }) => lag > 0)
     .sort((one, other) => other.lag - one.lag)
-    .slice(0, mostShown)
+    .slice(0, maxShown)
     .flatMap(({ session, partitionId, nextOffset, lag }) => {
       const place = placeOf(partitionId)
       if (place === undefined) return []

@@ -30,8 +30,8 @@ export interface StatusSources {
 }
 
 /** Looking at more subscriptions would keep main from its work. */
-const mostSubscriptionsLookedAt = 10_000
-const mostPartitionsTold = 400
+const maxSubscriptionsLookedAt = 10_000
+const maxPartitionsTold = 400
 
 const counterNames = [
   'streambus_produce_records_total',
@@ -177,13 +177,13 @@ function subscribedPartitions(
   sessions: ReadonlySet<Session>,
   subscriptionCount: number,
 ): readonly SubscribedPartition[] | undefined {
-  if (subscriptionCount > mostSubscriptionsLookedAt) return undefined
+  if (subscriptionCount > maxSubscriptionsLookedAt) return undefined
   const found = new Map<number, SubscribedPartition>()
   for (const session of sessions) {
     for (const { partitionId, nextOffset } of session.subscriptions.values()) {
       const entry = found.get(partitionId)
       if (entry === undefined) {
-        if (found.size < mostPartitionsTold) {
+        if (found.size < maxPartitionsTold) {
           found.set(partitionId, { partitionId, subscriptions: 1, slowestOffset: nextOffset })
         }
         continue

@@ -3,23 +3,24 @@
  * load balancer's address, or don't read the push Leaders. One that comes back still reads the local copies.
  * Runs on: main, once a second. Touches: those connections.
  */
-import type { Guard } from '#core/frontend/requests/guard.js'
-import { strandedError } from '#core/frontend/requests/stranded.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
+import { noMajorityError } from '#core/frontend/requests/stranded.js'
 import type { Session } from './session.js'
 
 /** For a client that connects during the cut. It may have nowhere better to go. */
 const stayMs = 10_000
 
-export class StrandedSessions {
+export class CutOffSessionCloser {
   private wasCutOff = false
 
-  sweep(guard: Guard, sessions: Iterable<Session>, nowMs: number): void {
+  sweep(services: FrontEndServices, sessions: Iterable<Session>, nowMs: number): void {
     const { wasCutOff } = this
-    this.wasCutOff = guard.context.cluster.leaders?.minority !== undefined
+    this.wasCutOff = services.context.cluster.leaders?.minority !== undefined
     if (!this.wasCutOff) return
     for (const session of sessions) {
       if (wasCutOff && nowMs - session.openedMs < stayMs) continue
-      const error = strandedError(guard, session.subscriptions.values()) ?? strandedError(guard, session.fetches)
+      const error =
+        noMajorityError(services, session.subscriptions.values()) ?? noMajorityError(services, session.fetches)
       if (error !== undefined) session.fail(error)
     }
   }

@@ -90,13 +90,13 @@ export class TunnelExchange implements Exchange {
 
   credit(sizeBytes: number): void {
     this.uncreditedBytes = Math.max(0, this.uncreditedBytes - sizeBytes)
-    this.reportRoom()
+    this.reportSpace()
   }
 
   flush(): void {
     for (const frame of this.unsent.splice(0)) this.outlet.send(frame)
     if (this.isComplete) this.finish()
-    else this.reportRoom()
+    else this.reportSpace()
   }
 
   finish(): void {
@@ -110,7 +110,7 @@ export class TunnelExchange implements Exchange {
     return !this.isOver && this.unsent.length === 0 && this.uncreditedBytes < tunnelWindowBytes
   }
 
-  private reportRoom(): void {
+  private reportSpace(): void {
     if (!this.owesDrain || !this.hasRoom) return
     this.owesDrain = false
     this.listener?.onDrain()

@@ -5,7 +5,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { senderOf } from '#core/frontend/auth/principal.js'
 import type { Backlog } from '#core/frontend/http/backlog.js'
 import type { Exchange } from '#core/frontend/http/exchange.js'
@@ -41,8 +41,8 @@ export class TunnelSession extends Session implements TunnelOutlet {
   private refusedTokens = 0
   private lastSuccessMs = this.openedMs
 
-  constructor(context: GatewayContext, guard: Guard, socket: Socket, origin: TunnelOrigin) {
-    super(context, guard, socket, origin)
+  constructor(context: GatewayContext, services: FrontEndServices, socket: Socket, origin: TunnelOrigin) {
+    super(context, services, socket, origin)
     this.upgrade = origin.upgrade
     this.serve = origin.serve
     this.backlog = origin.backlog
@@ -58,7 +58,7 @@ export class TunnelSession extends Session implements TunnelOutlet {
 
   /** Pings alone don't keep it open, or a client could stay for ever on a token that has ended. */
   override get lastActiveMs(): number {
-    for (const exchange of this.exchanges.values()) if (exchange.hasSucceeded) return this.lastHeardMs
+    for (const exchange of this.exchanges.values()) if (exchange.hasSucceeded) return this.lastReceivedMs
     return this.lastSuccessMs
   }
 

@@ -16,7 +16,7 @@ const ignore: SocketHandler = { onMessage: () => undefined, onDrain: () => undef
 
 export const shuttingDown = (): StreamBusError => new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped')
 
-export function turnAway(
+export function rejectConnection(
   protocol: string | undefined,
   error: StreamBusError,
   closeCode: number = closeCodes.down,

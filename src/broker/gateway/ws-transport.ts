@@ -12,7 +12,7 @@ import { Http2Sessions } from './http2-sessions.js'
 import { listenError } from './listen-error.js'
 import { NodeConnection } from './node-connection.js'
 import { NodeExchange } from './node-exchange.js'
-import { Newcomers } from '#core/frontend/connections/newcomers.js'
+import { UnauthenticatedConnections } from '#core/frontend/connections/newcomers.js'
 import {
   type Acceptance,
   plainAddress,
@@ -134,7 +134,7 @@ class WsTransport implements Transport {
   private readonly options: TransportOptions
   private readonly server: Server | TlsServer
   private readonly webSockets: WebSocketServer
-  private readonly newcomers = new Newcomers<NetSocket>()
+  private readonly unauthenticated = new UnauthenticatedConnections<NetSocket>()
   /** How to trust a socket, by its address and port: TLS wraps the socket that connected in another one. */
   private readonly untrusted = new Map<string, () => void>()
   private readonly chosen = new WeakMap<IncomingMessage, string | false>()
@@ -166,12 +166,12 @@ class WsTransport implements Transport {
   private addUntrusted(socket: NetSocket): void {
     const address = plainAddress(socket.remoteAddress ?? '')
     const key = keyOf(socket)
-    this.untrusted.set(key, () => this.newcomers.delete(socket, address))
+    this.untrusted.set(key, () => this.unauthenticated.delete(socket, address))
     const nowMs = performance.now()
-    this.newcomers.add(socket, address, nowMs)
+    this.unauthenticated.add(socket, address, nowMs)
     socket.once('close', () => this.trust(key))
     const most = this.options.maxUntrustedSockets
-    const surplus = this.newcomers.count > most ? this.newcomers.surplus(nowMs) : undefined
+    const surplus = this.unauthenticated.count > most ? this.unauthenticated.surplus(nowMs) : undefined
     if (surplus === undefined) return
     this.options.crowdedOut(plainAddress(surplus.remoteAddress ?? ''), most)
     surplus.destroy()
@@ -264,7 +264,7 @@ class WsTransport implements Transport {
 
   private http(request: IncomingMessage, response: ServerResponse): void {
     const connection = this.connectionOf(request.socket)
-    connection.inTurn(response, () => this.options.http(new NodeExchange(request, response, connection)))
+    connection.serveInOrder(response, () => this.options.http(new NodeExchange(request, response, connection)))
   }
 
   listen(): Promise<number> {

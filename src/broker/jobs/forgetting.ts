@@ -5,28 +5,28 @@
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
 /** How long a deleted topic may be remembered though hardly anything is written. */
-export const forgetAfterMs = 60_000
+export const purgeAfterMs = 60_000
 /** So many are forgotten sooner: each change of metadata is a synced write, and every thread reads it. */
 const worthIt = 64
 /** ... by this factor, but not at once: a start is over by then. */
 const sooner = 60
 
-export interface ForgettingOptions {
+export interface DeletedTopicPurgerOptions {
   readonly intervalMs: number
   image(): MetadataImage
   /** Rejects where metadata can't be changed now: it is asked again later. */
   propose(imageVersion: number): Promise<void>
 }
 
-export class Forgetting {
-  private readonly options: ForgettingOptions
+export class DeletedTopicPurger {
+  private readonly options: DeletedTopicPurgerOptions
   private clearedVersion = -1
   /** Of the last proposal, or of the start; undefined: not started, or stopped. */
   private lastMs: number | undefined
   private isUnderWay = false
   private timer: NodeJS.Timeout | undefined
 
-  constructor(options: ForgettingOptions) {
+  constructor(options: DeletedTopicPurgerOptions) {
     this.options = options
   }
 

@@ -10,11 +10,11 @@ import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import { ClockExchange } from '../cluster/clock-exchange.js'
 import type { ClusterMember } from '../cluster/cluster-member.js'
-import { goByClock } from '../gateway/event-loop.js'
+import { useBrokerClock } from '../gateway/event-loop.js'
 import type { Log } from '../process/log-sink.js'
 import type { StartWorker } from '../surroundings.js'
 
-export class Timekeeper {
+export class ClockService {
   readonly clock: BrokerClock
   private readonly brokerId: number
   private exchange: ClockExchange | undefined
@@ -47,7 +47,7 @@ export class Timekeeper {
       isUp: (brokerId) => control.isUp(brokerId),
     })
     this.exchange = exchange
-    this.releaseEventLoop = goByClock(this.clock)
+    this.releaseEventLoop = useBrokerClock(this.clock)
     control.onReport(() => {
       exchange.step()
       control.events.observeClocks(disagreeing(this.aheadMs()))

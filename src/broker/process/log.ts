@@ -14,21 +14,21 @@ export type LogFormat = 'json' | 'text' | 'journald'
 const colours: Readonly<Record<Level, number>> = { debug: 90, info: 36, warn: 33, error: 31 }
 const ranks = ['trace', 'debug', 'info', 'warn', 'error', 'silent']
 
-export interface LogSurroundings {
+export interface LogDestination {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly isTerminal: boolean
   /** Device and inode of standard error, as JOURNAL_STREAM has them. */
   readonly stream: string
 }
 
-function surroundings(): LogSurroundings {
+function currentDestination(): LogDestination {
   return { environment: process.env, isTerminal: process.stderr.isTTY === true, stream: standardErrorStream() }
 }
 
-export function formatFor(wanted: string, around: LogSurroundings = surroundings()): LogFormat {
+export function formatFor(wanted: string, logDestination: LogDestination = currentDestination()): LogFormat {
   if (wanted !== 'auto') return wanted as LogFormat
-  if (isJournal(around.environment, () => around.stream)) return 'journald'
-  return around.isTerminal ? 'text' : 'json'
+  if (isJournal(logDestination.environment, () => logDestination.stream)) return 'journald'
+  return logDestination.isTerminal ? 'text' : 'json'
 }
 
 /** What is said first, or `load`, loads pino: it takes longer than all else that a broker needs to begin its start. */

@@ -85,7 +85,7 @@ export class SystemdNotifier {
   }
 
   /** `{ READY: 1, STATUS: 'text' }` in one datagram. What fails is logged once, and ends nothing. */
-  tell(notice: Notice): void {
+  sendNotice(notice: Notice): void {
     const lines = Object.entries(notice).map(([name, value]) => `${name}=${String(value).replaceAll('\n', ' ')}`)
     try {
       this.send ??= this.open()

@@ -17,7 +17,7 @@ import { FileWatch, signatureOf } from '../config/file-watch.js'
 import { auditSinkOf, type Log } from '../process/log-sink.js'
 
 /** What is told of changes. */
-export interface Secured {
+export interface SecurityListener {
   replaceTokens(table: TokenTable): void
   replaceTls(material: TlsMaterial): Promise<void>
 }
@@ -39,7 +39,7 @@ export class Security {
   private filesAtReading = ''
   private expiryCheck: NodeJS.Timeout | undefined
   private reloading: Promise<void> = Promise.resolve()
-  private secured: Secured | undefined
+  private secured: SecurityListener | undefined
 
   private constructor(config: BrokerConfig, log: Log) {
     this.config = config
@@ -67,7 +67,7 @@ export class Security {
   }
 
   /** From now on changes of the files are told. */
-  start(secured: Secured): void {
+  start(secured: SecurityListener): void {
     this.secured = secured
     this.expiryCheck = setInterval(() => {
       this.warnOfExpiry()
@@ -108,10 +108,10 @@ export class Security {
       this.currentTls = material
       const until = new Date(material.expiresAtMs).toISOString()
       this.log.info(`${why}: new connections get the certificate that is valid until ${until}`)
-      this.tellReload('ReloadCertificates', { validUntil: until })
+      this.auditReload('ReloadCertificates', { validUntil: until })
       this.warnOfExpiry()
     } catch (error) {
-      this.tellKept(why, 'the certificates', error)
+      this.logReloadFailure(why, 'the certificates', error)
     }
   }
 
@@ -122,18 +122,18 @@ export class Security {
       this.currentTokens = table
       this.secured?.replaceTokens(table)
       this.log.info(`${why}: ${table.entryCount} tokens are in force`)
-      this.tellReload('ReloadTokens', { entries: table.entryCount })
+      this.auditReload('ReloadTokens', { entries: table.entryCount })
     } catch (error) {
-      this.tellKept(why, 'the tokens', error)
+      this.logReloadFailure(why, 'the tokens', error)
     }
   }
 
-  private tellKept(why: string, what: string, error: unknown): void {
+  private logReloadFailure(why: string, what: string, error: unknown): void {
     const { message, remedy } = StreamBusError.from(error)
     this.log.error(`${why}, but ${what} are left as they were: ${message}. ${remedy}`)
   }
 
-  private tellReload(operation: string, details: Readonly<Record<string, unknown>>): void {
+  private auditReload(operation: string, details: Readonly<Record<string, unknown>>): void {
     const what = { resource: 'cluster', resourceName: '', outcome: 'done', details } as const
     auditSinkOf(this.log).audit({ principal: 'operator', address: '', operation, ...what })
   }

@@ -44,7 +44,7 @@ export async function readTls(config: TlsConfig, nowMs: number): Promise<TlsMate
   if (outdated.length > 0 && outdated.length === authorities.length) {
     refuseOutdated('tlsClientCaFile', tlsClientCaFile, outdated[0]!, nowMs)
   }
-  letOpenSslJudge(tlsCertificateFile, certificate, key, clientCa)
+  checkWithOpenSsl(tlsCertificateFile, certificate, key, clientCa)
   return {
     certificateFile: resolve(tlsCertificateFile),
     keyFile: resolve(tlsKeyFile),
@@ -144,7 +144,7 @@ function refuseOutdated(key: TlsKey, file: string, certificate: X509Certificate,
 }
 
 /** Weak keys and signatures, and whatever else it may dislike. */
-function letOpenSslJudge(file: string, cert: string, key: string, clientCa: string | undefined): void {
+function checkWithOpenSsl(file: string, cert: string, key: string, clientCa: string | undefined): void {
   try {
     createSecureContext({ cert, key, ...(clientCa === undefined ? {} : { ca: clientCa }) })
   } catch (cause) {

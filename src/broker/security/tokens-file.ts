@@ -14,7 +14,7 @@ import { type ErrorCode, isMap, isSeq, LineCounter, type ParsedNode, parseDocume
 import { everyTopic, type Role, roleNames } from '#core/frontend/auth/principal.js'
 import type { TokenEntry } from '#core/frontend/auth/token-table.js'
 import { ConfigError, type ConfigProblem } from '../config/config-problems.js'
-import { falseSpaceIn } from '../config/config-text.js'
+import { findLookalikeSpace } from '../config/config-text.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
 
 const keys = [
@@ -108,7 +108,7 @@ class TokensReader {
       const { line, col } = lines.linePos(position)
       return `${this.file}:${line + firstLine}:${col}`
     }
-    const space = document.errors.length > 0 ? falseSpaceIn(text) : undefined
+    const space = document.errors.length > 0 ? findLookalikeSpace(text) : undefined
     if (space !== undefined) this.problems.push({ place: placeAt(space.position), message: space.message })
     for (const error of space === undefined ? document.errors : []) {
       this.problems.push({

@@ -7,13 +7,13 @@ import { TerminationLock } from '#core/threads/mailbox/termination-lock.js'
 import { suspendHeapFlags } from '../process/heap-flags.js'
 
 /** A worker holds its lock for about 10 ms, three times in its life at most. This is for one that hangs in there. */
-const mostWaitMs = 10_000
+const maxWaitMs = 10_000
 
 const running = new Set<TerminationLock>()
 
 /** When a program ends, Node.js terminates its workers without calling their `terminate()`. */
 function closeAll(): void {
-  for (const lock of running) lock.close(mostWaitMs)
+  for (const lock of running) lock.close(maxWaitMs)
 }
 
 export class GuardedWorker extends Worker {
@@ -34,7 +34,7 @@ export class GuardedWorker extends Worker {
   }
 
   override terminate(): Promise<number> {
-    this.lock.close(mostWaitMs)
+    this.lock.close(maxWaitMs)
     return super.terminate()
   }
 }

@@ -14,7 +14,7 @@ import { addressText } from '#core/frontend/workers/advertised.js'
 import type {
   FromKafka,
   KafkaPorts,
-  KafkaQuestion,
+  KafkaWorkerCall,
   KafkaSettings,
   ToKafka,
 } from '#core/frontend/workers/kafka-messages.js'
@@ -202,7 +202,7 @@ export class KafkaProxy {
     this.starting?.resolve()
   }
 
-  private async answer(id: number, question: KafkaQuestion): Promise<void> {
+  private async answer(id: number, question: KafkaWorkerCall): Promise<void> {
     // Its successor uses the same ids for other questions.
     const { worker } = this
     try {
@@ -214,7 +214,7 @@ export class KafkaProxy {
     }
   }
 
-  private valueOf(question: KafkaQuestion): Promise<Extract<ToKafka, { kind: 'answer' }>['value']> {
+  private valueOf(question: KafkaWorkerCall): Promise<Extract<ToKafka, { kind: 'answer' }>['value']> {
     const { broker, gateway } = this.options
     if (question === 'producerId') return broker.nextProducerId()
     if (question === 'quorum') return this.options.describeQuorum()

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: the worker's port.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { type Holder, holdingOf, memberOf } from '#core/cluster/placement/holding.js'
+import { type Holder, replicaRoleOf, memberOf } from '#core/cluster/placement/holding.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { keyIndexModeOf } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -139,7 +139,7 @@ export class KeysProxy implements KeyTarget {
     const { holder, dataFolder } = this.options
     const image = this.options.image()
     const mode = keyIndexModeOf(place.topic.configs)
-    const holding = holdingOf(image, place, holder)
+    const holding = replicaRoleOf(image, place, holder)
     if (mode === 'none' || holding === 'none' || holding === 'incoming') return undefined
     const { partitionId, partition, setId, leaderEpoch } = place.partition
     const set = setId === undefined ? undefined : image.cluster?.sets[setId]

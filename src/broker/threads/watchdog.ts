@@ -12,7 +12,7 @@ import type { WorkerProbe } from './worker-fleet.js'
 export interface WatchdogOptions {
   readonly intervalMs: number
   readonly probe: () => readonly WorkerProbe[]
-  readonly tellAlive: () => void
+  readonly notifyAlive: () => void
   readonly log: Log
 }
 
@@ -34,7 +34,7 @@ export class Watchdog {
   private roundStartedMs = 0
   private isRoundOpen = false
   private isStopping = false
-  private toldOf = ''
+  private lastLoggedThread = ''
 
   constructor(options: WatchdogOptions) {
     this.options = options
@@ -46,7 +46,7 @@ export class Watchdog {
   /** The workers settle and end now: the shutdown has a limit of its own. */
   beginStop(): void {
     this.isStopping = true
-    this.options.tellAlive()
+    this.options.notifyAlive()
   }
 
   stop(): void {
@@ -54,8 +54,8 @@ export class Watchdog {
   }
 
   private tick(): void {
-    if (this.isStopping) return this.options.tellAlive()
-    if (this.isRoundOpen) return this.tellOfSilence()
+    if (this.isStopping) return this.options.notifyAlive()
+    if (this.isRoundOpen) return this.logUnresponsive()
     const probes = this.options.probe()
     this.isRoundOpen = true
     this.roundStartedMs = performance.now()
@@ -70,15 +70,15 @@ export class Watchdog {
 
   private endRound(): void {
     this.isRoundOpen = false
-    if (this.toldOf !== '') this.options.log.warn(`${this.toldOf} answers again`)
-    this.toldOf = ''
-    if (!this.isStopping) this.options.tellAlive()
+    if (this.lastLoggedThread !== '') this.options.log.warn(`${this.lastLoggedThread} answers again`)
+    this.lastLoggedThread = ''
+    if (!this.isStopping) this.options.notifyAlive()
   }
 
-  private tellOfSilence(): void {
+  private logUnresponsive(): void {
     const names = [...this.silent].join(', ')
-    if (names === this.toldOf) return
-    this.toldOf = names
+    if (names === this.lastLoggedThread) return
+    this.lastLoggedThread = names
     const sinceMs = Math.round(performance.now() - this.roundStartedMs)
     this.options.log.error(
       `${names} has not answered for ${sinceMs} ms: a disk that does not answer, or a loop that is stuck; ` +

@@ -191,7 +191,7 @@ export class WorkerFleet {
   private commonSettings(): WorkerSettings {
     const { config, dataFolder, shardCount, diskModule, openFiles } = this.options
     // Half of them are for connections, and partitions whose records are not synced yet need one each.
-    const mostOpenFiles = Math.floor(openFiles / 4 / shardCount)
+    const maxOpenFiles = Math.floor(openFiles / 4 / shardCount)
     const storageId = this.options.cluster?.storageId
     return {
       config: { ...config, shards: shardCount },
@@ -199,7 +199,7 @@ export class WorkerFleet {
       clusterId: '',
       storageId,
       diskModule,
-      mostOpenFiles,
+      maxOpenFiles,
       rewriteCounter: this.rewriteCounter,
     }
   }
@@ -296,7 +296,7 @@ export class WorkerFleet {
 
   /** Other brokers are to lead from now on. The shards' reports show when they do. */
   handOver(): void {
-    for (const handle of this.shards) this.tellShard(handle, { kind: 'handOver' })
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'handOver' })
   }
 
   private onShardMessage(shard: number, handle: ShardHandle, message: FromShard): void {
@@ -306,7 +306,7 @@ export class WorkerFleet {
     } else if (message.kind === 'report') {
       this.options.cluster?.onReport(message.report)
     } else if (message.kind === 'needImage') {
-      this.tellShard(handle, { kind: 'image', image: this.options.shareImage() })
+      this.sendToShard(handle, { kind: 'image', image: this.options.shareImage() })
     } else if (message.kind === 'cleared') {
       handle.clearedVersion = message.version
       this.options.onCleared(Math.min(...this.shards.map(({ clearedVersion }) => clearedVersion)))
@@ -314,7 +314,7 @@ export class WorkerFleet {
       this.pings.get(message.token)?.()
       this.pings.delete(message.token)
     } else if (message.kind === 'compact' || message.kind === 'swapped') {
-      this.options.onCompaction?.(shard, message, (answer) => this.tellShard(handle, answer))
+      this.options.onCompaction?.(shard, message, (answer) => this.sendToShard(handle, answer))
     } else if (message.kind === 'needSync') {
       void this.startSync()
     } else if (message.kind === 'offline') {
@@ -345,7 +345,7 @@ export class WorkerFleet {
     })
   }
 
-  private tellShard(handle: ShardHandle, message: ToShard): void {
+  private sendToShard(handle: ShardHandle, message: ToShard): void {
     handle.worker.postMessage(message)
     new Doorbell(handle.channel.doorbell).ring()
   }
@@ -358,7 +358,7 @@ export class WorkerFleet {
     this.sync ??= this.spawn('sync', this.syncSettings)
   }
 
-  private tellSync(worker: WorkerThread, message: ToSync): void {
+  private sendToSync(worker: WorkerThread, message: ToSync): void {
     worker.postMessage(message)
     new Doorbell(this.syncDoorbell).ring()
   }
@@ -367,7 +367,7 @@ export class WorkerFleet {
   private async recover(clusterId: Uuid, image: SharedArrayBuffer): Promise<RecoveryReport> {
     const first = this.shards[0]!
     const recovered = this.expect<FromShard, 'recovered'>(first.worker, 'recovered')
-    this.tellShard(first, { kind: 'recover', clusterId, image })
+    this.sendToShard(first, { kind: 'recover', clusterId, image })
     const { report } = await recovered
     return report ?? this.replay(clusterId, image)
   }
@@ -377,12 +377,12 @@ export class WorkerFleet {
     const worker = this.spawn('sync', this.syncSettings)
     this.sync = worker
     const recovered = this.expect<FromSync, 'recovered'>(worker, 'recovered')
-    this.tellSync(worker, { kind: 'recover', clusterId, image })
+    this.sendToSync(worker, { kind: 'recover', clusterId, image })
     const { report } = await recovered
     this.dismissed.add(worker)
     this.recoveryEnded = ended(worker)
     this.sync = undefined
-    this.tellSync(worker, { kind: 'stop' })
+    this.sendToSync(worker, { kind: 'stop' })
     return report
   }
 
@@ -390,20 +390,20 @@ export class WorkerFleet {
   async start(clusterId: Uuid, image: SharedArrayBuffer): Promise<FleetStart> {
     const report = await this.recover(clusterId, image)
     const ready = this.shards.map((handle) => this.expect<FromShard, 'ready'>(handle.worker, 'ready'))
-    for (const handle of this.shards) this.tellShard(handle, { kind: 'start', clusterId, image })
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'start', clusterId, image })
     const latencies = (await Promise.all(ready)).map((message) => message.commitLatencyMs).sort((a, b) => a - b)
     return { recovery: report, commitLatencyMs: latencies[latencies.length >> 1]! }
   }
 
   /** Sends changes of the metadata to all shards. */
   sendChanges(changes: string): void {
-    for (const handle of this.shards) this.tellShard(handle, { kind: 'changes', changes })
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'changes', changes })
   }
 
   /** Sends the whole metadata to all shards. */
   sendImage(): void {
     const image = this.options.shareImage()
-    for (const handle of this.shards) this.tellShard(handle, { kind: 'image', image })
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'image', image })
   }
 
   /** Resolves when every shard has applied that version or a later one. */
@@ -429,7 +429,7 @@ export class WorkerFleet {
       catchUpBytesPerSecond,
       compactionCheckIntervalMs: config.compactionCheckIntervalMs,
     }
-    for (const handle of this.shards) this.tellShard(handle, { kind: 'settings', settings })
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'settings', settings })
   }
 
   /** Asks every shard's loop for a sign of life. */
@@ -437,7 +437,7 @@ export class WorkerFleet {
     return this.shards.map((handle, shard) => {
       const token = this.nextPing++
       const answered = new Promise<void>((resolve) => this.pings.set(token, resolve))
-      this.tellShard(handle, { kind: 'ping', token })
+      this.sendToShard(handle, { kind: 'ping', token })
       return { worker: `shard ${shard}`, answered }
     })
   }
@@ -452,7 +452,7 @@ export class WorkerFleet {
     const replies = createRing(readReplyRingBytes(this.options.config.requestRingBytes), largestFrameBytes)
     const rings: RingPair = { requests, replies, doorbell: frontEndDoorbell }
     this.read ??= this.spawnReader()
-    this.tellReader({ kind: 'openFrontEnd', id, rings })
+    this.sendToReader({ kind: 'openFrontEnd', id, rings })
     return { requests, replies, doorbell: this.read.doorbell }
   }
 
@@ -464,7 +464,7 @@ export class WorkerFleet {
     return { worker, doorbell }
   }
 
-  private tellReader(message: ToRead): void {
+  private sendToReader(message: ToRead): void {
     if (this.read === undefined) return
     this.read.worker.postMessage(message)
     new Doorbell(this.read.doorbell).ring()
@@ -477,7 +477,7 @@ export class WorkerFleet {
     const shards = this.shards.map((handle) => {
       const requests = createRing(requestBytes, writesBatches === true ? largestFrameBytes : 0)
       const rings = { requests, replies: createRing(replyBytes) }
-      this.tellShard(handle, { kind: 'openFrontEnd', id, rings: { ...rings, doorbell } })
+      this.sendToShard(handle, { kind: 'openFrontEnd', id, rings: { ...rings, doorbell } })
       return { ...handle.channel, ...rings }
     })
     return { id, doorbell, shards, reader: this.openReader(id, doorbell), metrics: this.takeMetrics() }
@@ -526,8 +526,8 @@ export class WorkerFleet {
   private closeFrontEnd({ id, metrics }: FrontEndChannel): void {
     new MetricsWriter(metrics, 'frontEnd').clearGauges()
     this.freeMetrics.push(metrics)
-    for (const handle of this.shards) this.tellShard(handle, { kind: 'closeFrontEnd', id })
-    this.tellReader({ kind: 'closeFrontEnd', id })
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'closeFrontEnd', id })
+    this.sendToReader({ kind: 'closeFrontEnd', id })
   }
 
   /** Everything is settled, synced and marked clean when this resolves. */
@@ -535,16 +535,16 @@ export class WorkerFleet {
     this.stopping = true
     await this.endFrontEnds()
     const stopped = this.shards.map((handle) => ended(handle.worker))
-    for (const handle of this.shards) this.tellShard(handle, { kind: 'stop' })
+    for (const handle of this.shards) this.sendToShard(handle, { kind: 'stop' })
     await Promise.all(stopped)
     if (this.sync !== undefined) {
       const syncEnded = ended(this.sync)
-      this.tellSync(this.sync, { kind: 'stop' })
+      this.sendToSync(this.sync, { kind: 'stop' })
       await syncEnded
     }
     if (this.read === undefined) return
     const readEnded = ended(this.read.worker)
-    this.tellReader({ kind: 'stop' })
+    this.sendToReader({ kind: 'stop' })
     await readEnded
   }
 

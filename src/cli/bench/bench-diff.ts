@@ -4,7 +4,7 @@
  */
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
-import { printJson, printLine, printTable, tell } from '../output.js'
+import { printJson, printLine, printTable, printStderr } from '../output.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Diff, diffHeads, diffRows, diffRuns, regressions } from '#src/tools/bench/slo/diff.js'
 import { readRuns } from '#src/tools/bench/slo/slo-report.js'
@@ -26,7 +26,7 @@ export function benchDiff(
   const found = failOnRegression === undefined ? [] : regressions(diff, failOnRegression)
   if (isJson) printJson(jsonOf(diff, failOnRegression === undefined ? undefined : found))
   else print(diff)
-  for (const line of found) tell(visibleInLine(line))
+  for (const line of found) printStderr(visibleInLine(line))
   return found.length > 0 ? ExitCode.failed : ExitCode.done
 }
 

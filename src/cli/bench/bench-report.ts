@@ -4,7 +4,7 @@
  */
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
-import { tell } from '../output.js'
+import { printStderr } from '../output.js'
 import { checkOutputs, type OutputFiles, writeOutputs } from '#src/tools/bench/slo/outputs.js'
 import { isGood, readReport } from '#src/tools/bench/slo/slo-report.js'
 import { printReport } from './print-report.js'
@@ -14,6 +14,6 @@ export function benchReport(invocation: Invocation, path: string, files: OutputF
   const report = readReport(path)
   checkOutputs(files)
   printReport(invocation, report)
-  for (const written of writeOutputs(files, report)) tell(`wrote ${written}`)
+  for (const written of writeOutputs(files, report)) printStderr(`wrote ${written}`)
   return isGood(report) ? ExitCode.done : ExitCode.failed
 }

@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ConnectOptions } from '#src/client/index.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
-import { tell } from '../output.js'
+import { printStderr } from '../output.js'
 import { connectOptionsOf } from '../target.js'
 import { runLoad } from '#src/tools/bench/run-load.js'
 import { checkOutputs, type OutputFiles, writeOutputs } from '#src/tools/bench/slo/outputs.js'
@@ -48,7 +48,7 @@ export async function benchSlo(invocation: Invocation, options: BenchSloOptions)
     })
     progress.end()
     printReport(invocation, report)
-    for (const path of writeOutputs(options, report)) tell(`wrote ${path}`)
+    for (const path of writeOutputs(options, report)) printStderr(`wrote ${path}`)
     return isGood(report) ? ExitCode.done : ExitCode.failed
   } finally {
     await broker?.end()
@@ -84,7 +84,7 @@ function endOnSignals(interrupted: AbortController): () => void {
   const onSignal = (signal: NodeJS.Signals): void => {
     if (interrupted.signal.aborted) process.exit(exitCodes[signal as keyof typeof exitCodes])
     if (process.stderr.isTTY) process.stderr.write('\n')
-    tell('ending the run under way; once more ends at once')
+    printStderr('ending the run under way; once more ends at once')
     interrupted.abort()
   }
   for (const signal of signals) process.on(signal, onSignal)

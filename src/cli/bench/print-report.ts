@@ -3,7 +3,7 @@
  * Runs on: main. Touches: stdout, stderr.
  */
 import type { Invocation } from '../environment.js'
-import { printJson, printLine, printTable, tell } from '../output.js'
+import { printJson, printLine, printTable, printStderr } from '../output.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { complaints, objectiveHeads, objectiveRows, outcomeText, widenedText } from '#src/tools/bench/slo/slo-text.js'
 import type { SloReport } from '#src/tools/bench/slo/slo-report.js'
@@ -17,5 +17,5 @@ export function printReport({ isJson }: Pick<Invocation, 'isJson'>, report: SloR
     if (widened !== undefined) printLine(widened)
     printLine(outcomeText(report))
   }
-  for (const line of complaints(report)) tell(visibleInLine(line))
+  for (const line of complaints(report)) printStderr(visibleInLine(line))
 }

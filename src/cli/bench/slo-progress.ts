@@ -2,7 +2,7 @@
  * What a person sees while a profile runs: a line for each run that is done, and on a terminal a bar for all of it.
  * Runs on: main. Touches: stderr.
  */
-import { tell } from '../output.js'
+import { printStderr } from '../output.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Progress, startProgress } from '#src/terminal/progress.js'
 import { countText, uptimeText } from '#src/terminal/quantities.js'
@@ -26,7 +26,7 @@ export class SloProgress {
     this.totalMs = Math.round(seconds * 1000)
     const runs = profile.loads.reduce((sum, { repeat }) => sum + repeat, 0)
     const counts = `${profile.loads.length} loads, ${runs} runs`
-    tell(
+    printStderr(
       visibleInLine(`${profile.name}: ${counts}, ${uptimeText(this.totalMs)} and what preparing and reading back take`),
     )
     void this.begin()
@@ -67,7 +67,7 @@ export class SloProgress {
   /** Above the bar, which comes back below it. */
   private line(text: string): void {
     this.end()
-    tell(visibleInLine(text))
+    printStderr(visibleInLine(text))
     void this.begin()
   }
 }

@@ -14,7 +14,7 @@ export interface StatusAnswer {
 }
 
 const timeoutMs = 3000
-const mostAsked = 8
+const maxAsked = 8
 
 /** Undefined for a broker on its own. */
 function clusterIn({ status }: StatusAnswer): ClusterDocument | undefined {
@@ -35,7 +35,7 @@ export async function betterStatus(target: Target, first: StatusAnswer): Promise
   const unheard = cluster.brokers.filter(({ state }) => state === 'down')
   const learnt = unheard.flatMap((broker) => advertisedAddress(broker, given) ?? [])
   const servers = [...new Set([...given, ...learnt].map(({ text }) => text))].filter((one) => one !== first.server)
-  const answers = servers.slice(0, mostAsked).map(async (server) => {
+  const answers = servers.slice(0, maxAsked).map(async (server) => {
     const answer = await ask(target, server)
     if (answer.status['clusterId'] === first.status['clusterId'] && !lacksMajority(clusterIn(answer))) return answer
     throw new Error(`${server} knows no better`)

@@ -17,8 +17,8 @@ import type { Colours } from '#src/terminal/colours.js'
 import { bytesText, countText, latencyText, percentText, uptimeText } from '#src/terminal/quantities.js'
 
 const columns = 80
-const mostRows = 12
-const mostEvents = 10
+const maxRows = 12
+const maxEvents = 10
 
 /** `brokerId`: of the broker that answered. */
 export function wholeClusterLines(cluster: ClusterDocument, brokerId: number, colours: Colours): string[] {
@@ -80,7 +80,7 @@ function wrapped(text: string): string[] {
 }
 
 /** Leaves out empty columns, and rows beyond `most`. */
-function table(heads: readonly string[], rows: readonly Cell[][], { bold }: Colours, most = mostRows): string[] {
+function table(heads: readonly string[], rows: readonly Cell[][], { bold }: Colours, most = maxRows): string[] {
   if (rows.length === 0) return []
   const shown = rows.slice(0, most)
   const isUsed = (_: unknown, column: number) => shown.some((row) => row[column] !== '')
@@ -156,7 +156,7 @@ function moveTable({ moves, waitingMoves = 0, isRebalancing }: ClusterDocument, 
 }
 
 function eventTable({ events }: ClusterDocument, colours: Colours): string[] {
-  const rows = events.slice(-mostEvents).map(({ timeMs, text }) => [timeText(new Date(timeMs)), text])
+  const rows = events.slice(-maxEvents).map(({ timeMs, text }) => [timeText(new Date(timeMs)), text])
   return table(['WHEN', 'WHAT HAPPENED'], rows, colours)
 }
 

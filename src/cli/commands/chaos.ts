@@ -45,7 +45,7 @@ export async function runScenario(invocation: Invocation, name: string, options:
   try {
     const experiment = await Experiment.begin(testbed, { scenario, allowsOutage: allowOutage, onProgress })
     const stopListening = onInterrupt(() => experiment.stop('you interrupted the run'))
-    say(`Running ${scenario.name} on ${testbed.lines.length} brokers. ${scenario.description}`)
+    say(`Running ${scenario.name} on ${testbed.brokerConnections.length} brokers. ${scenario.description}`)
     const report = await experiment.run().finally(stopListening)
     isEvidence = experiment.hasFoundDamage
     printReport(invocation, report)

@@ -28,7 +28,7 @@ interface Work {
   done(cluster: ClusterDocument): string
 }
 
-const mostListed = 20
+const maxListed = 20
 
 async function follow(invocation: Invocation, client: Client, { wait }: WaitOptions, work: Work): Promise<void> {
   if (!wait)
@@ -137,9 +137,9 @@ export async function previewRebalance(invocation: Invocation): Promise<void> {
   printLine('')
   printTable(
     ['WOULD MOVE', 'FROM', 'TO'],
-    moves.slice(0, mostListed).map(({ what, from, to }) => [what, idsText(from), idsText(to)]),
+    moves.slice(0, maxListed).map(({ what, from, to }) => [what, idsText(from), idsText(to)]),
   )
-  if (moveCount > mostListed) printLine(`and ${moveCount - mostListed} more`)
+  if (moveCount > maxListed) printLine(`and ${moveCount - maxListed} more`)
 }
 
 export interface ReplicateOptions extends WaitOptions {

@@ -18,7 +18,7 @@ import { LocalCluster, portsOf } from '#src/tools/local-cluster/local-cluster.js
 import { localSettingsOf } from '#src/tools/local-cluster/local-settings.js'
 import { probePort } from '#src/broker/gateway/listen-error.js'
 import type { CliEnvironment } from '../environment.js'
-import { tell } from '../output.js'
+import { printStderr } from '../output.js'
 import { coloursFor } from '#src/terminal/colours.js'
 
 interface LocalOptions {
@@ -37,7 +37,7 @@ const printLine = (line: string) => process.stdout.write(`${line}\n`)
 export async function runLocalCluster({ typed }: CliEnvironment, options: LocalOptions): Promise<void> {
   const { config: file, ...overrides } = options
   const { config, warnings } = localSettingsOf(readConfig(file, process.env, overrides))
-  for (const warning of warnings) tell(`warning: ${warning}`)
+  for (const warning of warnings) printStderr(`warning: ${warning}`)
   const { port = 9400, dataFolder = 'data-cluster', shards } = config
   const command = process.env['npm_lifecycle_event'] === 'cluster' ? 'npm run cluster --' : `${typed} cluster local`
   await requireFreePorts(port, command)

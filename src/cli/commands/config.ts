@@ -23,16 +23,16 @@ import { readConfig } from '#src/broker/config/load-config.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
-import { countOf, notice, printFacts, printHeading, printJson, printLine, printTable, tell } from '../output.js'
+import { countOf, notice, printFacts, printHeading, printJson, printLine, printTable, printStderr } from '../output.js'
 
 /** Throws with all that a start on this machine would refuse. */
 export async function checkConfig({ isJson }: Invocation, file: string | undefined): Promise<void> {
   const { config, origins } = readConfig(file, process.env)
-  const [{ rehearseStart }, { machine }] = await Promise.all([
+  const [{ dryRunStart }, { machine }] = await Promise.all([
     import('../doctor/start-rehearsal.js'),
     import('../doctor/probes.js'),
   ])
-  const { refusals, warnings, running } = await rehearseStart(machine, config)
+  const { refusals, warnings, running } = await dryRunStart(machine, config)
   for (const warning of warnings) notice({ isJson }, `warning: ${warning}`)
   if (running?.isAnother === true) {
     notice({ isJson }, `warning: a broker with another data folder has port ${config.port}; stop it before the start`)
@@ -94,7 +94,7 @@ function listKeys({ isJson, environment: { typed } }: Invocation): void {
     )
     printLine('')
   }
-  tell(`More about one: ${typed} config explain KEY`)
+  printStderr(`More about one: ${typed} config explain KEY`)
 }
 
 function defaultText(row: ConfigRow): string {

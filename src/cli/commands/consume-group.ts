@@ -6,7 +6,7 @@ import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Client, Consumer, TopicPartition } from '#src/client/index.js'
 import { type CommandLine, quoted } from '../command-line.js'
 import type { Invocation } from '../environment.js'
-import { countOf, DataOutput, notice, onInterrupt, summary, tell } from '../output.js'
+import { countOf, DataOutput, notice, onInterrupt, summary, printStderr } from '../output.js'
 import { type ConsumeOptions, unreadableError } from '../records/consume-options.js'
 import { NumberRanges } from '../records/number-ranges.js'
 import { outputProgress } from '../records/output-progress.js'
@@ -32,7 +32,8 @@ export async function consumeInGroup(
   let unreadable: StreamBusError | undefined
   const partitions = new Partitions(isTalking)
   if (options.from !== undefined || options.last !== undefined) await noticeIfPlaced(invocation, client, group, topics)
-  if (isTalking) tell(`joining group ${group}, ${untilEnd ? 'to the end of its topics' : 'following until Ctrl-C'}`)
+  if (isTalking)
+    printStderr(`joining group ${group}, ${untilEnd ? 'to the end of its topics' : 'following until Ctrl-C'}`)
   const consumer = client.consumer({
     topics,
     group,
@@ -176,7 +177,7 @@ class Partitions {
       removed.some(({ topic, partition }) => topic === one.topic && partition === one.partition)
     this.held = this.held.filter((one) => !isRemoved(one))
     this.end()
-    if (this.isTalking) this.timer = setTimeout(() => tell(this.text()), settledMs)
+    if (this.isTalking) this.timer = setTimeout(() => printStderr(this.text()), settledMs)
   }
 
   private text(): string {

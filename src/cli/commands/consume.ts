@@ -7,7 +7,7 @@ import type { Client, Consumer, FailedAt, StartPoint } from '#src/client/index.j
 import type { CommandLine } from '../command-line.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
-import { countOf, DataOutput, notice, onInterrupt, summary, tell } from '../output.js'
+import { countOf, DataOutput, notice, onInterrupt, summary, printStderr } from '../output.js'
 import { type ConsumeOptions, unreadableError, writerOf } from '../records/consume-options.js'
 import { isToFile, outputProgress } from '../records/output-progress.js'
 import { recordFilterOf } from '../records/record-filter.js'
@@ -48,7 +48,7 @@ async function printRecords(
 ): Promise<void> {
   const topic = topics.join(', ')
   const isQuiet = options.quiet ?? false
-  if (!isQuiet && !invocation.isJson) tell(introduction(topic, options))
+  if (!isQuiet && !invocation.isJson) printStderr(introduction(topic, options))
   const startMs = performance.now()
   const isSkipping = options.skipUnreadable ?? options.skipMessageOnError ?? false
   let unreadable: { readonly error: StreamBusError; readonly at: FailedAt } | undefined
@@ -84,7 +84,7 @@ async function printRecords(
   }
   if (output.isClosed || isQuiet) return
   const readCount = isFiltering ? consumer.progress().scanned : printer.printedCount
-  tellSummary(invocation, topic, printer, readCount, (performance.now() - startMs) / 1000, next, commandLine)
+  printSummary(invocation, topic, printer, readCount, (performance.now() - startMs) / 1000, next, commandLine)
 }
 
 /** To the end, to Ctrl-C, or until nobody reads what is printed. */
@@ -146,7 +146,7 @@ function resumeCommand(
   return from === '' ? undefined : commandLine.again(environment.typed, ['from', 'last'], added)
 }
 
-function tellSummary(
+function printSummary(
   invocation: Invocation,
   topic: string,
   { printedCount, printedBytes }: RecordPrinter,

@@ -7,7 +7,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { parseServerAddress } from '#src/client/server-address.js'
 import { type Context, type Contexts, contextNamed, readContexts, writeContexts } from '../contexts.js'
 import type { Invocation } from '../environment.js'
-import { notice, printJson, printOutcome, printTable, tell } from '../output.js'
+import { notice, printJson, printOutcome, printTable, printStderr } from '../output.js'
 import type { GlobalOptions } from '../program/global-options.js'
 import { givenToken, serversOf, tlsOf } from '../target.js'
 
@@ -66,7 +66,7 @@ export function listContexts(invocation: Invocation): void {
   const rows = [...contexts.byName].map(([name, context]) => rowOf(contexts, name, context))
   if (invocation.isJson) return printJson(rows)
   if (rows.length === 0) {
-    return tell(
+    return printStderr(
       `there are no contexts; add one: ${invocation.environment.typed} context add dev --server 127.0.0.1:9400`,
     )
   }

@@ -6,37 +6,41 @@ import { plainWords } from '#core/client/lag-track.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
 import type { Client, ConsumedRecord, ConsumerOptions } from '#src/client/index.js'
-import { deadLetterPrefix, isLetter } from '#src/client/processing/dead-letters.js'
+import { deadLetterPrefix, isDeadLetter } from '#src/client/processing/dead-letters.js'
 import {
   type DeadLetter,
-  LetterCauses,
-  type LetterQuery,
-  placeOfLetter,
+  DeadLetterCauses,
+  type DeadLetterQuery,
+  placeOfDeadLetter,
   sendBack,
-  waitingLetters,
+  pendingDeadLetters,
 } from '#src/client/processing/letters.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { toTheRight } from '../groups/group-lines.js'
 import { requireGroup } from '../groups/group-requests.js'
-import { countOf, notice, onInterrupt, printFacts, printJson, printLine, printTable, tell } from '../output.js'
+import { countOf, notice, onInterrupt, printFacts, printJson, printLine, printTable, printStderr } from '../output.js'
 import { Pace } from '../records/pace.js'
 import { bufferOf, textOf } from '../records/value-format.js'
 import { ProgressLine, progressText, showsProgress } from '#src/terminal/progress-line.js'
 import { countText } from '#src/terminal/quantities.js'
 import { requireTopic, withClient } from '../with-client.js'
 
-export interface LetterOptions {
+export interface DeadLetterOptions {
   readonly group?: string
   readonly filter?: string
 }
 
-const mostReasonColumns = 200
+const maxReasonColumns = 200
 
-export async function listLetters(invocation: Invocation, topic: string, options: LetterOptions): Promise<void> {
-  const causes = new LetterCauses()
-  await eachLetter(invocation, topic, options, (letter) => {
+export async function listDeadLetters(
+  invocation: Invocation,
+  topic: string,
+  options: DeadLetterOptions,
+): Promise<void> {
+  const causes = new DeadLetterCauses()
+  await forEachDeadLetter(invocation, topic, options, (letter) => {
     causes.add(letter)
     return true
   })
@@ -46,7 +50,7 @@ export async function listLetters(invocation: Invocation, topic: string, options
     return printJson(sorted.map(({ newestMs, ...cause }) => ({ ...cause, newest: new Date(newestMs).toISOString() })))
   }
   if (count === 0)
-    return tell(`no letters wait in ${topic}${options.group === undefined ? '' : ` for ${options.group}`}`)
+    return printStderr(`no letters wait in ${topic}${options.group === undefined ? '' : ` for ${options.group}`}`)
   const newestMs = Math.max(...sorted.map((cause) => cause.newestMs))
   printLine(
     `${topic}: ${countOf(count, 'letter')} wait${count === 1 ? 's' : ''}, the newest failed ${agoText(newestMs)}`,
@@ -64,11 +68,11 @@ export async function listLetters(invocation: Invocation, topic: string, options
       cause.group === '' ? '-' : cause.group,
       cause.topic,
       cause.place,
-      cause.reason.slice(0, mostReasonColumns),
+      cause.reason.slice(0, maxReasonColumns),
     ]),
   )
   const { typed } = invocation
-  tell(`\nlook at one: ${typed} dead-letters show ${quoted(topic)} ${sorted[0]!.place}`)
+  printStderr(`\nlook at one: ${typed} dead-letters show ${quoted(topic)} ${sorted[0]!.place}`)
 }
 
 function agoText(timeMs: number): string {
@@ -76,16 +80,16 @@ function agoText(timeMs: number): string {
 }
 
 /** `take` returns whether it wants more. */
-async function eachLetter(
+async function forEachDeadLetter(
   invocation: Invocation,
   topic: string,
-  query: LetterQuery,
+  query: DeadLetterQuery,
   take: (letter: DeadLetter) => boolean,
 ): Promise<void> {
   await withClient(invocation, async (client) => {
     await requireTopic(invocation, client, topic)
     let isEmpty = true
-    for await (const letter of waitingLetters(client, topic, query)) {
+    for await (const letter of pendingDeadLetters(client, topic, query)) {
       isEmpty = false
       if (!take(letter)) return
     }
@@ -99,8 +103,8 @@ async function refuseWrongNames(client: Client, topic: string, group: string | u
     for await (const record of client.consumer({ topic, untilEnd: true, ...options }).records()) return isWanted(record)
     return false
   }
-  const isOther = await hasOne({ from: { last: 1 } }, (record) => !isLetter(record))
-  if (isOther && !(await hasOne({ filter: `"${deadLetterPrefix}topic" in headers` }, isLetter))) {
+  const isOther = await hasOne({ from: { last: 1 } }, (record) => !isDeadLetter(record))
+  if (isOther && !(await hasOne({ filter: `"${deadLetterPrefix}topic" in headers` }, isDeadLetter))) {
     const names = (await client.admin().listTopics()).map(({ name }) => name)
     const likely = names.find((name) => name.startsWith(`${topic}.`) && /dead|dlq/i.test(name))
     throw new StreamBusError('USAGE', `the records of ${topic} are no dead letters`, {
@@ -110,11 +114,11 @@ async function refuseWrongNames(client: Client, topic: string, group: string | u
   if (group !== undefined) await requireGroup(client, group)
 }
 
-export interface ShowOptions extends LetterOptions {
+export interface ShowOptions extends DeadLetterOptions {
   readonly maxMessages: number
 }
 
-export async function showLetters(
+export async function showDeadLetters(
   invocation: Invocation,
   topic: string,
   place: string | undefined,
@@ -122,17 +126,17 @@ export async function showLetters(
 ): Promise<void> {
   let shown = 0
   const { maxMessages, ...query } = options
-  await eachLetter(invocation, topic, query, (letter) => {
-    if (place !== undefined && placeOfLetter(letter) !== place) return true
+  await forEachDeadLetter(invocation, topic, query, (letter) => {
+    if (place !== undefined && placeOfDeadLetter(letter) !== place) return true
     if (invocation.isJson) printLine(jsonText(documentOf(letter)))
     else {
       if (shown > 0) printLine('')
-      printLetter(letter)
+      printDeadLetter(letter)
     }
     return ++shown < maxMessages && place === undefined
   })
   if (shown > 0) return
-  if (place === undefined) return tell(`no letters wait in ${topic}`)
+  if (place === undefined) return printStderr(`no letters wait in ${topic}`)
   throw new StreamBusError('OFFSET_OUT_OF_RANGE', `no letter waits at ${place} of ${topic}`, {
     remedy: `It may have been sent back. See \`streambus dead-letters list ${quoted(topic)}\`.`,
   })
@@ -146,7 +150,7 @@ function documentOf(letter: DeadLetter) {
   const headers = record.headers.map((header) => [header.key, ...exactly(header.value)])
   const failed = new Date(record.timestampMs).toISOString()
   return {
-    place: placeOfLetter(letter),
+    place: placeOfDeadLetter(letter),
     topic,
     partition,
     offset,
@@ -170,12 +174,12 @@ function exactly(bytes: Uint8Array | null): readonly [text: string | null, encod
   return text === undefined ? [buffer.toString('base64'), 'base64'] : [text]
 }
 
-function printLetter(letter: DeadLetter): void {
+function printDeadLetter(letter: DeadLetter): void {
   const { topic, partition, offset, group, attempts, reason, record } = letter
   const own = record.headers.filter(({ key }) => !key.startsWith(deadLetterPrefix))
   const shown = (bytes: Uint8Array | null) => (bytes === null ? 'null' : Buffer.from(bytes).toString())
   printFacts([
-    ['letter', placeOfLetter(letter)],
+    ['letter', placeOfDeadLetter(letter)],
     ['from', `${topic} partition ${partition} offset ${offset}`],
     ['group', group === '' ? 'none' : group],
     ['failed', `${new Date(record.timestampMs).toISOString()}, after ${countOf(attempts, 'attempt')}`],
@@ -186,25 +190,29 @@ function printLetter(letter: DeadLetter): void {
   ])
 }
 
-export interface RedriveOptions extends LetterOptions {
+export interface RedriveOptions extends DeadLetterOptions {
   readonly rate?: number
   readonly dryRun?: boolean
   readonly yes?: boolean
 }
 
-export async function redriveLetters(invocation: Invocation, topic: string, options: RedriveOptions): Promise<void> {
+export async function redriveDeadLetters(
+  invocation: Invocation,
+  topic: string,
+  options: RedriveOptions,
+): Promise<void> {
   const { filter, group, rate, dryRun = false, yes } = options
   const ending = new AbortController()
   const stopListening = onInterrupt(() => ending.abort())
-  const tally = new LetterTally()
+  const tally = new DeadLetterCounts()
   try {
     await withClient(invocation, async (client) => {
       await requireTopic(invocation, client, topic)
       const asks = canAsk() && yes !== true
       const isShown = showsProgress() && !invocation.isJson
-      const found = new LetterTally()
+      const found = new DeadLetterCounts()
       if (dryRun || asks || isShown) {
-        for await (const letter of waitingLetters(client, topic, { filter, group })) found.add(letter)
+        for await (const letter of pendingDeadLetters(client, topic, { filter, group })) found.add(letter)
         if (found.isEmpty) await refuseWrongNames(client, topic, group)
         if (dryRun || found.count === 0) return report(invocation, topic, found, true)
         if (asks) await confirm(`send ${found.text()}?`)
@@ -230,7 +238,7 @@ export async function redriveLetters(invocation: Invocation, topic: string, opti
 }
 
 /** Letters that were sent back, or would be. */
-export class LetterTally {
+export class DeadLetterCounts {
   /** How many went to each group. */
   readonly groups = new Map<string, number>()
   /** Their consumers had no group to which they could go back. */
@@ -256,11 +264,11 @@ export class LetterTally {
   }
 }
 
-function report(invocation: Invocation, topic: string, tally: LetterTally, isDry: boolean): void {
+function report(invocation: Invocation, topic: string, tally: DeadLetterCounts, isDry: boolean): void {
   const { count, withoutGroup } = tally
   const groups = Object.fromEntries(tally.groups)
   if (invocation.isJson) printJson({ topic, sent: isDry ? 0 : count, dryRun: isDry, groups, withoutGroup })
-  else if (count === 0) tell(`no letters wait in ${topic} that can be sent back`)
+  else if (count === 0) printStderr(`no letters wait in ${topic} that can be sent back`)
   else printLine(`${isDry ? 'would send' : 'sent'} ${tally.text()}`)
   if (withoutGroup === 0) return
   const text = `${countOf(withoutGroup, 'letter')} can't be sent back: the consumers that failed had no group`

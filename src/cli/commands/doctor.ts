@@ -23,7 +23,7 @@ import { expiryChecks } from '../doctor/expiry-check.js'
 import { fail, type Finding, ok, warn } from '../doctor/finding.js'
 import { clockCheck, coresCheck, filesCheck, frontEndCheck, memoryCheck, nodeCheck } from '../doctor/machine-checks.js'
 import { machine, type Probes } from '../doctor/probes.js'
-import { type Rehearsal, rehearseStart, wantedShardsOf } from '../doctor/start-rehearsal.js'
+import { type StartDryRun, dryRunStart, wantedShardsOf } from '../doctor/start-rehearsal.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { countOf, printJson, printLine } from '../output.js'
@@ -85,9 +85,9 @@ export async function examine(
 ): Promise<Finding[]> {
   const { config, findings } = configCheck(configFile, environment)
   const shardCount = wantedShardsOf(probes, config)
-  const rehearsal = await rehearseStart(probes, config)
-  const { findings: ofBroker, answer, server } = await findBroker(probes, config, rehearsal, target)
-  const { running } = rehearsal
+  const dryRun = await dryRunStart(probes, config)
+  const { findings: ofBroker, answer, server } = await findBroker(probes, config, dryRun, target)
+  const { running } = dryRun
   const isOwn =
     running !== undefined && (answer?.pid === running.pid || answer?.server.endsWith(running.address) === true)
   const own = isOwn ? answer : undefined
@@ -105,7 +105,7 @@ export async function examine(
     portCheck(config, running, own),
   ]
   return [
-    ...ofMachine.flatMap((finding) => withRehearsal(finding, rehearsal)),
+    ...ofMachine.flatMap((finding) => withDryRun(finding, dryRun)),
     ...ofBroker,
     ...(answer === undefined ? [] : answerChecks(answer, server)),
   ]
@@ -122,7 +122,7 @@ function answerChecks(answer: Answer, server: string): Finding[] {
 }
 
 /** What the start would refuse or warn of takes the place of a line that says "ok". */
-function withRehearsal(finding: Finding, { refusals, warnings }: Rehearsal): Finding[] {
+function withDryRun(finding: Finding, { refusals, warnings }: StartDryRun): Finding[] {
   const { check } = finding
   const problems = [
     ...refusals.filter((one) => one.check === check).map(({ error }) => fail(check, error.message, error.remedy)),

@@ -7,28 +7,30 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
 import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
 import type { Client, OffsetReset, StartPoint } from '#src/client/index.js'
-import { letterTopicsOf } from '#src/client/processing/letters.js'
+import { deadLetterTopicsOf } from '#src/client/processing/letters.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { behindText, groupLines, toTheRight } from '../groups/group-lines.js'
 import { explained, groupNamed, groupRows, requireGroup } from '../groups/group-requests.js'
-import { type GroupView, lookOnce, looks, showGroup } from '../groups/group-watch.js'
-import { countOf, notice, onInterrupt, printJson, printLine, printOutcome, printTable, tell } from '../output.js'
+import { type GroupView, sampleGroup, groupSamples, showGroup } from '../groups/group-watch.js'
+import { countOf, notice, onInterrupt, printJson, printLine, printOutcome, printTable, printStderr } from '../output.js'
 import { coloursFor } from '#src/terminal/colours.js'
 import { endBySignal } from '#src/terminal/live-view.js'
 import { countText } from '#src/terminal/quantities.js'
 import { Terminal } from '#src/terminal/terminal.js'
 import { requireTopic, withClient, withSuggestion } from '../with-client.js'
 
-const mostRows = 200
+const maxRows = 200
 
 export async function listGroups(invocation: Invocation, prefix: string): Promise<void> {
   const rows = await withClient(invocation, (client) => groupRows(client, prefix))
   if (invocation.isJson) return printJson(rows)
   if (rows.length === 0) {
     const start = `${invocation.typed} consume TOPIC --group ${quoted(prefix === '' ? 'my-group' : prefix)}`
-    return tell(`there are no groups${prefix === '' ? '' : ` whose names begin with "${prefix}"`}; start one: ${start}`)
+    return printStderr(
+      `there are no groups${prefix === '' ? '' : ` whose names begin with "${prefix}"`}; start one: ${start}`,
+    )
   }
   const behind = toTheRight(
     'BEHIND',
@@ -53,9 +55,9 @@ export async function describeGroup(invocation: Invocation, given: string, { wat
   await withClient(invocation, async (client) => {
     const name = await groupNamed(client, given)
     if (watch !== true) {
-      const view = await explained(client, name, lookOnce(client, name))
+      const view = await explained(client, name, sampleGroup(client, name))
       if (invocation.isJson) return printJson(documentOf(view))
-      const look = { colours: coloursFor(process.stdout), columns: columnsOf(), mostRows, typed }
+      const look = { colours: coloursFor(process.stdout), columns: columnsOf(), maxRows, typed }
       for (const line of groupLines(view.group, view.track, look)) printLine(line)
       return
     }
@@ -63,7 +65,7 @@ export async function describeGroup(invocation: Invocation, given: string, { wat
       return explained(
         client,
         name,
-        printLooks(invocation, (signal) => looks(client, name, signal)),
+        printSamples(invocation, (signal) => groupSamples(client, name, signal)),
       )
     }
     const end = await explained(client, name, showGroup(client, name, typed))
@@ -76,7 +78,7 @@ function columnsOf(): number | undefined {
 }
 
 /** A line for each look: JSON, or the sentence. */
-async function printLooks(
+async function printSamples(
   { isJson }: Invocation,
   views: (signal: AbortSignal) => AsyncGenerator<GroupView>,
 ): Promise<void> {
@@ -125,13 +127,13 @@ export async function resetOffsets(invocation: Invocation, given: string, option
     refuseOneForMany(options, planned)
     if (dryRun) return { group, resets: planned }
     if (canAsk() && options.yes !== true) {
-      tellResets(planned)
+      printResets(planned)
       await confirm(`move group ${aliasOf(group)}?`)
     }
     return { group, resets: await move(false) }
   })
   if (invocation.isJson) return printJson({ group, dryRun, partitions: resets })
-  tellResets(resets)
+  printResets(resets)
   printLine(
     dryRun
       ? 'nothing was changed (--dry-run)'
@@ -143,7 +145,7 @@ export async function resetOffsets(invocation: Invocation, given: string, option
 async function topicsToMove(invocation: Invocation, client: Client, group: string): Promise<(string | undefined)[]> {
   const { partitions } = await explained(client, group, client.admin().describeGroup(group))
   const topics = [...new Set(partitions.map(({ topic }) => topic))]
-  const letters = await letterTopicsOf(client, topics)
+  const letters = await deadLetterTopicsOf(client, topics)
   for (const name of letters) {
     notice(
       invocation,
@@ -162,8 +164,8 @@ function refuseOneForMany({ to }: ResetOptions, planned: readonly OffsetReset[])
 }
 
 /** What it means for the group's consumers. */
-function tellResets(resets: readonly OffsetReset[]): void {
-  if (resets.length === 0) return tell('the group has no partitions')
+function printResets(resets: readonly OffsetReset[]): void {
+  if (resets.length === 0) return printStderr('the group has no partitions')
   const changes = resets.map(({ before, logStartOffset, offset }) => offset - Math.max(before, logStartOffset))
   const again = -changes.reduce((sum, change) => sum + Math.min(0, change), 0)
   const skipped = changes.reduce((sum, change) => sum + Math.max(0, change), 0)

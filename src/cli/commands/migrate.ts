@@ -39,10 +39,10 @@ interface FinishOptions extends RouteOptions {
 }
 
 /** With --until-caught-up: for how long a problem may look as if it would pass. */
-const patienceMs = 120_000
+const maxWaitMs = 120_000
 /** A look that takes this much longer than twice the one before counts as stalled. */
 const stallMs = 3000
-const mostDifferences = 20
+const maxDifferences = 20
 
 function printLines(lines: readonly string[]): void {
   for (const line of lines) printLine(visibleInLine(line))
@@ -85,7 +85,7 @@ export function copy(invocation: Invocation, options: CopyOptions): Promise<void
       if (problems.length === 0) fineMs = performance.now()
       return (
         phase === 'finished' ||
-        (options.untilCaughtUp === true && (phase !== 'copying' || performance.now() - fineMs > patienceMs))
+        (options.untilCaughtUp === true && (phase !== 'copying' || performance.now() - fineMs > maxWaitMs))
       )
     })
     if (progress === undefined) {
@@ -178,7 +178,7 @@ export function verify(invocation: Invocation, options: RouteOptions & { readonl
       ...verdictTable(route, topics),
       '',
       ...(uncopied.length === 0 ? [] : [`Not compared: ${someOf(uncopied)}.`]),
-      ...warnings.slice(0, mostDifferences).map((text) => `Watch out: ${text}`),
+      ...warnings.slice(0, maxDifferences).map((text) => `Watch out: ${text}`),
     ])
     const records = topics.reduce((sum, topic) => sum + topic.records, 0)
     if (differences.length === 0)
@@ -187,7 +187,7 @@ export function verify(invocation: Invocation, options: RouteOptions & { readonl
       )
     printLines([
       `${countOf(differences.length, 'difference')}:`,
-      ...differences.slice(0, mostDifferences).map((text) => `  - ${text}`),
+      ...differences.slice(0, maxDifferences).map((text) => `  - ${text}`),
     ])
     printLine('See "If something goes wrong" in docs/kafka/migration.md.')
   })

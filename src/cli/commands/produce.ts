@@ -11,7 +11,7 @@ import type { HeaderArgument } from '../arguments.js'
 import { quoted } from '../command-line.js'
 import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
-import { countOf, notice, onInterrupt, printLine, summary, tell } from '../output.js'
+import { countOf, notice, onInterrupt, printLine, summary, printStderr } from '../output.js'
 import type { CsvOptions } from '../records/csv-rows.js'
 import type { InputFormat } from '../records/formats.js'
 import { showInputProgress } from '../records/input-progress.js'
@@ -41,7 +41,7 @@ export interface ProduceOptions extends CsvOptions {
 }
 
 /** What became of the records. */
-class Tally {
+class DeliveryCounts {
   deliveredCount = 0
   /** The highest number of a record that has its answer. */
   lastNumber = 0
@@ -71,28 +71,28 @@ export async function produce(
 ): Promise<number> {
   const source = sourceOf(topic, options)
   const input = openInput(path, topic, invocation.typed)
-  const tally = new Tally()
+  const counts = new DeliveryCounts()
   const isPrinting = options.verbose === true && process.stdout.isTTY
   const endProgress =
     options.quiet || invocation.isJson || isPrinting || source.format === 'raw'
       ? undefined
-      : showInputProgress(input === process.stdin ? undefined : path, () => tally.lastNumber)
+      : showInputProgress(input === process.stdin ? undefined : path, () => counts.lastNumber)
   try {
     await withClient(
       invocation,
-      (client) => produceAll(invocation, client, input, source, options, tally),
+      (client) => produceAll(invocation, client, input, source, options, counts),
       (error) => {
-        tally.firstError ??= error
+        counts.firstError ??= error
         input.destroy()
       },
     )
   } finally {
     endProgress?.()
-    const { deliveredCount, failed } = tally
+    const { deliveredCount, failed } = counts
     // Nothing was read yet where the topic or the broker is not there.
-    if (deliveredCount > 0 || failed.count > 0 || input.readableEnded) tellSummary(invocation, topic, options, tally)
+    if (deliveredCount > 0 || failed.count > 0 || input.readableEnded) printSummary(invocation, topic, options, counts)
   }
-  if (tally.firstError !== undefined) throw explained(tally.firstError, source)
+  if (counts.firstError !== undefined) throw explained(counts.firstError, source)
   return ExitCode.done
 }
 
@@ -175,7 +175,7 @@ async function produceAll(
   input: Readable,
   source: SourceOptions,
   options: ProduceOptions,
-  tally: Tally,
+  counts: DeliveryCounts,
 ): Promise<void> {
   const { topic } = source
   await requireTopic(invocation, client, topic)
@@ -184,10 +184,10 @@ async function produceAll(
     lingerMs: 5,
     deliveryTimeoutMs: Math.max(1, options.timeout * 1000),
     compression: options.compression,
-    onRetry: retryTeller(invocation, options.timeout),
+    onRetry: retryReporter(invocation, options.timeout),
   })
   if (input === process.stdin && process.stdin.isTTY && !options.quiet) {
-    tell(`${invitations[source.format]} for ${topic}; Ctrl-D ends`)
+    printStderr(`${invitations[source.format]} for ${topic}; Ctrl-D ends`)
   }
   const stopListening = onInterrupt(() => input.destroy())
   const pace = options.rate === undefined ? undefined : new Pace(options.rate)
@@ -195,8 +195,8 @@ async function produceAll(
   try {
     const isCutOff = await readRecords(input, source, {
       record: (record, number) => {
-        if (pace === undefined) return send(producer, record, number, tally, report)
-        return pace.next().then(() => send(producer, record, number, tally, report))
+        if (pace === undefined) return send(producer, record, number, counts, report)
+        return pace.next().then(() => send(producer, record, number, counts, report))
       },
       chunk: () => producer.ready(),
     })
@@ -209,23 +209,23 @@ async function produceAll(
 }
 
 /** Says why nothing goes on, once it lasts; not for each of many short refusals. */
-function retryTeller(invocation: Invocation, timeoutSeconds: number): (error: StreamBusError) => void {
+function retryReporter(invocation: Invocation, timeoutSeconds: number): (error: StreamBusError) => void {
   let sinceMs = 0
   let lastMs = Number.NEGATIVE_INFINITY
-  let toldMs = Number.NEGATIVE_INFINITY
+  let reportedAtMs = Number.NEGATIVE_INFINITY
   return ({ message }) => {
     const nowMs = performance.now()
     if (nowMs - lastMs > retryPauseMs) sinceMs = nowMs
     lastMs = nowMs
-    if (nowMs - sinceMs < patienceMs || nowMs - toldMs < repeatMs) return
-    toldMs = nowMs
+    if (nowMs - sinceMs < reportAfterMs || nowMs - reportedAtMs < repeatMs) return
+    reportedAtMs = nowMs
     notice(invocation, `the broker refuses records for now (${message}); trying again for up to ${timeoutSeconds} s`)
   }
 }
 
 /** Refusals further apart are separate ones: retries come more often. */
 const retryPauseMs = 10_000
-const patienceMs = 2000
+const reportAfterMs = 2000
 const repeatMs = 30_000
 
 const invitations: Readonly<Record<InputFormat, string>> = {
@@ -246,16 +246,16 @@ function send(
   producer: Producer,
   record: ProducerRecord,
   number: number,
-  tally: Tally,
+  counts: DeliveryCounts,
   report: Reporter | undefined,
 ): undefined {
   producer.send(record).then(
     (metadata) => {
-      tally.delivered(metadata, number)
+      counts.delivered(metadata, number)
       report?.delivered(metadata, number)
     },
     (error: unknown) => {
-      tally.fail(number, error)
+      counts.fail(number, error)
       report?.failed(number, StreamBusError.from(error))
     },
   )
@@ -271,11 +271,11 @@ function reporter(invocation: Invocation): Reporter {
   }
 }
 
-function tellSummary(
+function printSummary(
   invocation: Invocation,
   topic: string,
   { acks, quiet }: ProduceOptions,
-  { deliveredCount, failed, partitions }: Tally,
+  { deliveredCount, failed, partitions }: DeliveryCounts,
 ): void {
   if (quiet && failed.count === 0) return
   const what = acks === 0 ? 'sent without waiting for answers' : 'acknowledged'

@@ -12,7 +12,7 @@ import { parseTokens } from '#src/broker/security/tokens-file.js'
 import type { TokenEntry } from '#core/frontend/auth/token-table.js'
 import { createToken, scramKeysOf } from '#src/broker/gateway/token-hashing.js'
 import type { Invocation } from '../environment.js'
-import { countOf, printJson, printLine, printTable, tell } from '../output.js'
+import { countOf, printJson, printLine, printTable, printStderr } from '../output.js'
 
 export interface TokenOptions {
   readonly name: string
@@ -42,9 +42,9 @@ export async function createTokenEntry(invocation: Invocation, options: TokenOpt
     const { name, roles, topics, groups } = options
     return printJson({ name, token, ...generated, roles, topics, groups, addedTo: addTo })
   }
-  if (addTo === undefined) tell(`Add this to the broker's tokens file:\n\n${text}`)
-  else tell(`added ${options.name} to ${addTo}; a running broker reads the file again by itself`)
-  tell('The token. It is stored nowhere, so copy it now:')
+  if (addTo === undefined) printStderr(`Add this to the broker's tokens file:\n\n${text}`)
+  else printStderr(`added ${options.name} to ${addTo}; a running broker reads the file again by itself`)
+  printStderr('The token. It is stored nowhere, so copy it now:')
   printLine(token)
 }
 
@@ -102,7 +102,7 @@ async function addEntry(file: string, entry: string): Promise<void> {
   await parseTokens(`${before}${joint}${entry}`, file)
   appendFileSync(file, savedLike(bytes, `${joint}${entry}`), { mode: 0o600 })
   if ((statSync(file).mode & 0o004) !== 0)
-    tell(`every user of this machine can read ${file}; fix that with: chmod 640 ${file}`)
+    printStderr(`every user of this machine can read ${file}; fix that with: chmod 640 ${file}`)
 }
 
 /** The text with the encoding and the line ends of the file that it is added to. */
@@ -136,7 +136,7 @@ export async function listTokens(invocation: Invocation, file: string): Promise<
     return [name, roles.join(','), ...prefixes, tokenHash?.slice(0, 15) ?? '-', certificateName ?? '-', expiryOf(entry)]
   })
   printTable(['NAME', 'ROLES', 'TOPICS', 'GROUPS', 'TOKEN HASH', 'CERTIFICATE', 'EXPIRES'], rows)
-  tell(countOf(entries.length, 'token'))
+  printStderr(countOf(entries.length, 'token'))
 }
 
 function expiryOf({ expiresAtMs }: TokenEntry): string {

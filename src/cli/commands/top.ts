@@ -43,13 +43,13 @@ export async function top(invocation: Invocation, options: TopOptions): Promise<
 }
 
 async function showLive(invocation: Invocation, intervalMs: number): Promise<void> {
-  let onTrouble: (error: StreamBusError) => void = () => {}
+  let onError: (error: StreamBusError) => void = () => {}
   const client = await connect({
     discover: false,
     ...connectOptionsOf(invocation.target()),
     clientName: invocation.environment.name,
     onStateChange: (state, error) => {
-      if (state === 'lost') onTrouble(lostError(error))
+      if (state === 'lost') onError(lostError(error))
     },
   })
   const screen = new TopScreen({
@@ -59,9 +59,9 @@ async function showLive(invocation: Invocation, intervalMs: number): Promise<voi
     colours: coloursFor(process.stdout),
     withBlocks: drawsBlocks(),
   })
-  onTrouble = (error) => screen.showTrouble(error)
+  onError = (error) => screen.showError(error)
   const ending = new AbortController()
-  const polling = new Poller(client).run(intervalMs, ending.signal, (view) => screen.show(view), onTrouble)
+  const polling = new Poller(client).run(intervalMs, ending.signal, (view) => screen.show(view), onError)
   const failed = polling.finally(() => ending.abort())
   try {
     const end = await runLiveView(screen, { framesPerSecond, signal: ending.signal })
@@ -79,7 +79,7 @@ function lostError(error: StreamBusError | undefined): StreamBusError {
 }
 
 /** Rates want two answers; a second apart they are right to a tenth. */
-async function lookTwice(poller: Poller): Promise<TopView> {
+async function pollTwice(poller: Poller): Promise<TopView> {
   await poller.poll()
   await delay(usualIntervalSeconds * 1000)
   return poller.poll()
@@ -87,7 +87,7 @@ async function lookTwice(poller: Poller): Promise<TopView> {
 
 async function printTable(invocation: Invocation): Promise<void> {
   await withBroker(invocation, async (client) => {
-    const view = await lookTwice(new Poller(client))
+    const view = await pollTwice(new Poller(client))
     const look = {
       columns: process.stdout.columns ?? usualColumns,
       colours: coloursFor(process.stdout),

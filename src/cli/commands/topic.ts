@@ -29,7 +29,7 @@ import {
   printLine,
   printOutcome,
   printTable,
-  tell,
+  printStderr,
 } from '../output.js'
 import { bytesText, countText } from '#src/terminal/quantities.js'
 import { withClient, withSuggestion } from '../with-client.js'
@@ -89,8 +89,9 @@ function warnOfIgnored(entries: Entries): void {
   const inForce = effectiveTopicConfig(plain)
   for (const [entry, text] of Object.entries(plain)) {
     const value = inForce[entry]
-    if (value === undefined) tell(`${entry} is stored for Kafka's tools, but has no effect`)
-    else if (text !== '' && value !== text) tell(`${entry} is out of range; the broker uses ${entryText(entry, value)}`)
+    if (value === undefined) printStderr(`${entry} is stored for Kafka's tools, but has no effect`)
+    else if (text !== '' && value !== text)
+      printStderr(`${entry} is out of range; the broker uses ${entryText(entry, value)}`)
   }
 }
 
@@ -108,9 +109,9 @@ export async function listTopics(invocation: Invocation, { internal = false }: L
     replicationFactor: Math.min(...partitions.map(({ replicas }) => replicas.length)),
   }))
   if (invocation.isJson) return printJson(rows)
-  if (rows.length === 0 && internal) return tell('the broker has no topics of its own yet')
+  if (rows.length === 0 && internal) return printStderr('the broker has no topics of its own yet')
   if (rows.length === 0) {
-    return tell(`there are no topics; create one: ${invocation.typed} topic create my-topic`)
+    return printStderr(`there are no topics; create one: ${invocation.typed} topic create my-topic`)
   }
   printTable(
     ['TOPIC', 'PARTITIONS', 'COPIES'],
@@ -163,7 +164,7 @@ export async function describeTopic(invocation: Invocation, name: string): Promi
   const applies = (entry: string) => topic.configs['cleanup.policy'] !== 'compact' || !entry.startsWith('retention.')
   const shown = Object.entries(topic.configs).filter(([entry, value]) => applies(entry) && isWorthShowing(entry, value))
   printFacts(shown.map(([entry, value]) => [`  ${entry}`, entryText(entry, value)]))
-  tell(`\nThe other entries have their defaults: ${invocation.typed} config explain`)
+  printStderr(`\nThe other entries have their defaults: ${invocation.typed} config explain`)
 }
 
 /** What people ask for first, whatever it is set to. */
@@ -214,8 +215,8 @@ export async function alterTopic(
   printOutcome(invocation, `changed topic ${name}`, { topic: name, set: config, unset, partitions })
   warnOfIgnored(config)
   if (partitions === undefined || invocation.isJson) return
-  tell('Most keys now map to another partition. Running clients find the new partitions by themselves,')
-  tell('except those of StreamBus 0.9 or older: restart their consumers without a group, then their producers.')
+  printStderr('Most keys now map to another partition. Running clients find the new partitions by themselves,')
+  printStderr('except those of StreamBus 0.9 or older: restart their consumers without a group, then their producers.')
 }
 
 export interface DestroyOptions {

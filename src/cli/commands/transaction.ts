@@ -8,7 +8,7 @@ import { spanInWords } from '#core/base/text/quantities-in-words.js'
 import type { UnfinishedTransaction } from '#src/client/index.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
-import { printJson, printOutcome, printTable, tell } from '../output.js'
+import { printJson, printOutcome, printTable, printStderr } from '../output.js'
 import { abortCommand, ageOf, heldText, nameOf } from '../transaction-texts.js'
 import { withClient } from '../with-client.js'
 
@@ -17,13 +17,13 @@ export async function listTransactions(invocation: Invocation): Promise<void> {
   const list = await withClient(invocation, (client) => client.admin().listTransactions())
   if (isJson) return printJson(list)
   const { transactions, isComplete } = list
-  if (transactions.length === 0) tell(isComplete ? 'no transaction is open' : 'found no open transaction')
+  if (transactions.length === 0) printStderr(isComplete ? 'no transaction is open' : 'found no open transaction')
   else printTable(['ID', 'PRODUCER', 'STATE', 'AGE', 'TIMEOUT', 'READERS WAIT IN'], transactions.map(rowOf))
   const hanging = transactions.find(({ state }) => state === 'hanging')
   if (hanging !== undefined)
-    tell(`a hanging transaction never ends by itself; abort it: ${typed} ${abortCommand(hanging)}`)
+    printStderr(`a hanging transaction never ends by itself; abort it: ${typed} ${abortCommand(hanging)}`)
   if (!isComplete)
-    tell(`there may be more: some partitions did not answer, or the list is full. See ${typed} cluster status`)
+    printStderr(`there may be more: some partitions did not answer, or the list is full. See ${typed} cluster status`)
 }
 
 function rowOf(transaction: UnfinishedTransaction): (string | number)[] {

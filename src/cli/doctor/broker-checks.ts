@@ -22,7 +22,7 @@ import type { RunningBroker } from './start-rehearsal.js'
 import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
 
 const connectTimeoutMs = 3000
-const mostClockDifferenceMs = 1000
+const maxClockDifferenceMs = 1000
 
 export interface Answer {
   readonly server: string
@@ -180,7 +180,7 @@ export function brokerClockCheck(answer: Answer): Finding | undefined {
   const { clockDifferenceMs, uncertaintyMs } = answer
   const size = Math.abs(clockDifferenceMs)
   const found = `the broker's is ${latencyText(size)} ${clockDifferenceMs < 0 ? 'behind' : 'ahead'}`
-  if (size <= mostClockDifferenceMs + uncertaintyMs) return ok("broker's clock", found)
+  if (size <= maxClockDifferenceMs + uncertaintyMs) return ok("broker's clock", found)
   const remedy = 'Set both by a time server: times of records come from clients, retention goes by the broker.'
   return warn("broker's clock", found, remedy)
 }

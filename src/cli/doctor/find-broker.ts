@@ -14,7 +14,7 @@ import { type Answer, askBroker, brokerCheck } from './broker-checks.js'
 import { type Finding, ok, warn } from './finding.js'
 import { probeListener } from './listener-probe.js'
 import type { Probes } from './probes.js'
-import { isSameCertificate, localAddressOf, type Rehearsal } from './start-rehearsal.js'
+import { isSameCertificate, localAddressOf, type StartDryRun } from './start-rehearsal.js'
 
 export interface FoundBroker {
   readonly findings: readonly Finding[]
@@ -28,11 +28,11 @@ export interface FoundBroker {
 export async function findBroker(
   probes: Probes,
   config: BrokerConfig,
-  rehearsal: Rehearsal,
+  dryRun: StartDryRun,
   target: ConnectOptions,
 ): Promise<FoundBroker> {
-  const found = await askChosen(probes, config, rehearsal, target)
-  const notReady = rehearsal.running?.notReady
+  const found = await askChosen(probes, config, dryRun, target)
+  const notReady = dryRun.running?.notReady
   if (notReady === undefined) return found
   const unready = warn('readiness', `on this machine: ${printable(notReady.message)}`, printable(notReady.remedy))
   return { ...found, findings: [...found.findings, unready] }
@@ -41,23 +41,23 @@ export async function findBroker(
 async function askChosen(
   probes: Probes,
   config: BrokerConfig,
-  rehearsal: Rehearsal,
+  dryRun: StartDryRun,
   target: ConnectOptions,
 ): Promise<FoundBroker> {
   const { servers = [] } = target
   const isOwn = (one: string): boolean => one.replace(/^\w+:\/\/|:\d+$/g, '') === config.advertisedHost
   const server = servers.find(isOwn) ?? servers[0] ?? defaultServer
-  if (server === defaultServer) return askOwn(probes, config, rehearsal, target)
+  if (server === defaultServer) return askOwn(probes, config, dryRun, target)
   const answer = await answerOf({ ...target, servers: [server] }, probes)
   const isUntrusted = answer instanceof StreamBusError && answer.name === 'TLS_HANDSHAKE_FAILED'
-  if (isUntrusted && target.tls?.ca === undefined && (await showsOwnCertificate(server, rehearsal))) {
-    return { ...(await askOwn(probes, config, rehearsal, target)), server }
+  if (isUntrusted && target.tls?.ca === undefined && (await showsOwnCertificate(server, dryRun))) {
+    return { ...(await askOwn(probes, config, dryRun, target)), server }
   }
   const found = judged(answer, server, true)
   return { ...found, findings: [...found.findings, ...(await addressChecks(found.answer?.brokers ?? [], target))] }
 }
 
-async function showsOwnCertificate(server: string, { certificate, running }: Rehearsal): Promise<boolean> {
+async function showsOwnCertificate(server: string, { certificate, running }: StartDryRun): Promise<boolean> {
   const { host, hostname } = new URL(parseServerAddress(server).url)
   if (running === undefined || certificate === undefined || !isCertifiedFor(certificate, hostname)) return false
   return isSameCertificate((await probeListener(host, true)).certificate, certificate)
@@ -66,7 +66,7 @@ async function showsOwnCertificate(server: string, { certificate, running }: Reh
 async function askOwn(
   probes: Probes,
   config: BrokerConfig,
-  { running, certificate }: Rehearsal,
+  { running, certificate }: StartDryRun,
   { tls, ...target }: ConnectOptions,
 ): Promise<FoundBroker> {
   const address = localAddressOf(config)

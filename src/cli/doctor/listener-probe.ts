@@ -17,7 +17,7 @@ export interface Listener {
 }
 
 const timeoutMs = 3000
-const mostChars = 4096
+const maxChars = 4096
 
 /** `address`: HOST:PORT. */
 export async function probeListener(address: string, isSecure: boolean): Promise<Listener> {
@@ -35,7 +35,7 @@ function ask(url: string): Promise<{ certificate: X509Certificate | undefined; b
     const request = (url.startsWith('https') ? getSecure : getPlain)(url, options, (response) => {
       response.setEncoding('utf8').on('data', (text: string) => {
         body += text
-        if (body.length > mostChars) request.destroy()
+        if (body.length > maxChars) request.destroy()
       })
     })
     request.on('socket', (socket) => {

@@ -14,7 +14,7 @@ import { addressText } from '#core/frontend/workers/advertised.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
 import { processOnPort } from '#src/broker/process/port-owner.js'
 import { defaultShardCount } from '#src/broker/config/shard-count.js'
-import { judgeStart, type PortKey, portKeysOf, type Refusal } from '#src/broker/start-checks.js'
+import { evaluateStartChecks, type PortKey, portKeysOf, type Refusal } from '#src/broker/start-checks.js'
 import { shardCountFor } from '#src/broker/cluster/cluster-config.js'
 import { writableCheck } from './disk-checks.js'
 import type { Finding } from './finding.js'
@@ -22,7 +22,7 @@ import { type Listener, probeListener } from './listener-probe.js'
 import { frontEndCheck } from './machine-checks.js'
 import type { Probes } from './probes.js'
 
-export interface Rehearsal {
+export interface StartDryRun {
   readonly refusals: readonly Refusal[]
   readonly warnings: readonly string[]
   /** The configured one, if it can be used. */
@@ -40,9 +40,9 @@ export interface RunningBroker extends Listener {
   readonly isAnother: boolean
 }
 
-export async function rehearseStart(probes: Probes, config: BrokerConfig): Promise<Rehearsal> {
+export async function dryRunStart(probes: Probes, config: BrokerConfig): Promise<StartDryRun> {
   const warnings: string[] = []
-  const verdict = await judgeStart(config, { ...silentLog, warn: (text) => warnings.push(text) })
+  const verdict = await evaluateStartChecks(config, { ...silentLog, warn: (text) => warnings.push(text) })
   await verdict.warned
   const pem = verdict.security?.tls?.certificate
   const certificate = pem === undefined ? undefined : new X509Certificate(pem)

@@ -12,12 +12,12 @@ import type { Colours } from '#src/terminal/colours.js'
 import { countText } from '#src/terminal/quantities.js'
 import { padStart, printable, widthOf } from '#src/terminal/text-width.js'
 
-export interface GroupLook {
+export interface GroupRenderOptions {
   readonly colours: Colours
   /** Undefined: nothing is cut. */
   readonly columns: number | undefined
   /** Of partitions; the others are counted. */
-  readonly mostRows: number
+  readonly maxRows: number
   /** How the program is called, for commands to type. */
   readonly typed: string
 }
@@ -26,9 +26,9 @@ export interface GroupLook {
 const longMs = 5000
 const keepsUpMs = 1000
 /** A remedy for each would fill the screen. */
-const mostStopped = 3
+const maxStopped = 3
 
-export function groupLines(group: GroupDescription, track: LagTrack, look: GroupLook): string[] {
+export function groupLines(group: GroupDescription, track: LagTrack, look: GroupRenderOptions): string[] {
   const { bold, yellow } = look.colours
   const { tone, text } = headline(group, track)
   const sentence = `${printable(aliasOf(group.group))}: ${text}`
@@ -69,9 +69,9 @@ function busyLines({ members, partitions }: GroupDescription): string[] {
 }
 
 /** What to type so that the group goes on. */
-function stoppedLines({ group, partitions }: GroupDescription, { colours, typed }: GroupLook): string[] {
+function stoppedLines({ group, partitions }: GroupDescription, { colours, typed }: GroupRenderOptions): string[] {
   const stopped = partitions.filter((one) => one.stopped !== undefined)
-  const lines = stopped.slice(0, mostStopped).flatMap((one) => {
+  const lines = stopped.slice(0, maxStopped).flatMap((one) => {
     const { topic, partition, committedOffset, stopped: why } = one
     return [
       '',
@@ -80,7 +80,7 @@ function stoppedLines({ group, partitions }: GroupDescription, { colours, typed 
       ...remedyLines(group, one, typed),
     ]
   })
-  const more = stopped.length - mostStopped
+  const more = stopped.length - maxStopped
   return more > 0 ? [...lines, '', `${more} more partitions have stopped; --json names all`] : lines
 }
 
@@ -115,11 +115,11 @@ export function toTheRight(head: string, texts: readonly string[]): string[] {
   return texts.map((text) => padStart(text, width))
 }
 
-function partitionTable({ members, partitions }: GroupDescription, look: GroupLook): string[] {
+function partitionTable({ members, partitions }: GroupDescription, look: GroupRenderOptions): string[] {
   if (partitions.length === 0) return ['The group has no partitions yet.']
   const names = new Map(members.map((member) => [member.memberId, memberName(member)]))
   const sorted = [...partitions].sort(byLag)
-  const shown = sorted.slice(0, look.mostRows)
+  const shown = sorted.slice(0, look.maxRows)
   const behind = toTheRight(
     'BEHIND',
     shown.map(({ lagMs, lagRecords }) => behindText(lagMs, lagRecords)),
@@ -141,7 +141,7 @@ function partitionTable({ members, partitions }: GroupDescription, look: GroupLo
     widthColumns: look.columns,
     styleHead: look.colours.bold,
   })
-  const more = sorted.slice(look.mostRows)
+  const more = sorted.slice(look.maxRows)
   if (more.length === 0) return lines
   const most = behindText(more[0]!.lagMs, more[0]!.lagRecords)
   return [...lines, `and ${countText(more.length)} more, at most ${most} behind`]

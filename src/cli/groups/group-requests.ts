@@ -39,24 +39,24 @@ export interface GroupRow extends GroupInfo {
 }
 
 /** Each of them costs a question of its own; for the others the broker's own look has to do. */
-const mostAsked = 100
-const mostAtOnce = 10
-const mostWorst = 1000
+const maxAsked = 100
+const maxAtOnce = 10
+const maxWorst = 1000
 
 /** The one that is furthest behind first. */
 export async function groupRows(client: Client, prefix: string): Promise<GroupRow[]> {
   const groups = await client.admin().listGroups({ prefix })
   const rows: GroupRow[] = []
-  if (groups.length > mostAsked) {
-    const worst = await worstGroups(client, { prefix, limit: mostWorst })
+  if (groups.length > maxAsked) {
+    const worst = await worstGroups(client, { prefix, limit: maxWorst })
     const known = new Map(worst.map((one) => [one.group, one]))
     for (const info of groups) {
       const { lagRecords, lagMs } = known.get(info.group) ?? {}
       rows.push({ ...info, lagRecords, lagMs })
     }
   } else {
-    for (let at = 0; at < groups.length; at += mostAtOnce) {
-      rows.push(...(await Promise.all(groups.slice(at, at + mostAtOnce).map((info) => withLag(client, info)))))
+    for (let at = 0; at < groups.length; at += maxAtOnce) {
+      rows.push(...(await Promise.all(groups.slice(at, at + maxAtOnce).map((info) => withLag(client, info)))))
     }
   }
   return rows.sort((a, b) => (b.lagMs ?? -1) - (a.lagMs ?? -1) || (a.group < b.group ? -1 : 1))

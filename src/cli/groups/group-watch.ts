@@ -30,7 +30,7 @@ async function look(client: Client, name: string, track: LagTrack, signal?: Abor
 }
 
 /** Looks a second time if the group is behind: one look does not show which way it goes. */
-export async function lookOnce(client: Client, name: string): Promise<GroupView> {
+export async function sampleGroup(client: Client, name: string): Promise<GroupView> {
   const track = new LagTrack()
   const group = await look(client, name, track)
   if (group.members.length === 0 || group.lagMs < keepsUpMs) return { group, track }
@@ -39,7 +39,7 @@ export async function lookOnce(client: Client, name: string): Promise<GroupView>
 }
 
 /** A view for each look, until the signal. Throws what does not pass by itself. */
-export async function* looks(client: Client, name: string, signal: AbortSignal): AsyncGenerator<GroupView> {
+export async function* groupSamples(client: Client, name: string, signal: AbortSignal): AsyncGenerator<GroupView> {
   const track = new LagTrack()
   while (!signal.aborted) {
     const dueMs = performance.now() + intervalMs
@@ -72,9 +72,9 @@ class GroupScreen implements LiveView {
     if (view === undefined) return ['', last]
     const wanted = { colours, columns, typed }
     // What is above the table and below it stays; the table takes the rest.
-    const around = groupLines(view.group, view.track, { ...wanted, mostRows: 1 }).length + 1
-    const mostRows = Math.max(1, rows - around - 1)
-    const lines = groupLines(view.group, view.track, { ...wanted, mostRows }).slice(0, rows - 2)
+    const around = groupLines(view.group, view.track, { ...wanted, maxRows: 1 }).length + 1
+    const maxRows = Math.max(1, rows - around - 1)
+    const lines = groupLines(view.group, view.track, { ...wanted, maxRows }).slice(0, rows - 2)
     return [...lines.map((line) => fitted(line, columns)), '', last]
   }
 }
@@ -90,7 +90,7 @@ export async function showGroup(client: Client, name: string, typed: string): Re
   const ending = new AbortController()
   const looking = (async () => {
     try {
-      for await (const view of looks(client, name, ending.signal)) screen.view = view
+      for await (const view of groupSamples(client, name, ending.signal)) screen.view = view
     } finally {
       ending.abort()
     }

@@ -7,7 +7,7 @@ import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
 import type { Progress } from '#src/tools/migrate/progress.js'
 import type { Route } from '#src/tools/migrate/route.js'
 import type { Invocation } from '../environment.js'
-import { notice, tell } from '../output.js'
+import { notice, printStderr } from '../output.js'
 import { coloursFor } from '#src/terminal/colours.js'
 import { widthOf } from '#src/terminal/text-width.js'
 import { behindOf, problemText, type Rates, verdictLines } from './migration-lines.js'
@@ -16,7 +16,7 @@ const repeatMs = 10_000
 const rateWindowMs = 10_000
 /** A change of leader is over by then, and not worth a line. */
 const passingMs = 2000
-const mostProblems = 10_000
+const maxProblems = 10_000
 
 export class MigrationScreen {
   private readonly invocation: Invocation
@@ -49,7 +49,7 @@ export class MigrationScreen {
   show(progress: Progress): void {
     const nowMs = performance.now()
     this.copiedBytes = progress.copiedBytes
-    this.reportNews(progress, nowMs)
+    this.reportChanges(progress, nowMs)
     const lines = verdictLines(this.route, progress, this.ratesOf(progress, nowMs), this.finishCommand).map(
       visibleInLine,
     )
@@ -69,7 +69,7 @@ export class MigrationScreen {
     } else if (phase !== printed.phase || (text !== printed.text && nowMs - printed.atMs >= repeatMs)) {
       this.printed = { phase, text, atMs: nowMs }
       const groups = progress.groups.map(({ name, state, isActiveOnSource }) => ({ name, state, isActiveOnSource }))
-      tell(this.invocation.isJson ? jsonText({ progress: { ...progress, groups } }) : `${clockText()} ${text}`)
+      printStderr(this.invocation.isJson ? jsonText({ progress: { ...progress, groups } }) : `${clockText()} ${text}`)
     }
   }
 
@@ -86,10 +86,10 @@ export class MigrationScreen {
     this.footer = []
   }
 
-  private reportNews({ problems, groups, topics }: Progress, nowMs: number): void {
+  private reportChanges({ problems, groups, topics }: Progress, nowMs: number): void {
     const hadAny = [...this.problems.values()].includes(Number.POSITIVE_INFINITY)
     const now = new Map<string, number>()
-    for (const problem of problems.slice(0, mostProblems)) {
+    for (const problem of problems.slice(0, maxProblems)) {
       const sinceMs = this.problems.get(problem.message) ?? nowMs
       const isDue = sinceMs <= nowMs - (problem.isPassing ? passingMs : 0)
       if (isDue) this.report(problemText(problem))

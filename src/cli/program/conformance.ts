@@ -14,8 +14,8 @@ export function addConformance(program: Command, environment: CliEnvironment): v
     .requiredOption('--listen <PORT>', 'wait for the client on this port of 127.0.0.1', asPort)
     .option('--timeout <SECONDS>', 'how long the client may take for each check (default: 20)', asRate)
     .action(async (options, command) => {
-      const { conformance: judge } = await import('../commands/conformance.js')
-      environment.end(await judge(invocationOf(command, environment), options))
+      const { conformance: runChecks } = await import('../commands/conformance.js')
+      environment.end(await runChecks(invocationOf(command, environment), options))
     })
   examples(conformance, environment, [
     ['conformance --listen 9500', 'then start your client'],

@@ -19,8 +19,8 @@ export function addDeadLetters(program: Command, environment: CliEnvironment): v
     .option(...group)
     .option(...filter)
     .action(async (topic, options, command) => {
-      const { listLetters } = await import('../commands/dead-letters.js')
-      await listLetters(invocationOf(command, environment), topic, options)
+      const { listDeadLetters } = await import('../commands/dead-letters.js')
+      await listDeadLetters(invocationOf(command, environment), topic, options)
     })
   examples(list, environment, [['dead-letters list orders.dead']])
   const show = letters
@@ -32,8 +32,8 @@ export function addDeadLetters(program: Command, environment: CliEnvironment): v
     .option(...group)
     .option(...filter)
     .action(async (topic, place, options, command) => {
-      const { showLetters } = await import('../commands/dead-letters.js')
-      await showLetters(invocationOf(command, environment), topic, place, options)
+      const { showDeadLetters } = await import('../commands/dead-letters.js')
+      await showDeadLetters(invocationOf(command, environment), topic, place, options)
     })
   examples(show, environment, [
     ['dead-letters show orders.dead 0:311'],
@@ -49,8 +49,8 @@ export function addDeadLetters(program: Command, environment: CliEnvironment): v
     .option('--dry-run', 'only count them')
     .option('-y, --yes', "don't ask for confirmation")
     .action(async (topic, options, command) => {
-      const { redriveLetters } = await import('../commands/dead-letters.js')
-      await redriveLetters(invocationOf(command, environment), topic, options)
+      const { redriveDeadLetters } = await import('../commands/dead-letters.js')
+      await redriveDeadLetters(invocationOf(command, environment), topic, options)
     })
   examples(redrive, environment, [
     ['dead-letters redrive orders.dead --yes'],

@@ -11,16 +11,16 @@ const keyOf = ({ topic, partition }: TopicPartition) => `${topic} ${partition}`
 
 export class PrintedPositions {
   private readonly consumer: Consumer
-  private readonly onTrouble: (message: string) => void
+  private readonly onError: (message: string) => void
   private readonly printed = new Map<string, ConsumedPlace>()
   private readonly stored = new Map<string, number>()
   private readonly timer: ReturnType<typeof setInterval>
   private storing: Promise<void> = Promise.resolve()
   private isStoring = false
 
-  constructor(consumer: Consumer, onTrouble: (message: string) => void) {
+  constructor(consumer: Consumer, onError: (message: string) => void) {
     this.consumer = consumer
-    this.onTrouble = onTrouble
+    this.onError = onError
     this.timer = setInterval(() => {
       if (!this.isStoring) void this.storeAll()
     }, intervalMs)
@@ -66,7 +66,7 @@ export class PrintedPositions {
       await this.consumer.commit(place)
       this.stored.set(keyOf(place), place.nextOffset)
     } catch (error) {
-      this.onTrouble(StreamBusError.from(error).message)
+      this.onError(StreamBusError.from(error).message)
     }
   }
 

@@ -9,45 +9,50 @@ import { countText, latencyText, percentText } from '#src/terminal/quantities.js
 import { printable } from '#src/terminal/text-width.js'
 import type { BrokerView } from './broker-model.js'
 import { type ClusterView, copiesOf, known } from './cluster-model.js'
-import { countOf, labelColumns, type Look, sizeOf, trafficLines } from './top-lines.js'
+import { countOf, labelColumns, type RenderOptions, sizeOf, trafficLines } from './top-lines.js'
 
-export interface ClusterRoom {
+export interface ClusterRowLimits {
   readonly maxProblems: number
   readonly maxBrokers: number
 }
 
 const stateColumns = 23
 
-export function clusterLines(cluster: ClusterView, broker: BrokerView, room: ClusterRoom, look: Look): string[] {
+export function clusterLines(
+  cluster: ClusterView,
+  broker: BrokerView,
+  limits: ClusterRowLimits,
+  renderOptions: RenderOptions,
+): string[] {
   return [
-    summaryLine(cluster, look),
-    ...problemLines(cluster.document, room.maxProblems, look),
-    ...trafficLines(cluster.totals ?? broker, look),
-    gapLine(cluster, look),
-    ...brokerTable(cluster, room.maxBrokers, look),
+    summaryLine(cluster, renderOptions),
+    ...problemLines(cluster.document, limits.maxProblems, renderOptions),
+    ...trafficLines(cluster.totals ?? broker, renderOptions),
+    gapLine(cluster, renderOptions),
+    ...brokerTable(cluster, limits.maxBrokers, renderOptions),
   ]
 }
 
 /** The colour of the worst problem. */
-function styleOf({ problems, isCutOff }: ClusterDocument, { colours }: Look): Style | undefined {
+function styleOf({ problems, isCutOff }: ClusterDocument, { colours }: RenderOptions): Style | undefined {
   if (isCutOff === true || problems.some(({ severity }) => severity === 'critical')) return colours.red
   return problems.some(({ severity }) => severity === 'warning') ? colours.yellow : undefined
 }
 
-function summaryLine({ document, totals }: ClusterView, look: Look): string {
+function summaryLine({ document, totals }: ClusterView, renderOptions: RenderOptions): string {
   const { brokers, isCutOff } = document
   const { inSync, all } = copiesOf(document)
-  const style = styleOf(document, look)
-  const line = new Line(look.columns)
-    .left('cluster', labelColumns, look.colours.bold)
+  const style = styleOf(document, renderOptions)
+  const line = new Line(renderOptions.columns)
+    .left('cluster', labelColumns, renderOptions.colours.bold)
     .add(`${brokers.filter(({ state }) => state !== 'down').length} of ${brokers.length} brokers up`, style)
   if (isCutOff === true) return line.add(', and this broker is cut off: ask another one', style).toString()
   if (all > 0) line.add(`   ${countText(inSync)} of ${countText(all)} copies in sync`, inSync < all ? style : undefined)
-  if (totals !== undefined) line.add('   connections ', look.colours.dim).add(countOf(totals.connections))
+  if (totals !== undefined) line.add('   connections ', renderOptions.colours.dim).add(countOf(totals.connections))
   return line.toString()
 }
 
-function problemLines({ problems }: ClusterDocument, maxLines: number, { columns, colours }: Look): string[] {
+function problemLines({ problems }: ClusterDocument, maxLines: number, { columns, colours }: RenderOptions): string[] {
   const styles = { critical: colours.red, warning: colours.yellow, note: colours.dim }
   const shown = problems.slice(0, problems.length > maxLines ? maxLines - 1 : maxLines)
   const lines = shown.map(({ severity, what }) =>
@@ -59,7 +64,7 @@ function problemLines({ problems }: ClusterDocument, maxLines: number, { columns
 }
 
 /** Blank, unless the totals above it lack something. */
-function gapLine({ totals }: ClusterView, { columns, colours }: Look): string {
+function gapLine({ totals }: ClusterView, { columns, colours }: RenderOptions): string {
   const missing = totals?.brokers.filter((broker) => broker.missing !== '')
   if (missing?.length === 0) return ''
   const text =
@@ -76,8 +81,8 @@ function stateText({ state, fault, forMs, clockAheadMs }: BrokerStatus): string 
 }
 
 /** Those in trouble first when not all have room. */
-function brokerTable({ document, totals }: ClusterView, maxLines: number, look: Look): string[] {
-  const { columns, colours } = look
+function brokerTable({ document, totals }: ClusterView, maxLines: number, renderOptions: RenderOptions): string[] {
+  const { columns, colours } = renderOptions
   const isWide = columns >= 100
   const row = (name: string, state: string, cells: readonly string[], style?: Style): string => {
     const line = new Line(columns).right(name, 6).add('  ').left(state, stateColumns, style)
@@ -101,7 +106,7 @@ function brokerTable({ document, totals }: ClusterView, maxLines: number, look: 
       percentText(known(cpuShare)),
       countOf(known(connections)),
     ]
-    const style = isWell(broker) ? undefined : styleOf(document, look)
+    const style = isWell(broker) ? undefined : styleOf(document, renderOptions)
     return row(countOf(broker.brokerId), printable(stateText(broker)), cells, style)
   })
   const head = row('BROKER', 'STATE', ['LEADS', 'IN/S', 'OUT/S', 'PRODUCE P99', 'STORED', 'CPU', 'CONNECTIONS'])

@@ -21,7 +21,7 @@ export interface ClusterView {
 }
 
 /** Curves have one value a second, however often the broker is asked. */
-const leastStepMs = 900
+const minStepMs = 900
 
 /** The protocol's -1 as NaN. */
 export const known = (value: number): number => (value < 0 ? Number.NaN : value)
@@ -65,7 +65,7 @@ export class ClusterModel {
 
   private totalsOf(now: codecs.HistorySample): Omit<ClusterTotals, 'brokers'> {
     const { histories } = this
-    if (performance.now() - this.rememberedMs >= leastStepMs) {
+    if (performance.now() - this.rememberedMs >= minStepMs) {
       this.rememberedMs = performance.now()
       histories.in.push(now.writtenPerS)
       histories.out.push(now.readPerS)

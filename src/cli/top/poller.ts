@@ -17,10 +17,10 @@ import { TopicModel, type TopicView } from './topic-model.js'
 const topicIntervalMs = 1000
 const namesIntervalMs = 5000
 /** More would leave no room for the topics. */
-const mostGroups = 3
+const maxGroups = 3
 const keepsUpMs = 1000
 /** In a cluster, topics and groups may depend on a broker that is away. The brokers' lines don't wait for them. */
-const clusterPatienceMs = 1000
+const clusterTimeoutMs = 1000
 
 export interface TopView {
   readonly broker: BrokerView
@@ -68,12 +68,12 @@ export class Poller {
     return { broker, cluster, topics: this.topics.view(), groups, receivedMs: performance.now() }
   }
 
-  /** Polls until the signal: `onView` hears of each answer, `onTrouble` of what may pass. Throws what will not. */
+  /** Polls until the signal: `onView` hears of each answer, `onError` of what may pass. Throws what will not. */
   async run(
     intervalMs: number,
     signal: AbortSignal,
     onView: (view: TopView) => void,
-    onTrouble: (error: StreamBusError) => void,
+    onError: (error: StreamBusError) => void,
   ): Promise<void> {
     while (!signal.aborted) {
       const dueMs = performance.now() + intervalMs
@@ -83,7 +83,7 @@ export class Poller {
         if (signal.aborted) return
         const trouble = StreamBusError.from(error)
         if (!trouble.retriable) throw trouble
-        onTrouble(trouble)
+        onError(trouble)
       }
       await delay(Math.max(0, dueMs - performance.now()), undefined, { signal }).catch(() => {})
     }
@@ -97,7 +97,7 @@ export class Poller {
   private async pollGroups(signal: AbortSignal | undefined): Promise<void> {
     if (!this.hasGroups || isOlderThan(this.client, '0.6')) return
     try {
-      const worst = await worstGroups(this.client, { prefix: '', limit: mostGroups }, this.patience(signal))
+      const worst = await worstGroups(this.client, { prefix: '', limit: maxGroups }, this.patience(signal))
       this.groups = worst.filter(({ lagMs }) => lagMs >= keepsUpMs)
     } catch (error) {
       this.hasGroups = StreamBusError.from(error).retriable
@@ -131,7 +131,7 @@ export class Poller {
     if (this.isInCluster !== true) return { signal }
     const patience = new AbortController()
     const giveUp = () => patience.abort(new StreamBusError('REQUEST_TIMED_OUT', 'another broker did not answer'))
-    setTimeout(giveUp, clusterPatienceMs).unref()
+    setTimeout(giveUp, clusterTimeoutMs).unref()
     return { signal: patience.signal }
   }
 

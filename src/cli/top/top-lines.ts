@@ -13,7 +13,7 @@ import { printable } from '#src/terminal/text-width.js'
 import type { BrokerView, Flow, Latency, ShardView } from './broker-model.js'
 import type { TopicView } from './topic-model.js'
 
-export interface Look {
+export interface RenderOptions {
   readonly columns: number
   readonly colours: Colours
   readonly withBlocks: boolean
@@ -32,21 +32,24 @@ const highShare = 0.75
 const fullShare = 0.9
 
 /** Of a broker, or of its cluster. */
-export function trafficLines(traffic: Pick<BrokerView, 'in' | 'out' | 'produce' | 'commit'>, look: Look): string[] {
+export function trafficLines(
+  traffic: Pick<BrokerView, 'in' | 'out' | 'produce' | 'commit'>,
+  renderOptions: RenderOptions,
+): string[] {
   return [
-    flowLine('in', traffic.in, look),
-    flowLine('out', traffic.out, look),
-    latencyLine('produce', traffic.produce, look),
-    latencyLine('commit', traffic.commit, look),
+    flowLine('in', traffic.in, renderOptions),
+    flowLine('out', traffic.out, renderOptions),
+    latencyLine('produce', traffic.produce, renderOptions),
+    latencyLine('commit', traffic.commit, renderOptions),
   ]
 }
 
-export function brokerLines(broker: BrokerView, look: Look): string[] {
+export function brokerLines(broker: BrokerView, renderOptions: RenderOptions): string[] {
   const { status } = broker
-  const { dim } = look.colours
+  const { dim } = renderOptions.colours
   return [
-    levelLine(broker, look),
-    new Line(look.columns)
+    levelLine(broker, renderOptions),
+    new Line(renderOptions.columns)
       .add('CPU ', dim)
       .left(percentText(broker.cpuShare), 7)
       .add('memory ', dim)
@@ -61,9 +64,12 @@ export function brokerLines(broker: BrokerView, look: Look): string[] {
   ]
 }
 
-function levelLine({ status, commitsPerSecond, errorsPerSecond, throttledPerSecond }: BrokerView, look: Look): string {
-  const { dim, red, yellow } = look.colours
-  const line = new Line(look.columns)
+function levelLine(
+  { status, commitsPerSecond, errorsPerSecond, throttledPerSecond }: BrokerView,
+  renderOptions: RenderOptions,
+): string {
+  const { dim, red, yellow } = renderOptions.colours
+  const line = new Line(renderOptions.columns)
     .add('connections ', dim)
     .left(countOf(status.connections), 7)
     .add('subscriptions ', dim)
@@ -76,62 +82,62 @@ function levelLine({ status, commitsPerSecond, errorsPerSecond, throttledPerSeco
   return line.toString()
 }
 
-function flowLine(label: string, flow: Flow, look: Look): string {
-  return new Line(look.columns)
-    .left(label, labelColumns, look.colours.bold)
+function flowLine(label: string, flow: Flow, renderOptions: RenderOptions): string {
+  return new Line(renderOptions.columns)
+    .left(label, labelColumns, renderOptions.colours.bold)
     .right(countOf(flow.recordsPerSecond), 8)
-    .add(' records/s', look.colours.dim)
+    .add(' records/s', renderOptions.colours.dim)
     .right(sizeOf(flow.bytesPerSecond), 11)
-    .add('/s', look.colours.dim)
+    .add('/s', renderOptions.colours.dim)
     .to(sparkColumn)
-    .add(sparks(flow.history, look), look.colours.cyan)
+    .add(sparks(flow.history, renderOptions), renderOptions.colours.cyan)
     .toString()
 }
 
-function latencyLine(label: string, latency: Latency, look: Look): string {
-  return new Line(look.columns)
-    .left(label, labelColumns, look.colours.bold)
-    .add('P50 ', look.colours.dim)
+function latencyLine(label: string, latency: Latency, renderOptions: RenderOptions): string {
+  return new Line(renderOptions.columns)
+    .left(label, labelColumns, renderOptions.colours.bold)
+    .add('P50 ', renderOptions.colours.dim)
     .right(latencyText(latency.p50Ms), 9)
-    .add('    P99 ', look.colours.dim)
+    .add('    P99 ', renderOptions.colours.dim)
     .right(latencyText(latency.p99Ms), 9)
     .to(sparkColumn)
-    .add(sparks(latency.history, look), look.colours.magenta)
+    .add(sparks(latency.history, renderOptions), renderOptions.colours.magenta)
     .toString()
 }
 
-function sparks(history: readonly number[], { columns, withBlocks, withCurves }: Look): string {
+function sparks(history: readonly number[], { columns, withBlocks, withCurves }: RenderOptions): string {
   if (!withCurves) return ''
   return sparkline(history, Math.max(0, columns - sparkColumn), withBlocks)
 }
 
 /** The busiest first when not all have room. */
-export function shardLines(shards: readonly ShardView[], mostLines: number, look: Look): string[] {
-  const withPartitions = look.columns >= 92
-  const head = new Line(look.columns)
-    .add('SHARD  BUSY            JOURNAL IN USE            SETTLE LAG  RECORDS/S', look.colours.dim)
-    .add(withPartitions ? '  PARTITIONS' : '', look.colours.dim)
-  const isCut = shards.length > mostLines
+export function shardLines(shards: readonly ShardView[], maxLines: number, renderOptions: RenderOptions): string[] {
+  const withPartitions = renderOptions.columns >= 92
+  const head = new Line(renderOptions.columns)
+    .add('SHARD  BUSY            JOURNAL IN USE            SETTLE LAG  RECORDS/S', renderOptions.colours.dim)
+    .add(withPartitions ? '  PARTITIONS' : '', renderOptions.colours.dim)
+  const isCut = shards.length > maxLines
   const sorted = isCut ? [...shards].sort((a, b) => b.busyRatio - a.busyRatio) : shards
-  const shown = sorted.slice(0, isCut ? Math.max(1, mostLines - 1) : mostLines)
-  const lines = shown.map((shard) => shardLine(shard, withPartitions, look))
+  const shown = sorted.slice(0, isCut ? Math.max(1, maxLines - 1) : maxLines)
+  const lines = shown.map((shard) => shardLine(shard, withPartitions, renderOptions))
   const next = sorted[shown.length]
   if (next !== undefined) {
     const rest = `and ${sorted.length - shown.length} more, at most ${percentText(next.busyRatio)} busy`
-    lines.push(new Line(look.columns).add(rest, look.colours.dim).toString())
+    lines.push(new Line(renderOptions.columns).add(rest, renderOptions.colours.dim).toString())
   }
   return [head.toString(), ...lines]
 }
 
-function shardLine(shard: ShardView, withPartitions: boolean, look: Look): string {
+function shardLine(shard: ShardView, withPartitions: boolean, renderOptions: RenderOptions): string {
   const journalShare = shard.journalUsedBytes / shard.journalCapacityBytes
-  const line = new Line(look.columns)
+  const line = new Line(renderOptions.columns)
     .right(countOf(shard.shard), 5)
     .add('  ')
-    .add(bar(shard.busyRatio, barColumns, look.withBlocks), shareStyle(shard.busyRatio, look))
+    .add(bar(shard.busyRatio, barColumns, renderOptions.withBlocks), shareStyle(shard.busyRatio, renderOptions))
     .right(percentText(shard.busyRatio), 6)
     .add('  ')
-    .add(bar(journalShare, barColumns, look.withBlocks), shareStyle(journalShare, look))
+    .add(bar(journalShare, barColumns, renderOptions.withBlocks), shareStyle(journalShare, renderOptions))
     .right(percentText(journalShare), 6)
     .left(` of ${sizeOf(shard.journalCapacityBytes)}`, 12)
     .right(sizeOf(shard.settleLagBytes), 10)
@@ -140,24 +146,24 @@ function shardLine(shard: ShardView, withPartitions: boolean, look: Look): strin
   return line.toString()
 }
 
-function shareStyle(share: number, { colours }: Look): Style {
+function shareStyle(share: number, { colours }: RenderOptions): Style {
   if (share >= fullShare) return colours.red
   return share >= highShare ? colours.yellow : colours.green
 }
 
 /** Nothing while all keep up. */
-export function groupLines(groups: readonly GroupLagSummary[], look: Look): string[] {
+export function groupLines(groups: readonly GroupLagSummary[], renderOptions: RenderOptions): string[] {
   if (groups.length === 0) return []
-  const nameColumns = nameColumnsOf(look)
-  const head = new Line(look.columns).left('GROUP', nameColumns).right('BEHIND', 12).right('RECORDS', 15)
+  const nameColumns = nameColumnsOf(renderOptions)
+  const head = new Line(renderOptions.columns).left('GROUP', nameColumns).right('BEHIND', 12).right('RECORDS', 15)
   const rows = groups.map(({ group, lagMs, lagRecords }) =>
-    new Line(look.columns)
+    new Line(renderOptions.columns)
       .left(printable(aliasOf(group)), nameColumns)
       .right(behindText(lagMs, lagRecords), 12)
       .right(countText(lagRecords), 15)
       .toString(),
   )
-  return [look.colours.dim(head.toString()), ...rows, '']
+  return [renderOptions.colours.dim(head.toString()), ...rows, '']
 }
 
 interface TopicColumn {
@@ -182,28 +188,28 @@ const topicColumns: readonly TopicColumn[] = [
 ]
 const gap = 2
 const columnsBesideName = topicColumns.reduce((sum, { columns }) => sum + gap + columns, 0)
-const fewestNameColumns = 12
+const minNameColumns = 12
 
 /** Columns with which no name of a topic is cut. */
 export function columnsFor(topics: readonly TopicView[]): number {
-  return columnsBesideName + Math.max(fewestNameColumns, ...topics.map(({ name }) => name.length))
+  return columnsBesideName + Math.max(minNameColumns, ...topics.map(({ name }) => name.length))
 }
 
-export function topicHead(sort: Sort, look: Look): string {
-  const style = (isSorted: boolean): Style => (isSorted ? look.colours.bold : look.colours.dim)
-  const line = new Line(look.columns).left('TOPIC', nameColumnsOf(look), style(sort === 'name'))
+export function topicHead(sort: Sort, renderOptions: RenderOptions): string {
+  const style = (isSorted: boolean): Style => (isSorted ? renderOptions.colours.bold : renderOptions.colours.dim)
+  const line = new Line(renderOptions.columns).left('TOPIC', nameColumnsOf(renderOptions), style(sort === 'name'))
   for (const column of topicColumns) line.right(column.head, gap + column.columns, style(column.sort === sort))
   return line.toString()
 }
 
-export function topicLine(topic: TopicView, look: Look): string {
-  const line = new Line(look.columns).left(printable(topic.name), nameColumnsOf(look))
+export function topicLine(topic: TopicView, renderOptions: RenderOptions): string {
+  const line = new Line(renderOptions.columns).left(printable(topic.name), nameColumnsOf(renderOptions))
   for (const { columns, text } of topicColumns) line.add(' '.repeat(gap)).right(text(topic), columns)
   return line.toString()
 }
 
-function nameColumnsOf({ columns }: Look): number {
-  return Math.max(fewestNameColumns, columns - columnsBesideName)
+function nameColumnsOf({ columns }: RenderOptions): number {
+  return Math.max(minNameColumns, columns - columnsBesideName)
 }
 
 export function sortTopics(topics: readonly TopicView[], sort: Sort, isReversed: boolean): TopicView[] {
@@ -231,10 +237,10 @@ export function sizeOf(sizeBytes: number): string {
   return Number.isFinite(sizeBytes) ? bytesText(sizeBytes) : '-'
 }
 
-export function helpLines(look: Look): string[] {
-  const text = (words: string) => new Line(look.columns).add(words).toString()
+export function helpLines(renderOptions: RenderOptions): string[] {
+  const text = (words: string) => new Line(renderOptions.columns).add(words).toString()
   const fact = (name: string, words: string) =>
-    new Line(look.columns).left(name, 15, look.colours.bold).add(words).toString()
+    new Line(renderOptions.columns).left(name, 15, renderOptions.colours.bold).add(words).toString()
   return [
     fact('in', 'records stored per second, and the size of their batches'),
     fact('out', 'records delivered or fetched per second'),

@@ -16,7 +16,7 @@ import {
   columnsFor,
   groupLines,
   helpLines,
-  type Look,
+  type RenderOptions,
   shardLines,
   type Sort,
   sorts,
@@ -36,7 +36,7 @@ export interface ScreenOptions {
 /** Shards may take a share of the screen, and at least two lines. */
 const shardShare = 0.25
 /** In a cluster, this broker's threads and shards are shown only if so many rows stay for groups and topics. */
-const leastRowsBelow = 8
+const minRowsBelow = 8
 
 const ageColumns = 20
 
@@ -70,7 +70,7 @@ export class TopScreen implements LiveView {
   }
 
   /** Something is wrong that may pass. */
-  showTrouble(error: StreamBusError): void {
+  showError(error: StreamBusError): void {
     this.trouble = printable(error.message)
     this.body = undefined
   }
@@ -169,16 +169,16 @@ export class TopScreen implements LiveView {
 
   private drawBody({ rows, columns }: TerminalSize): string[] {
     const { colours, withBlocks } = this.options
-    const look: Look = { columns, colours, withBlocks, withCurves: true }
-    const lines = [this.banner(look)]
+    const renderOptions: RenderOptions = { columns, colours, withBlocks, withCurves: true }
+    const lines = [this.banner(renderOptions)]
     const bodyRows = Math.max(0, rows - 2)
-    if (this.isHelp) lines.push(...helpLines(look))
-    else if (this.shown !== undefined) this.addView(lines, this.shown, bodyRows, look)
+    if (this.isHelp) lines.push(...helpLines(renderOptions))
+    else if (this.shown !== undefined) this.addView(lines, this.shown, bodyRows, renderOptions)
     while (lines.length < bodyRows) lines.push('')
     return lines.slice(0, bodyRows)
   }
 
-  private banner({ columns, colours }: Look): string {
+  private banner({ columns, colours }: RenderOptions): string {
     const line = new Line(columns)
     if (this.trouble !== undefined) line.add(this.trouble, colours.red)
     else if (this.isPaused) line.add('paused: p goes on', colours.yellow)
@@ -186,58 +186,78 @@ export class TopScreen implements LiveView {
     return line.toString()
   }
 
-  private addView(lines: string[], view: TopView, bodyRows: number, look: Look): void {
+  private addView(lines: string[], view: TopView, bodyRows: number, renderOptions: RenderOptions): void {
     const { broker, cluster, topics, groups } = view
     const share = Math.floor(bodyRows * shardShare)
-    const own = ownLines(view, Math.max(2, share), look)
-    if (cluster === undefined) lines.push(...trafficLines(broker, look), '', ...own)
+    const own = ownLines(view, Math.max(2, share), renderOptions)
+    if (cluster === undefined) lines.push(...trafficLines(broker, renderOptions), '', ...own)
     else {
       const room = { maxProblems: Math.max(2, share - 3), maxBrokers: Math.max(3, share) }
-      lines.push(...clusterLines(cluster, broker, room, look), '')
-      if (bodyRows - lines.length - own.length >= leastRowsBelow) lines.push(...own)
+      lines.push(...clusterLines(cluster, broker, room, renderOptions), '')
+      if (bodyRows - lines.length - own.length >= minRowsBelow) lines.push(...own)
     }
-    lines.push(...groupLines(groups, look))
-    lines.push(topicHead(this.sort, look))
+    lines.push(...groupLines(groups, renderOptions))
+    lines.push(topicHead(this.sort, renderOptions))
     const left = Math.max(0, bodyRows - lines.length)
-    lines.push(...this.topicRows(topics, broker.status.topics, left, look))
+    lines.push(...this.topicRows(topics, broker.status.topics, left, renderOptions))
   }
 
-  private topicRows(topics: TopView['topics'], topicCount: number, left: number, look: Look): string[] {
+  private topicRows(
+    topics: TopView['topics'],
+    topicCount: number,
+    left: number,
+    renderOptions: RenderOptions,
+  ): string[] {
     if (topics.length === 0) {
-      return [new Line(look.columns).add(topicCount > 0 ? 'asking ...' : 'none yet', look.colours.dim).toString()]
+      return [
+        new Line(renderOptions.columns)
+          .add(topicCount > 0 ? 'asking ...' : 'none yet', renderOptions.colours.dim)
+          .toString(),
+      ]
     }
     const sorted = sortTopics(topics, this.sort, this.isReversed)
     const isCut = sorted.length > left
     this.pageRows = Math.max(1, left - (isCut ? 1 : 0))
     this.firstTopic = Math.max(0, Math.min(this.firstTopic, sorted.length - this.pageRows))
     const end = this.firstTopic + this.pageRows
-    const rows = sorted.slice(this.firstTopic, end).map((topic) => topicLine(topic, look))
+    const rows = sorted.slice(this.firstTopic, end).map((topic) => topicLine(topic, renderOptions))
     if (!isCut) return rows
     const range = `topics ${this.firstTopic + 1} to ${Math.min(end, sorted.length)} of ${countText(sorted.length)}`
-    return [...rows, new Line(look.columns).add(range, look.colours.dim).toString()]
+    return [...rows, new Line(renderOptions.columns).add(range, renderOptions.colours.dim).toString()]
   }
 }
 
 /** The threads and shards of the broker that is asked. */
-function ownLines({ broker, cluster }: TopView, maxShards: number, look: Look): string[] {
-  const head = cluster === undefined ? [] : [look.colours.bold(`broker ${broker.status.brokerId}`)]
-  return [...head, ...brokerLines(broker, look), '', ...shardLines(broker.shards, maxShards, look), '']
+function ownLines({ broker, cluster }: TopView, maxShards: number, renderOptions: RenderOptions): string[] {
+  const head = cluster === undefined ? [] : [renderOptions.colours.bold(`broker ${broker.status.brokerId}`)]
+  return [
+    ...head,
+    ...brokerLines(broker, renderOptions),
+    '',
+    ...shardLines(broker.shards, maxShards, renderOptions),
+    '',
+  ]
 }
 
 /** One table with everything, for `--once` and where there is no terminal. */
-export function wholeTable(view: TopView, server: string, given: Omit<Look, 'withCurves'>): string[] {
+export function wholeTable(view: TopView, server: string, given: Omit<RenderOptions, 'withCurves'>): string[] {
   const { broker, cluster, topics, groups } = view
-  const look: Look = { ...given, columns: Math.max(given.columns, columnsFor(topics)), withCurves: false }
+  const renderOptions: RenderOptions = {
+    ...given,
+    columns: Math.max(given.columns, columnsFor(topics)),
+    withCurves: false,
+  }
   const { version, brokerId, frontEnd, node, uptimeMs } = broker.status
-  const first = new Line(look.columns)
-    .add(`StreamBus ${version}`, look.colours.bold)
+  const first = new Line(renderOptions.columns)
+    .add(`StreamBus ${version}`, renderOptions.colours.bold)
     .add(` at ${printable(server)}`)
-    .add(`  broker ${brokerId}, ${frontEnd}, Node.js ${node}`, look.colours.dim)
+    .add(`  broker ${brokerId}, ${frontEnd}, Node.js ${node}`, renderOptions.colours.dim)
     .end(`up ${uptimeText(uptimeMs)}`)
   const room = { maxProblems: Number.POSITIVE_INFINITY, maxBrokers: Number.POSITIVE_INFINITY }
-  const totals = cluster === undefined ? trafficLines(broker, look) : clusterLines(cluster, broker, room, look)
-  const lines = [first.toString(), '', ...totals, '', ...ownLines(view, broker.shards.length, look)]
-  lines.push(...groupLines(groups, look), topicHead('records/s', look))
-  const rows = sortTopics(topics, 'records/s', false).map((topic) => topicLine(topic, look))
+  const totals =
+    cluster === undefined ? trafficLines(broker, renderOptions) : clusterLines(cluster, broker, room, renderOptions)
+  const lines = [first.toString(), '', ...totals, '', ...ownLines(view, broker.shards.length, renderOptions)]
+  lines.push(...groupLines(groups, renderOptions), topicHead('records/s', renderOptions))
+  const rows = sortTopics(topics, 'records/s', false).map((topic) => topicLine(topic, renderOptions))
   return [...lines, ...(rows.length === 0 ? ['none yet'] : rows)].map((line) => line.trimEnd())
 }

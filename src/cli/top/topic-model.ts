@@ -19,8 +19,8 @@ export interface TopicView {
 }
 
 /** How much may be asked in a second, so that a broker with many topics is not busy with being looked at. */
-const mostTopicsAtOnce = 16
-const mostPartitionsAtOnce = 1000
+const maxTopicsAtOnce = 16
+const maxPartitionsAtOnce = 1000
 
 interface Known {
   readonly partitionCount: number
@@ -48,10 +48,10 @@ export class TopicModel {
     if (this.turn.length === 0) this.turn = [...this.known.keys()]
     const names: string[] = []
     let partitions = 0
-    while (this.turn.length > 0 && names.length < mostTopicsAtOnce) {
+    while (this.turn.length > 0 && names.length < maxTopicsAtOnce) {
       const known = this.known.get(this.turn[0]!)
       if (known !== undefined) {
-        if (names.length > 0 && partitions + known.partitionCount > mostPartitionsAtOnce) break
+        if (names.length > 0 && partitions + known.partitionCount > maxPartitionsAtOnce) break
         partitions += known.partitionCount
         names.push(this.turn[0]!)
       }

@@ -8,21 +8,21 @@
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { Failover } from './failover.js'
-import { Lines } from './lines.js'
+import { BrokerChannels } from './lines.js'
 import { Routes } from './routes.js'
 
 export class Cluster {
   readonly routes: Routes
   private readonly home: Connection
-  private readonly lines: Lines
+  private readonly channels: BrokerChannels
   private readonly failover: Failover
   private isTickScheduled = false
 
   constructor(home: Connection) {
     this.home = home
-    this.lines = new Lines(home, () => this.changed())
-    this.routes = new Routes(home, this.lines)
-    this.failover = new Failover(home, this.lines, this.routes)
+    this.channels = new BrokerChannels(home, () => this.changed())
+    this.routes = new Routes(home, this.channels)
+    this.failover = new Failover(home, this.channels, this.routes)
     home.addUser({
       ready: (isOtherCluster) => {
         if (isOtherCluster) this.close()
@@ -31,7 +31,7 @@ export class Cluster {
       lost: () => this.changed(),
       refused: () => this.close(),
       tick: (nowMs) => {
-        this.lines.tick(nowMs, this.failover.lacksWitness(nowMs))
+        this.channels.tick(nowMs, this.failover.lacksWitness(nowMs))
         this.routes.expire(nowMs)
         this.failover.tick(nowMs)
       },
@@ -44,16 +44,16 @@ export class Cluster {
 
   /** Of all brokers that this client may try. */
   get urls(): string[] {
-    return this.lines.advertisedUrls
+    return this.channels.advertisedUrls
   }
 
   /** Of other brokers that have proved to belong to this cluster, and are in touch with it. */
   get spareUrls(): string[] {
-    return this.lines.soundSpares.map(({ connection }) => connection.address.url)
+    return this.channels.soundSpares.map(({ connection }) => connection.address.url)
   }
 
   private changed(): void {
-    this.lines.refresh()
+    this.channels.refresh()
     this.routes.refresh()
     if (this.isTickScheduled) return
     this.isTickScheduled = true
@@ -65,13 +65,13 @@ export class Cluster {
   }
 
   flush(): void {
-    for (const { connection } of this.lines.views) connection.flush()
+    for (const { connection } of this.channels.views) connection.flush()
   }
 
   /** Closes all lines, and forgets the cluster. */
   close(): void {
     this.failover.close()
-    this.lines.close()
+    this.channels.close()
     this.routes.expire(Number.POSITIVE_INFINITY)
   }
 }

@@ -5,7 +5,7 @@
 import { BrokerChoice } from '#core/client/broker-choice.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Connection } from '../connection.js'
-import type { Lines } from './lines.js'
+import type { BrokerChannels } from './lines.js'
 import { Liveness } from './liveness.js'
 import type { Routes } from './routes.js'
 
@@ -16,19 +16,19 @@ const pauseAfterMoveMs = 100
 
 export class Failover {
   private readonly home: Connection
-  private readonly lines: Lines
+  private readonly channels: BrokerChannels
   private readonly routes: Routes
   private readonly liveness: Liveness
   private readonly choice = new BrokerChoice()
   private movedTo: Connection['address'] | undefined
   private movedAtMs = 0
 
-  constructor(home: Connection, lines: Lines, routes: Routes) {
+  constructor(home: Connection, channels: BrokerChannels, routes: Routes) {
     this.home = home
-    this.lines = lines
+    this.channels = channels
     this.routes = routes
     // Not in the middle of the frame that brought the answer.
-    this.liveness = new Liveness(home, lines, () => queueMicrotask(() => this.review(Date.now())))
+    this.liveness = new Liveness(home, channels, () => queueMicrotask(() => this.review(Date.now())))
   }
 
   lacksWitness(nowMs: number): boolean {
@@ -37,21 +37,21 @@ export class Failover {
 
   tick(nowMs: number): void {
     this.liveness.tick(nowMs, this.choice.targetId)
-    for (const { isSilent, line, connection } of this.lines.views) {
-      if (isSilent && !this.routes.hasUnsafeBatches(connection)) line?.close()
+    for (const { isSilent, channel, connection } of this.channels.views) {
+      if (isSilent && !this.routes.hasUnsafeBatches(connection)) channel?.close()
     }
     this.review(nowMs)
   }
 
   private review(nowMs: number): void {
-    const { home, lines, liveness } = this
+    const { home, channels, liveness } = this
     if (home.isReady || home.address !== this.movedTo) this.choice.targetId = undefined
     // A broker that pushes nothing is used like one on its own.
-    if (home.isReady ? lines.homeView === undefined : home.state !== 'lost') return
+    if (home.isReady ? channels.homeView === undefined : home.state !== 'lost') return
     if (Math.abs(nowMs - this.movedAtMs) < pauseAfterMoveMs) return
     const choice = this.choice.step(nowMs, {
-      home: lines.homeView,
-      spares: lines.spares,
+      home: channels.homeView,
+      spares: channels.spares,
       needsRecords: home.userCount > standingUsers,
       hasUnsafeBatches: this.routes.hasUnsafeBatches(home),
       aliveAtMs: (spare) => liveness.aliveAtMs(spare),

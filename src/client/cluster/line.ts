@@ -9,7 +9,7 @@ import type { Connection } from '../connection.js'
 /** For an address that has never worked: behind a proxy, none does. */
 const hopelessBackoff = { firstMs: 200, maxMs: 30_000 }
 
-export class Line {
+export class BrokerChannel {
   /** Ready, and of the home's cluster. */
   connection: Connection | undefined
   private readonly home: Connection

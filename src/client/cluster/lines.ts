@@ -6,26 +6,26 @@ import { accuserCount, Fitness, fitnessOf, type KnownBroker } from '#core/client
 import { type LeadersPush, readLeadersPush } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { advertisedAddress } from './advertised-address.js'
-import { Line } from './line.js'
+import { BrokerChannel } from './line.js'
 
 /** The cluster as one connected broker sees it. */
 export interface BrokerView extends LeadersPush, KnownBroker {
   readonly connection: Connection
   /** Undefined: the connection is the home. */
-  readonly line: Line | undefined
+  readonly channel: BrokerChannel | undefined
 }
 
-const idleLineMs = 60_000
-const misledLineMs = 10_000
+const idleChannelMs = 60_000
+const misdirectedChannelMs = 10_000
 /** Between two addresses in the search for a spare. Also before the first: short programs need none. */
 const searchPauseMs = 200
 
-export class Lines {
+export class BrokerChannels {
   /** The home's first, if it is connected. */
   views: readonly BrokerView[] = []
   private readonly home: Connection
   private readonly onChange: () => void
-  private readonly byUrl = new Map<string, Line>()
+  private readonly byUrl = new Map<string, BrokerChannel>()
   /** By broker id. They are kept while no broker is connected. */
   private advertised = new Map<number, string>()
   private silentIds: readonly number[] = []
@@ -41,7 +41,7 @@ export class Lines {
   }
 
   get homeView(): BrokerView | undefined {
-    return this.views.find(({ line }) => line === undefined)
+    return this.views.find(({ channel }) => channel === undefined)
   }
 
   /** The connected brokers other than the home's. */
@@ -73,8 +73,8 @@ export class Lines {
   refresh(): void {
     const { home } = this
     const ofHome = viewOf(home, undefined, this.silentIds)
-    const ofLines = Array.from(this.byUrl.values(), (line) => viewOf(line.connection, line, this.silentIds))
-    this.views = [ofHome, ...ofLines].filter((view): view is BrokerView => view?.connection.isReady === true)
+    const ofChannels = Array.from(this.byUrl.values(), (channel) => viewOf(channel.connection, channel, this.silentIds))
+    this.views = [ofHome, ...ofChannels].filter((view): view is BrokerView => view?.connection.isReady === true)
     if (ofHome === undefined || !home.mayDiscover) return
     this.advertised = new Map()
     for (const broker of ofHome.brokers) {
@@ -88,28 +88,28 @@ export class Lines {
     for (const view of this.views) if (view.brokerId === brokerId) return view.isSilent ? undefined : view
     const url = this.advertised.get(brokerId)
     if (url === undefined) return undefined
-    const line = this.lineTo(url)
+    const channel = this.channelTo(url)
     // If it is connected, then to another broker. The name may lead to the right one by now.
-    line.closeIfOpenedBefore(nowMs - misledLineMs)
-    line.need(nowMs)
+    channel.closeIfOpenedBefore(nowMs - misdirectedChannelMs)
+    channel.need(nowMs)
     return undefined
   }
 
-  private lineTo(url: string): Line {
-    const line = this.byUrl.get(url) ?? new Line(this.home, url, this.onChange)
-    this.byUrl.set(url, line)
-    return line
+  private channelTo(url: string): BrokerChannel {
+    const channel = this.byUrl.get(url) ?? new BrokerChannel(this.home, url, this.onChange)
+    this.byUrl.set(url, channel)
+    return channel
   }
 
   tick(nowMs: number, lacksWitness: boolean): void {
     const given = this.home.servers.addresses.map(({ url }) => url)
     const urls = new Set([...this.advertisedUrls, ...given])
     if (this.home.isReady) this.keepSpares(urls, lacksWitness, nowMs)
-    else for (const url of urls) this.lineTo(url).need(nowMs)
-    for (const [url, line] of this.byUrl) {
-      line.closeUnlessNeededSince(nowMs - idleLineMs)
-      if (urls.has(url) || line.connection !== undefined) continue
-      line.close()
+    else for (const url of urls) this.channelTo(url).need(nowMs)
+    for (const [url, channel] of this.byUrl) {
+      channel.closeUnlessNeededSince(nowMs - idleChannelMs)
+      if (urls.has(url) || channel.connection !== undefined) continue
+      channel.close()
       this.byUrl.delete(url)
     }
   }
@@ -120,18 +120,18 @@ export class Lines {
     // One broker's word against the home may be a broken link. A second one decides.
     const wantedCount = lacksWitness || accuserCount(homeView.brokerId, this.views) > 0 ? 2 : 1
     const kept = this.soundSpares.slice(0, wantedCount)
-    for (const { line } of kept) line!.need(nowMs)
+    for (const { channel } of kept) channel!.need(nowMs)
     if (kept.length === wantedCount || nowMs - this.searchedAtMs < searchPauseMs) return
     this.searchedAtMs = nowMs
     const own = [this.home.address.url, this.advertised.get(homeView.brokerId)]
     const others = [...urls].filter((url) => !own.includes(url))
     // From a random one on, so that the clients of a lost broker spread over the others.
     const first = Math.floor(Math.random() * others.length)
-    for (const url of [...others.slice(first), ...others.slice(0, first)]) if (this.lineTo(url).need(nowMs)) return
+    for (const url of [...others.slice(first), ...others.slice(0, first)]) if (this.channelTo(url).need(nowMs)) return
   }
 
   close(): void {
-    for (const line of this.byUrl.values()) line.close()
+    for (const channel of this.byUrl.values()) channel.close()
     this.byUrl.clear()
     this.advertised.clear()
   }
@@ -139,7 +139,7 @@ export class Lines {
 
 function viewOf(
   connection: Connection | undefined,
-  line: Line | undefined,
+  channel: BrokerChannel | undefined,
   silentIds: readonly number[],
 ): BrokerView | undefined {
   const body = connection?.leaders()
@@ -147,7 +147,7 @@ function viewOf(
   try {
     const push = readLeadersPush(body)
     const { brokerId } = connection.hello!
-    return { ...push, brokerId, isSilent: silentIds.includes(brokerId), connection, line }
+    return { ...push, brokerId, isSilent: silentIds.includes(brokerId), connection, channel }
   } catch {
     // The push is only a hint. Without it, this broker is used like one on its own.
     return undefined

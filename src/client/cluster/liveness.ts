@@ -7,7 +7,7 @@ import { type Expectation, rareAfterMs, SilenceWatch } from '#core/client/silenc
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
-import type { BrokerView, Lines } from './lines.js'
+import type { BrokerView, BrokerChannels } from './lines.js'
 
 interface Watched {
   readonly watch: SilenceWatch
@@ -24,7 +24,7 @@ interface Pulse {
 
 export class Liveness {
   private readonly home: Connection
-  private readonly lines: Lines
+  private readonly channels: BrokerChannels
   private readonly onAnswer: () => void
   /** By broker id. The home and a line may lead to the same broker, and fall silent together. */
   private readonly watched = new Map<number, Watched>()
@@ -32,21 +32,21 @@ export class Liveness {
   private deliveryCount = 0
   private deliveredAtMs = 0
 
-  constructor(home: Connection, lines: Lines, onAnswer: () => void) {
+  constructor(home: Connection, channels: BrokerChannels, onAnswer: () => void) {
     this.home = home
-    this.lines = lines
+    this.channels = channels
     this.onAnswer = onAnswer
   }
 
   /** `targetId`: a broker that the home is connecting to. */
   tick(nowMs: number, targetId: number | undefined): void {
-    const { home, lines, watched } = this
+    const { home, channels, watched } = this
     if (home.deliveryCount !== this.deliveryCount) this.deliveredAtMs = nowMs
     this.deliveryCount = home.deliveryCount
-    const brokerIds = new Set(lines.views.map(({ brokerId }) => brokerId))
+    const brokerIds = new Set(channels.views.map(({ brokerId }) => brokerId))
     for (const brokerId of watched.keys()) if (!brokerIds.has(brokerId)) this.forget(brokerId)
     for (const brokerId of brokerIds) this.step(brokerId, brokerId === targetId, nowMs)
-    lines.setSilent([...brokerIds].filter((brokerId) => watched.get(brokerId)?.watch.state === 'unreachable'))
+    channels.setSilent([...brokerIds].filter((brokerId) => watched.get(brokerId)?.watch.state === 'unreachable'))
   }
 
   lacksWitness(nowMs: number): boolean {
@@ -58,12 +58,12 @@ export class Liveness {
   }
 
   private step(brokerId: number, isTarget: boolean, nowMs: number): void {
-    const { views } = this.lines
+    const { views } = this.channels
     const own = views.filter((view) => view.brokerId === brokerId)
     const watched = this.watched.get(brokerId) ?? { watch: new SilenceWatch(nowMs), probe: undefined }
     this.watched.set(brokerId, watched)
     const action = watched.watch.step(nowMs, {
-      hasHeard: own.filter(({ connection }) => this.takeHeard(connection)).length > 0,
+      hasHeard: own.filter(({ connection }) => this.takeHasReceived(connection)).length > 0,
       expects: isTarget ? 'an answer' : this.expectationOf(own, nowMs),
       isAccused: accuserCount(brokerId, views) > 0,
     })
@@ -73,7 +73,7 @@ export class Liveness {
     if (watched.watch.needsWitness(nowMs)) for (const view of views) if (!own.includes(view)) this.ping(view, nowMs)
   }
 
-  private takeHeard(connection: Connection): boolean {
+  private takeHasReceived(connection: Connection): boolean {
     const pulse = this.pulseOf(connection)
     const hasHeard = pulse.frameCount !== connection.frameCount
     pulse.frameCount = connection.frameCount
@@ -120,7 +120,7 @@ export class Liveness {
     if (credentials === undefined) return watch.probeSucceeded(Date.now())
     watch.probeBegan(Date.now())
     // The address in use may be a load balancer's, and the advertised one may be closed to this client.
-    const bestUrl = this.lines.directUrl(brokerId) ?? connection.address.url
+    const bestUrl = this.channels.directUrl(brokerId) ?? connection.address.url
     const tryAt = async (url: string): Promise<void> => {
       // Another broker's answer says nothing against this one, so only a better address can overrule it.
       let isExcused = url === bestUrl

@@ -9,7 +9,7 @@ import { fitnessOf } from '#core/client/broker-choice.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { SenderOptions, Slot } from '../batch-sender.js'
 import type { Connection } from '../connection.js'
-import type { BrokerView, Lines } from './lines.js'
+import type { BrokerView, BrokerChannels } from './lines.js'
 import { Locations } from './locations.js'
 
 interface Lead {
@@ -27,12 +27,12 @@ interface Route {
 }
 
 /** How long answers are awaited where there is no hurry, or where sending again could store a batch twice. */
-const patienceMs = 1000
+const maxRouteWaitMs = 1000
 const nobody: Lead = { leader: -1, term: -1 }
 
 export class Routes {
   private readonly home: Connection
-  private readonly lines: Lines
+  private readonly channels: BrokerChannels
   private readonly locations: Locations
   private readonly routes = new WeakMap<Slot, Route>()
   /** Of producers that are not idempotent, while they may have batches in flight. */
@@ -44,17 +44,17 @@ export class Routes {
   private leads: (Lead | undefined)[] = []
   private placementVersion = 0
 
-  constructor(home: Connection, lines: Lines) {
+  constructor(home: Connection, channels: BrokerChannels) {
     this.home = home
-    this.lines = lines
+    this.channels = channels
     this.locations = new Locations(home)
   }
 
   /** Believes the highest term that any connected broker names a leader for. The fittest of them is the witness. */
   refresh(): void {
     this.leads = []
-    this.placementVersion = this.lines.homeView?.placementVersion ?? 0
-    const { views } = this.lines
+    this.placementVersion = this.channels.homeView?.placementVersion ?? 0
+    const { views } = this.channels
     const heard = views.filter(({ isSilent }) => !isSilent)
     for (const witness of heard.sort((a, b) => fitnessOf(b, views) - fitnessOf(a, views))) {
       for (const [setId, { leader, term }] of witness.sets.entries()) {
@@ -87,7 +87,7 @@ export class Routes {
     const hasNewLeader = hasLeader && (lead.leader !== route.lead!.leader || lead.term !== route.lead!.term)
     if (hasNewLeader || best !== slot.connection) {
       route.waitingSinceMs ||= nowMs
-      const isOverdue = nowMs - route.waitingSinceMs >= patienceMs
+      const isOverdue = nowMs - route.waitingSinceMs >= maxRouteWaitMs
       const mayGiveUp = isIdempotent ? hasNewLeader || isOverdue : hasNewLeader && isOverdue
       if (slot.producer.isSending && !mayGiveUp) return undefined
       slot.producer.disconnected(this.rerouted)
@@ -115,8 +115,8 @@ export class Routes {
   }
 
   private connectionFor({ leader, witness }: Lead, nowMs: number): Connection {
-    const view = this.lines.reach(leader, nowMs) ?? witness
-    view?.line?.need(nowMs)
+    const view = this.channels.reach(leader, nowMs) ?? witness
+    view?.channel?.need(nowMs)
     return view?.connection ?? this.home
   }
 

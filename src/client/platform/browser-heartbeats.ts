@@ -3,20 +3,20 @@
  * Runs on: a web worker. Touches: its sockets. `npm run docs` puts it into thread-sources.generated.ts.
  */
 import {
-  type LineAddress,
-  Pacemaker,
-  type PacemakerOrder,
-  type PacemakerSocket,
+  type ChannelAddress,
+  HeartbeatSender,
+  type HeartbeatCommand,
+  type HeartbeatSocket,
   type SocketEvents,
 } from '../processing/pacemaker.js'
 
 /** A worker's global scope; the types know a page's only. */
 const scope = globalThis as unknown as {
   postMessage(message: unknown): void
-  onmessage: ((event: { readonly data: PacemakerOrder }) => void) | null
+  onmessage: ((event: { readonly data: HeartbeatCommand }) => void) | null
 }
 
-function openSocket({ url }: LineAddress, events: SocketEvents): PacemakerSocket {
+function openSocket({ url }: ChannelAddress, events: SocketEvents): HeartbeatSocket {
   const socket = new WebSocket(url, ['streambus.v1'])
   socket.binaryType = 'arraybuffer'
   socket.onopen = () => events.opened()
@@ -34,5 +34,5 @@ function openSocket({ url }: LineAddress, events: SocketEvents): PacemakerSocket
   }
 }
 
-const pacemaker = new Pacemaker(openSocket, (news) => scope.postMessage(news))
-scope.onmessage = ({ data }) => pacemaker.take(data)
+const heartbeatSender = new HeartbeatSender(openSocket, (reply) => scope.postMessage(reply))
+scope.onmessage = ({ data }) => heartbeatSender.take(data)

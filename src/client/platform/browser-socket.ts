@@ -57,14 +57,14 @@ export class BrowserSocket implements Socket {
     this.sentBytes += bytes.length
     if (sent === undefined) return
     this.unsent.push({ atBytes: this.sentBytes, sent })
-    this.pollTimer ??= setTimeout(() => this.tellSent(), 0)
+    this.pollTimer ??= setTimeout(() => this.reportSent(), 0)
   }
 
-  private tellSent(): void {
+  private reportSent(): void {
     const goneBytes = this.sentBytes - this.socket.bufferedAmount
     const gone = this.unsent.filter(({ atBytes }) => atBytes <= goneBytes)
     this.unsent = this.unsent.slice(gone.length)
-    this.pollTimer = this.unsent.length === 0 ? undefined : setTimeout(() => this.tellSent(), sentPollMs)
+    this.pollTimer = this.unsent.length === 0 ? undefined : setTimeout(() => this.reportSent(), sentPollMs)
     for (const { sent } of gone) sent(undefined)
   }
 

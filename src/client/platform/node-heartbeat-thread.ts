@@ -7,17 +7,17 @@ import { nodeHeartbeats } from './node-thread-source.generated.js'
 import { tlsFields } from './node-socket.js'
 import type { HeartbeatThread, StartHeartbeats } from './platform.js'
 
-export const startHeartbeatThread: StartHeartbeats = (onNews): HeartbeatThread => {
+export const startHeartbeatThread: StartHeartbeats = (onReply): HeartbeatThread => {
   // Options of this process, such as modules to load first, are not for this thread.
   const worker = new Worker(nodeHeartbeats, { eval: true, execArgv: [], name: 'streambus-heartbeats', stdin: false })
-  worker.on('message', onNews)
+  worker.on('message', onReply)
   // The program's thread sends the heartbeats then.
   worker.on('error', () => {})
   worker.unref()
   return {
-    post: (order) => {
-      if (order.kind !== 'open') return worker.postMessage(order)
-      worker.postMessage({ ...order, address: { ...order.address, tls: tlsFields(order.address.tls) } })
+    post: (command) => {
+      if (command.kind !== 'open') return worker.postMessage(command)
+      worker.postMessage({ ...command, address: { ...command.address, tls: tlsFields(command.address.tls) } })
     },
     end: () => void worker.terminate(),
   }

@@ -10,10 +10,10 @@ import type { Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import { parentPort } from 'node:worker_threads'
 import {
-  type LineAddress,
-  Pacemaker,
-  type PacemakerOrder,
-  type PacemakerSocket,
+  type ChannelAddress,
+  HeartbeatSender,
+  type HeartbeatCommand,
+  type HeartbeatSocket,
   type SocketEvents,
 } from '../processing/pacemaker.js'
 
@@ -22,14 +22,14 @@ const opcodes = { binary: 2, close: 8, ping: 9, pong: 10 }
 /** Answers to heartbeats have tens of bytes. */
 const maxMessageBytes = 1024 * 1024
 
-class SmallWebSocket implements PacemakerSocket {
+class SmallWebSocket implements HeartbeatSocket {
   private readonly events: SocketEvents
   private readonly request: ClientRequest
   private socket: Socket | undefined
   private unread: Buffer = Buffer.alloc(0)
   private hasEnded = false
 
-  constructor({ url, tls }: LineAddress, events: SocketEvents) {
+  constructor({ url, tls }: ChannelAddress, events: SocketEvents) {
     this.events = events
     const { protocol, hostname, port } = new URL(url)
     const headers = {
@@ -132,8 +132,8 @@ class SmallWebSocket implements PacemakerSocket {
 }
 
 const port = parentPort!
-const pacemaker = new Pacemaker(
+const heartbeatSender = new HeartbeatSender(
   (address, events) => new SmallWebSocket(address, events),
-  (news) => port.postMessage(news),
+  (reply) => port.postMessage(reply),
 )
-port.on('message', (order: PacemakerOrder) => pacemaker.take(order))
+port.on('message', (command: HeartbeatCommand) => heartbeatSender.take(command))

@@ -7,7 +7,7 @@
  */
 import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
-import { lz4UnpackedBytes, snappyUnpackedBytes, zstdMostBytes } from '#core/storage/log/unpacked-size.js'
+import { lz4UnpackedBytes, snappyUnpackedBytes, zstdMaxBytes } from '#core/storage/log/unpacked-size.js'
 import { xerialBlocks, xerialFrame } from '#core/storage/log/xerial.js'
 import type { PackerName, ReadyPacker } from './platform.js'
 
@@ -102,7 +102,7 @@ function zstdPacker({ Encoder, Decoder }: Zstd): ReadyPacker {
   return {
     pack: (bytes) => encoder.encodeSync(bufferOf(bytes)),
     unpack: (bytes, maxBytes) =>
-      zstdMostBytes(bytes, maxBytes) <= maxBytes ? decoder.decodeSync(bufferOf(bytes)) : undefined,
+      zstdMaxBytes(bytes, maxBytes) <= maxBytes ? decoder.decodeSync(bufferOf(bytes)) : undefined,
   }
 }
 

@@ -33,5 +33,5 @@ export const nodePlatform: Platform = {
   packerRemedy: nodePackerRemedy,
   onStopSignal,
   beforeEnd,
-  startHeartbeats: async (onNews) => (await import('./node-heartbeat-thread.js')).startHeartbeatThread(onNews),
+  startHeartbeats: async (onReply) => (await import('./node-heartbeat-thread.js')).startHeartbeatThread(onReply),
 }

@@ -5,7 +5,7 @@
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import type { CodecName } from '#core/storage/log/record-batch.js'
-import type { PacemakerNews, PacemakerOrder } from '../processing/pacemaker.js'
+import type { HeartbeatReply, HeartbeatCommand } from '../processing/pacemaker.js'
 
 export interface Platform {
   /** Program and version for the broker's log, when the caller gives none. */
@@ -42,10 +42,10 @@ export interface Platform {
 }
 
 /** Rejects, or stays silent, where there may be no thread. */
-export type StartHeartbeats = (onNews: (news: PacemakerNews) => void) => Promise<HeartbeatThread> | HeartbeatThread
+export type StartHeartbeats = (onReply: (reply: HeartbeatReply) => void) => Promise<HeartbeatThread> | HeartbeatThread
 
 export interface HeartbeatThread {
-  post(order: PacemakerOrder): void
+  post(command: HeartbeatCommand): void
   end(): void
 }
 

@@ -17,13 +17,13 @@ import { warn } from './consumer-driver.js'
 import {
   type DeadLetterClient,
   DeadLetters,
-  isLetter,
+  isDeadLetter,
   reasonOf,
   sentBack,
   type SentBackRecord,
 } from './dead-letters.js'
 import { KeyOrder } from './key-order.js'
-import { LetterWarnings } from './letter-warnings.js'
+import { DeadLetterWarnings } from './letter-warnings.js'
 import {
   checkDeadLetterTopic,
   checkRunOptions,
@@ -64,7 +64,7 @@ export class ConsumerRun {
   private readonly retry: RetryPlan
   private readonly slots: Slots
   private readonly deadLetters: DeadLetters | undefined
-  private readonly letterWarnings: LetterWarnings | undefined
+  private readonly deadLetterWarnings: DeadLetterWarnings | undefined
   private readonly keyOrder: KeyOrder | undefined
   private readonly working = new Set<Promise<void>>()
   private failure: { readonly error: unknown } | undefined
@@ -88,7 +88,7 @@ export class ConsumerRun {
     if (deadLetters !== undefined) {
       const { client } = consumer
       this.deadLetters = new DeadLetters(client, deadLetters, group)
-      this.letterWarnings = new LetterWarnings(deadLetters, client.server, (it) => warn(consumer.options, it))
+      this.deadLetterWarnings = new DeadLetterWarnings(deadLetters, client.server, (it) => warn(consumer.options, it))
     }
     if (orderBy === 'key') {
       this.keyOrder = new KeyOrder(this.feed, this.slots, {
@@ -147,7 +147,7 @@ export class ConsumerRun {
     while (this.working.size > 0) await Promise.all(this.working)
     await this.keyOrder?.whenIdle()
     await this.deadLetters?.close()
-    this.letterWarnings?.end()
+    this.deadLetterWarnings?.end()
   }
 
   private begin(taken: Taken): void {
@@ -213,7 +213,7 @@ export class ConsumerRun {
   private recordOf(batch: ConsumedBatch, reader: BatchReader): ConsumedRecord | undefined {
     const record = batch.record(reader)
     if (batch.topic !== this.deadLetters?.topic) return record
-    if (isLetter(record)) return sentBack(record, this.group ?? '')
+    if (isDeadLetter(record)) return sentBack(record, this.group ?? '')
     if (!this.hasWarnedOfStrangers) warn(this.consumer.options, strangerWarning(record))
     this.hasWarnedOfStrangers = true
     return undefined
@@ -327,7 +327,7 @@ export class ConsumerRun {
     if (this.deadLetters !== undefined && records !== undefined) {
       try {
         await this.deadLetters.add(records, error, attempts)
-        this.letterWarnings?.add(at, error, Date.now())
+        this.deadLetterWarnings?.add(at, error, Date.now())
         return true
       } catch (unsent) {
         reason = unsent

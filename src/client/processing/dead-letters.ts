@@ -57,10 +57,10 @@ export class DeadLetters {
   /** Resolves when they are stored. */
   async add(records: Iterable<ConsumedRecord>, error: unknown, attempts: number): Promise<void> {
     this.producer ??= this.client.producer()
-    await this.producer.sendBatch(Array.from(records, (record) => this.letterOf(record, error, attempts)))
+    await this.producer.sendBatch(Array.from(records, (record) => this.deadLetterOf(record, error, attempts)))
   }
 
-  private letterOf(record: ConsumedRecord, error: unknown, attempts: number): ProducerRecord {
+  private deadLetterOf(record: ConsumedRecord, error: unknown, attempts: number): ProducerRecord {
     const { topic, partition, offset, timestampMs, key, value, headers } = record
     // One that failed again after it was sent back.
     const own = headers.filter((header) => !header.key.startsWith(deadLetterPrefix))
@@ -95,7 +95,7 @@ export interface SentBackRecord extends ConsumedRecord {
 }
 
 /** Whether a consumer gave up on it. Other records may be in the same topic. */
-export function isLetter(record: ConsumedRecord): boolean {
+export function isDeadLetter(record: ConsumedRecord): boolean {
   return record.header(`${deadLetterPrefix}topic`) !== undefined
 }
 

@@ -35,7 +35,7 @@ import { Heartbeat } from './heartbeat.js'
 import { OffsetCommits } from './offset-commits.js'
 import { finishedAhead } from './offset-metadata.js'
 import { continueInRange } from './out-of-range.js'
-import { PatientRequests } from './patient-requests.js'
+import { RetryingRequests } from './patient-requests.js'
 
 /** The group went on without this member. */
 const fencedErrors: ReadonlySet<ErrorName> = new Set(['UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH'])
@@ -51,7 +51,7 @@ export class GroupMember implements ConsumerDriver {
   readonly callTimes = new CallTimes()
   private readonly consumer: DrivenConsumer
   private settings: GroupSettings
-  private readonly requests: PatientRequests
+  private readonly requests: RetryingRequests
   private readonly partitions: GroupPartitions
   private readonly commits: OffsetCommits
   private readonly heartbeat: Heartbeat
@@ -88,7 +88,7 @@ export class GroupMember implements ConsumerDriver {
     this.settings = settingsOf(consumer)
     this.sureForMs = this.settings.request.sessionTimeoutMs * sureShare
     const { connection, feed } = consumer
-    this.requests = new PatientRequests(connection, (error) => this.warn(error))
+    this.requests = new RetryingRequests(connection, (error) => this.warn(error))
     this.partitions = new GroupPartitions(consumer, this.settings.group, (callOf) => this.ask(callOf))
     this.commits = new OffsetCommits(
       (offsets, direction) => this.sendOffsets(offsets, direction),
@@ -97,7 +97,7 @@ export class GroupMember implements ConsumerDriver {
     this.heartbeat = new Heartbeat(connection, {
       confirmed: (askedAtMs) => this.confirmed(askedAtMs),
       mustSync: () => this.syncSoon(),
-      failed: (error) => this.heardOf(error),
+      failed: (error) => this.handleError(error),
     })
     this.user = {
       // Pushes go to the connection that the last sync came from.
@@ -212,7 +212,7 @@ export class GroupMember implements ConsumerDriver {
       this.consumer.connection.flush()
       return (await sent).problems
     } catch (error) {
-      if (this.memberId === memberId) this.heardOf(StreamBusError.from(error))
+      if (this.memberId === memberId) this.handleError(StreamBusError.from(error))
       throw error
     }
   }
@@ -222,7 +222,7 @@ export class GroupMember implements ConsumerDriver {
   }
 
   /** An error that any request may bring: the group may have gone on without this member. */
-  private heardOf(error: StreamBusError): void {
+  private handleError(error: StreamBusError): void {
     if (error.name === 'FENCED_INSTANCE_ID') this.consumer.feed.fail(this.explained(error))
     if (!fencedErrors.has(error.name)) return
     this.fencedBy = error
@@ -310,7 +310,7 @@ export class GroupMember implements ConsumerDriver {
       await this.sync()
     } catch (error) {
       if (!StreamBusError.is(error) || !fencedErrors.has(error.name)) throw error
-      this.heardOf(error)
+      this.handleError(error)
     }
   }
 
@@ -342,7 +342,7 @@ export class GroupMember implements ConsumerDriver {
     const isOurs = given.every(([key, part]) => this.held.get(key) === part)
     if (this.ending.signal.aborted || !isOurs) return
     try {
-      await this.tell('onRevoked', parts)
+      await this.invokeCallback('onRevoked', parts)
     } catch (error) {
       return this.consumer.feed.fail(error)
     }
@@ -372,7 +372,7 @@ export class GroupMember implements ConsumerDriver {
     if (lost.length === 0) return
     for (const [key] of lost) this.held.delete(key)
     void this.letGo(lost)
-    await this.tell(
+    await this.invokeCallback(
       'onLost',
       lost.map(([, part]) => part),
     )
@@ -394,7 +394,10 @@ export class GroupMember implements ConsumerDriver {
     await (feed.isClosed ? this.leave() : this.join())
   }
 
-  private async tell(what: 'onAssigned' | 'onRevoked' | 'onLost', parts: readonly TopicPartition[]): Promise<void> {
+  private async invokeCallback(
+    what: 'onAssigned' | 'onRevoked' | 'onLost',
+    parts: readonly TopicPartition[],
+  ): Promise<void> {
     const callback = this.consumer.options[what]
     if (callback === undefined || parts.length === 0) return
     await callback(parts.map(({ topic, partition }) => ({ topic, partition })))
@@ -411,7 +414,7 @@ export class GroupMember implements ConsumerDriver {
     if (places.length < added.length) this.syncLater(unknownTopicMs)
     const stored = new Map(added.map((one) => [keyOf(one), one]))
     await this.storeStarts(places, stored)
-    await this.tell(
+    await this.invokeCallback(
       'onAssigned',
       places.map(({ info, partition }) => ({ topic: info.name, partition })),
     )
@@ -499,7 +502,7 @@ export class GroupMember implements ConsumerDriver {
       // The coordinator may have a member of which this one does not know yet.
       await this.joined?.catch(() => {})
       const parts = [...this.held.values()]
-      await this.tellAtEnd(parts)
+      await this.invokeFinalCallback(parts)
       // Another one has its place.
       if (this.isReplaced) return
       if (this.settings.commit !== 'manual') await this.commits.storeAll(parts)
@@ -523,9 +526,9 @@ export class GroupMember implements ConsumerDriver {
   }
 
   /** What the program throws must not keep its positions from being stored. */
-  private async tellAtEnd(parts: readonly FeedPart[]): Promise<void> {
+  private async invokeFinalCallback(parts: readonly FeedPart[]): Promise<void> {
     try {
-      await this.tell(this.isReplaced ? 'onLost' : 'onRevoked', parts)
+      await this.invokeCallback(this.isReplaced ? 'onLost' : 'onRevoked', parts)
     } catch (error) {
       this.warn(callbackWarning(error))
     }

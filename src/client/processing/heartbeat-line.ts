@@ -18,7 +18,7 @@ import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.j
 import type { Connection } from '../connection.js'
 import type { HeartbeatThread, StartHeartbeats } from '../platform/platform.js'
 import type { MemberIdentity } from './heartbeat.js'
-import type { Opening, PacemakerNews, PacemakerOrder } from './pacemaker.js'
+import type { Opening, HeartbeatReply, HeartbeatCommand } from './pacemaker.js'
 import { browserHeartbeats } from './thread-source.generated.js'
 
 export interface BeatListener {
@@ -32,8 +32,8 @@ const idleThreadMs = 2000
 /** The thread counts answers, and later versions bring pushes. */
 const protocolVersion = 2
 
-const lines = new Map<number, HeartbeatLine>()
-const lineOf = new WeakMap<Connection, HeartbeatLine>()
+const channels = new Map<number, HeartbeatProxy>()
+const channelOf = new WeakMap<Connection, HeartbeatProxy>()
 let starting: Promise<void> | undefined
 /** Undefined: it has not started yet, or may not run here. */
 let thread: HeartbeatThread | undefined
@@ -42,25 +42,25 @@ let nextNumber = 1
 
 /** A browser's workers; this file is checked without the types of browsers, too. */
 interface BrowserWorker {
-  onmessage: ((event: { readonly data: PacemakerNews }) => void) | null
-  postMessage(message: PacemakerOrder): void
+  onmessage: ((event: { readonly data: HeartbeatReply }) => void) | null
+  postMessage(message: HeartbeatCommand): void
   terminate(): void
 }
 
 /** Pages may forbid workers: then this throws, or the worker fails later. */
-const startInBrowser: StartHeartbeats = (onNews) => {
+const startInBrowser: StartHeartbeats = (onReply) => {
   const { Worker } = globalThis as unknown as { readonly Worker: new (url: string) => BrowserWorker }
   const worker = new Worker(URL.createObjectURL(new Blob([browserHeartbeats], { type: 'text/javascript' })))
-  worker.onmessage = ({ data }) => onNews(data)
-  return { post: (order) => worker.postMessage(order), end: () => worker.terminate() }
+  worker.onmessage = ({ data }) => onReply(data)
+  return { post: (command) => worker.postMessage(command), end: () => worker.terminate() }
 }
 
-export class HeartbeatLine {
+export class HeartbeatProxy {
   private readonly connection: Connection
   private readonly number = nextNumber++
   private readonly listeners = new Map<number, BeatListener>()
   /** For a thread that starts late. */
-  private readonly orders = new Map<number, PacemakerOrder>()
+  private readonly commands = new Map<number, HeartbeatCommand>()
   private url = ''
   /** As the thread knows them, joined. Undefined: its line is not open. */
   private spares: string | undefined
@@ -71,10 +71,10 @@ export class HeartbeatLine {
   }
 
   /** The line of a client, for all its members. */
-  static of(connection: Connection): HeartbeatLine {
-    const line = lineOf.get(connection) ?? new HeartbeatLine(connection)
-    lineOf.set(connection, line)
-    return line
+  static of(connection: Connection): HeartbeatProxy {
+    const channel = channelOf.get(connection) ?? new HeartbeatProxy(connection)
+    channelOf.set(connection, channel)
+    return channel
   }
 
   /**
@@ -99,31 +99,37 @@ export class HeartbeatLine {
     const writer = new FrameWriter()
     writeGroupHeartbeatRequest(writer.begin(Api.GroupHeartbeat, 0, beat), { ...member, idleMs: 0 })
     writer.end()
-    const order: PacemakerOrder = { kind: 'beat', line: this.number, beat, frame: writer.view().slice(), everyMs }
-    this.orders.set(beat, order)
-    thread?.post(order)
+    const command: HeartbeatCommand = {
+      kind: 'beat',
+      channel: this.number,
+      beat,
+      frame: writer.view().slice(),
+      everyMs,
+    }
+    this.commands.set(beat, command)
+    thread?.post(command)
   }
 
   /** The program takes something, or waits. The thread knows before this returns, and the program may hang. */
   progress(beat: number, isWaiting: boolean): void {
-    thread?.post({ kind: 'progress', line: this.number, beat, isWaiting })
+    thread?.post({ kind: 'progress', channel: this.number, beat, isWaiting })
   }
 
   end(beat: number): void {
     this.listeners.delete(beat)
-    this.orders.delete(beat)
-    thread?.post({ kind: 'end', line: this.number, beat })
+    this.commands.delete(beat)
+    thread?.post({ kind: 'end', channel: this.number, beat })
     this.endIfUnused()
   }
 
   /** Ends the connection unless a member needs it, also one that was prepared for a member who never came. */
   endIfUnused(): void {
     if (this.listeners.size > 0 || this.url === '') return
-    thread?.post({ kind: 'close', line: this.number })
-    lines.delete(this.number)
+    thread?.post({ kind: 'close', channel: this.number })
+    channels.delete(this.number)
     this.url = ''
     this.spares = undefined
-    if (lines.size === 0) endThreadLater()
+    if (channels.size === 0) endThreadLater()
   }
 
   /** The client may be connected to another broker now. */
@@ -136,13 +142,13 @@ export class HeartbeatLine {
     const urls = this.connection.cluster?.spareUrls
     if (urls === undefined || this.spares === undefined || this.spares === urls.join()) return
     this.spares = urls.join()
-    thread?.post({ kind: 'spares', line: this.number, urls })
+    thread?.post({ kind: 'spares', channel: this.number, urls })
   }
 
   /** Never rejects. */
   private async open(): Promise<void> {
     const { platform } = this.connection
-    lines.set(this.number, this)
+    channels.set(this.number, this)
     this.url = this.connection.address.url
     starting ??= start(platform.startHeartbeats ?? startInBrowser)
     await starting
@@ -150,11 +156,11 @@ export class HeartbeatLine {
     try {
       const { tls, token } = await this.connection.credentials()
       // The last member has left meanwhile.
-      if (lines.get(this.number) !== this) return
+      if (channels.get(this.number) !== this) return
       const opening = openingOf(this.connection.clientName, token)
-      thread.post({ kind: 'open', line: this.number, address: { url: this.url, tls }, opening })
+      thread.post({ kind: 'open', channel: this.number, address: { url: this.url, tls }, opening })
       this.spares = ''
-      for (const order of this.orders.values()) thread.post(order)
+      for (const command of this.commands.values()) thread.post(command)
     } catch {
       // The program's own function has no token now.
       this.openLater()
@@ -167,7 +173,7 @@ export class HeartbeatLine {
     }, newTokenAfterMs)
   }
 
-  received({ frame, askedAtMs }: PacemakerNews): void {
+  received({ frame, askedAtMs }: HeartbeatReply): void {
     readFrame(frame, (header, body) => {
       const listener = this.listeners.get(header.correlationId)
       if ((header.flags & MessageFlag.error) === 0) {
@@ -184,7 +190,7 @@ export class HeartbeatLine {
 /** Never rejects. */
 async function start(startThread: StartHeartbeats): Promise<void> {
   try {
-    thread = await startThread((news) => lines.get(news.line)?.received(news))
+    thread = await startThread((reply) => channels.get(reply.channel)?.received(reply))
   } catch {
     // Some pages and sandboxes allow no threads.
   }
@@ -197,7 +203,7 @@ async function start(startThread: StartHeartbeats): Promise<void> {
 function endThreadLater(): void {
   clearTimeout(endTimer)
   endTimer = setTimeout(() => {
-    if (lines.size > 0) return
+    if (channels.size > 0) return
     thread?.end()
     thread = undefined
     starting = undefined

@@ -9,7 +9,7 @@ import type { GroupHeartbeatResponse } from '#core/wire/protocol/codecs.generate
 import type { Connection } from '../connection.js'
 import { delay } from '../waiter.js'
 import { heartbeat } from './group-calls.js'
-import { HeartbeatLine } from './heartbeat-line.js'
+import { HeartbeatProxy } from './heartbeat-line.js'
 
 export interface MemberIdentity {
   readonly group: string
@@ -32,7 +32,7 @@ const prepareLimitMs = 1000
 
 export class Heartbeat {
   private readonly connection: Connection
-  private readonly line: HeartbeatLine
+  private readonly proxy: HeartbeatProxy
   private readonly listener: HeartbeatListener
   private member: MemberIdentity | undefined
   /** At the thread; another one after each change of the epoch, so that late answers to the old ones don't count. */
@@ -48,7 +48,7 @@ export class Heartbeat {
 
   constructor(connection: Connection, listener: HeartbeatListener) {
     this.connection = connection
-    this.line = HeartbeatLine.of(connection)
+    this.proxy = HeartbeatProxy.of(connection)
     this.listener = listener
   }
 
@@ -56,7 +56,7 @@ export class Heartbeat {
   async prepare(): Promise<void> {
     const enough = new AbortController()
     const limit = delay(prepareLimitMs, enough.signal).catch(() => {})
-    await Promise.race([this.line.prepare(), limit])
+    await Promise.race([this.proxy.prepare(), limit])
     enough.abort()
   }
 
@@ -73,7 +73,7 @@ export class Heartbeat {
   }
 
   private begin(member: MemberIdentity): void {
-    this.beat = this.line.begin(member, this.everyMs, {
+    this.beat = this.proxy.begin(member, this.everyMs, {
       answered: (response, askedAtMs) => this.answered(member, response, askedAtMs),
       refused: (error) => this.refused(member, error),
     })
@@ -84,23 +84,23 @@ export class Heartbeat {
     const old = this.beat
     this.member = { ...this.member, memberEpoch }
     this.begin(this.member)
-    this.line.end(old)
-    if (this.isNotedAsWaiting) this.line.progress(this.beat, true)
+    this.proxy.end(old)
+    if (this.isNotedAsWaiting) this.proxy.progress(this.beat, true)
   }
 
   reconnected(): void {
-    this.line.reconnected()
+    this.proxy.reconnected()
   }
 
   stop(): void {
-    if (this.member !== undefined) this.line.end(this.beat)
+    if (this.member !== undefined) this.proxy.end(this.beat)
     this.member = undefined
   }
 
   /** The member is gone for good, perhaps before it began. */
   end(): void {
     this.stop()
-    this.line.endIfUnused()
+    this.proxy.endIfUnused()
   }
 
   /** The program takes a record, or waits to try one again. */
@@ -113,12 +113,12 @@ export class Heartbeat {
     if (this.member === undefined) return
     this.notedAtMs = nowMs
     this.isNotedAsWaiting = isWaiting
-    this.line.progress(this.beat, isWaiting)
+    this.proxy.progress(this.beat, isWaiting)
   }
 
   /** Call it several times a second. `isWaiting`: the program has nothing to do. */
   tick(nowMs: number, isWaiting: boolean): void {
-    this.line.shareSpares()
+    this.proxy.shareSpares()
     if (isWaiting) {
       this.progressAtMs = nowMs
       if (!this.isNotedAsWaiting) this.note(nowMs, true)

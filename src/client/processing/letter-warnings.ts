@@ -9,9 +9,9 @@ import { commandText } from './command-text.js'
 import { reasonOf } from './dead-letters.js'
 
 const windowMs = 10_000
-const mostInWindow = 10
+const maxInWindow = 10
 
-export class LetterWarnings {
+export class DeadLetterWarnings {
   private readonly remedy: string
   private readonly warn: (warning: StreamBusError) => void
   private windowStartMs = Number.NEGATIVE_INFINITY
@@ -27,7 +27,7 @@ export class LetterWarnings {
       this.end()
       this.windowStartMs = nowMs
     }
-    if (++this.countInWindow > mostInWindow) return
+    if (++this.countInWindow > maxInWindow) return
     const which = offset === lastOffset ? `record ${offset}` : `records ${offset} to ${lastOffset}`
     const message = `${which} of ${topic}-${partition} went to the dead letters: ${reasonOf(cause)}`
     this.warn(new StreamBusError('PROCESSING_FAILED', message, { cause, remedy: this.remedy }))
@@ -35,7 +35,7 @@ export class LetterWarnings {
 
   /** Reports those that were only counted. */
   end(): void {
-    const more = this.countInWindow - mostInWindow
+    const more = this.countInWindow - maxInWindow
     this.countInWindow = 0
     if (more <= 0) return
     const message = `${more} more went to the dead letters`

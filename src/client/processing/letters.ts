@@ -26,7 +26,7 @@ export interface DeadLetter {
 }
 
 /** Undefined: it is none, or a copy that was sent back. */
-export function letterOf(record: ConsumedRecord): DeadLetter | undefined {
+export function deadLetterOf(record: ConsumedRecord): DeadLetter | undefined {
   const texts = new Map<string, string>()
   const decoder = new TextDecoder()
   for (const { key, value } of record.headers) {
@@ -71,7 +71,7 @@ function keyOf(storedPartition: number, group: string, topic: string, partition:
   return `${storedPartition} ${partition} ${topic} ${group}`
 }
 
-export interface LetterQuery {
+export interface DeadLetterQuery {
   /** Of filters in general: docs/using/filters.md. */
   readonly filter?: string | undefined
   /** Only those of this group. */
@@ -88,7 +88,7 @@ interface ReadingClient {
  * The topics of a group that hold its dead letters, judged by their newest records. A group that reads nothing but
  * letters, for example to raise alarms, has none: they are its input.
  */
-export async function letterTopicsOf(
+export async function deadLetterTopicsOf(
   client: ReadingClient,
   topics: readonly string[],
   signal?: AbortSignal,
@@ -97,12 +97,12 @@ export async function letterTopicsOf(
   const found: string[] = []
   for (const topic of topics) {
     // A record that can't be read must not prevent the reset that skips it.
-    if (await holdsLetters(client, topic, signal).catch(() => false)) found.push(topic)
+    if (await hasDeadLetters(client, topic, signal).catch(() => false)) found.push(topic)
   }
   return found.length === topics.length ? [] : found
 }
 
-export async function holdsLetters(client: ReadingClient, topic: string, signal?: AbortSignal): Promise<boolean> {
+export async function hasDeadLetters(client: ReadingClient, topic: string, signal?: AbortSignal): Promise<boolean> {
   for await (const record of client.consumer({ topic, from: { last: 1 }, untilEnd: true, signal }).records()) {
     const origin = record.header(`${deadLetterPrefix}topic`)
     // Somebody may have copied a letter to its first topic, headers and all.
@@ -112,29 +112,29 @@ export async function holdsLetters(client: ReadingClient, topic: string, signal?
 }
 
 /** Those that wait now. The order is that of each partition. Copy a record to keep it. */
-export async function* waitingLetters(
+export async function* pendingDeadLetters(
   client: ReadingClient,
   topic: string,
-  { filter, group, signal }: LetterQuery = {},
+  { filter, group, signal }: DeadLetterQuery = {},
 ): AsyncGenerator<DeadLetter, void, undefined> {
   const sentBack = new SentBack()
   const copies = client.consumer({ topic, untilEnd: true, signal, filter: `"${againHeader}" in headers` })
   for await (const copy of copies.records()) sentBack.add(copy)
   const letters = client.consumer({ topic, untilEnd: true, signal, filter })
   for await (const record of letters.records()) {
-    const letter = letterOf(record)
+    const letter = deadLetterOf(record)
     if (letter === undefined || (group !== undefined && letter.group !== group)) continue
     if (!sentBack.has(letter)) yield letter
   }
 }
 
 /** In the topic of the letters, as `consume --from` takes it. */
-export function placeOfLetter({ record }: DeadLetter): string {
+export function placeOfDeadLetter({ record }: DeadLetter): string {
   return `${record.partition}:${record.offset}`
 }
 
 /** Letters of one group and topic that failed alike. */
-export interface LetterCause {
+export interface DeadLetterCause {
   readonly group: string
   readonly topic: string
   /** Of the newest, as the others. */
@@ -144,37 +144,37 @@ export interface LetterCause {
   readonly count: number
 }
 
-const mostCauses = 1000
+const maxCauses = 1000
 /** What differs between errors of one cause: numbers, ids in hexadecimal digits, quoted data and single characters. */
 const details = /"[^"]*"|'.'|\b[\da-f]{8,}(?:-[\da-f]+)*\b|\d+/gi
 
-export class LetterCauses {
+export class DeadLetterCauses {
   count = 0
-  private readonly causes = new Map<string, LetterCause>()
+  private readonly causes = new Map<string, DeadLetterCause>()
 
   add(letter: DeadLetter): void {
     const { group, topic, reason, record } = letter
     this.count++
     const wanted = `${group}\n${topic}\n${reason.replace(details, '#')}`
     // Reasons that have nothing in common would fill the screen, and the memory.
-    const key = this.causes.has(wanted) || this.causes.size < mostCauses ? wanted : `${group}\n${topic}`
+    const key = this.causes.has(wanted) || this.causes.size < maxCauses ? wanted : `${group}\n${topic}`
     const before = this.causes.get(key)
     const count = (before?.count ?? 0) + 1
     const isNewest = before === undefined || record.timestampMs >= before.newestMs
-    const newest = { group, topic, reason, place: placeOfLetter(letter), newestMs: record.timestampMs }
+    const newest = { group, topic, reason, place: placeOfDeadLetter(letter), newestMs: record.timestampMs }
     this.causes.set(key, { ...(isNewest ? newest : before), count })
   }
 
   /** The most frequent first. */
-  sorted(): readonly LetterCause[] {
+  sorted(): readonly DeadLetterCause[] {
     return Array.from(this.causes.values()).sort((a, b) => b.count - a.count)
   }
 }
 
 /** How many are on their way at once: their bytes are in memory. */
-const mostUnacknowledged = 1000
+const maxUnacknowledged = 1000
 
-export interface SendBackOptions extends LetterQuery {
+export interface SendBackOptions extends DeadLetterQuery {
   /** Called before each letter, which waits for the promise. */
   readonly pace?: (() => Promise<void>) | undefined
   /** Called when it is stored; or at once if it can't be sent back, because its consumer had no group. */
@@ -195,7 +195,7 @@ export async function sendBack(
   const producer = client.producer()
   let waiting: Promise<unknown>[] = []
   try {
-    for await (const letter of waitingLetters(client, topic, query)) {
+    for await (const letter of pendingDeadLetters(client, topic, query)) {
       if (isEnough()) break
       const { record, group } = letter
       if (group === '') {
@@ -209,7 +209,7 @@ export async function sendBack(
       // It is awaited below.
       sent.catch(() => {})
       waiting.push(sent)
-      if (waiting.length < mostUnacknowledged) continue
+      if (waiting.length < maxUnacknowledged) continue
       await Promise.all(waiting)
       waiting = []
     }

@@ -10,18 +10,24 @@
 import type { TlsOptions } from '../platform/platform.js'
 
 /** What a thread is told. */
-export type PacemakerOrder =
+export type HeartbeatCommand =
   /** Opens a line to a broker, or opens it again elsewhere. `opening` holds requests with `answerCount` answers. */
-  | { readonly kind: 'open'; readonly line: number; readonly address: LineAddress; readonly opening: Opening }
+  | { readonly kind: 'open'; readonly channel: number; readonly address: ChannelAddress; readonly opening: Opening }
   /** Other brokers of the cluster, which the line tries in turn when its own fails. */
-  | { readonly kind: 'spares'; readonly line: number; readonly urls: readonly string[] }
-  | { readonly kind: 'close'; readonly line: number }
-  | { readonly kind: 'beat'; readonly line: number; readonly beat: number; readonly frame: Uint8Array; everyMs: number }
-  | { readonly kind: 'end'; readonly line: number; readonly beat: number }
+  | { readonly kind: 'spares'; readonly channel: number; readonly urls: readonly string[] }
+  | { readonly kind: 'close'; readonly channel: number }
+  | {
+      readonly kind: 'beat'
+      readonly channel: number
+      readonly beat: number
+      readonly frame: Uint8Array
+      everyMs: number
+    }
+  | { readonly kind: 'end'; readonly channel: number; readonly beat: number }
   /** The program has taken something to work on, or waits. */
-  | { readonly kind: 'progress'; readonly line: number; readonly beat: number; readonly isWaiting: boolean }
+  | { readonly kind: 'progress'; readonly channel: number; readonly beat: number; readonly isWaiting: boolean }
 
-export interface LineAddress {
+export interface ChannelAddress {
   readonly url: string
   /** Of Node.js only. */
   readonly tls: TlsOptions | undefined
@@ -33,14 +39,14 @@ export interface Opening {
 }
 
 /** What a thread tells: a frame that came. */
-export interface PacemakerNews {
-  readonly line: number
+export interface HeartbeatReply {
+  readonly channel: number
   /** When the heartbeat was sent that it answers: the answer may have waited in a frozen process. */
   readonly askedAtMs: number
   readonly frame: Uint8Array
 }
 
-export interface PacemakerSocket {
+export interface HeartbeatSocket {
   send(frame: Uint8Array): void
   /** At once; `ended` is not called. */
   close(): void
@@ -53,7 +59,7 @@ export interface SocketEvents {
   ended(): void
 }
 
-export type OpenPacemakerSocket = (address: LineAddress, events: SocketEvents) => PacemakerSocket
+export type OpenHeartbeatSocket = (address: ChannelAddress, events: SocketEvents) => HeartbeatSocket
 
 interface Beat {
   frame: Uint8Array
@@ -67,24 +73,24 @@ const maxRetryMs = 2000
 /** So many unanswered heartbeats of each member mean that the connection is dead. */
 const maxUnanswered = 3
 /** With another broker at hand, an answer may take this long. Each miss doubles it, for the sake of slow networks. */
-const firstPatienceMs = 1500
+const firstAnswerTimeoutMs = 1500
 /** So many refused heartbeats of each member in a row mean that the broker can't reach the coordinator. */
 const maxRefused = 2
 /** The flag `error` of a frame's first message. */
 const errorFlag = { position: 7, bit: 2 }
 
 /** The connection to one broker, for all members there. */
-class Line {
+class HeartbeatChannel {
   readonly beats = new Map<number, Beat>()
-  private readonly openSocket: OpenPacemakerSocket
+  private readonly openSocket: OpenHeartbeatSocket
   private readonly onFrame: (frame: Uint8Array, askedAtMs: number) => void
-  private address: LineAddress | undefined
+  private address: ChannelAddress | undefined
   private opening: Opening | undefined
-  private socket: PacemakerSocket | undefined
+  private socket: HeartbeatSocket | undefined
   private timer: ReturnType<typeof setTimeout> | undefined
   private answerTimer: ReturnType<typeof setTimeout> | undefined
   private retryMs = firstRetryMs
-  private patienceMs = firstPatienceMs
+  private answerTimeoutMs = firstAnswerTimeoutMs
   private refusedCount = 0
   private spares: readonly string[] = []
   private failureCount = 0
@@ -93,12 +99,12 @@ class Line {
   /** When the unanswered heartbeats were sent. Their answers come in this order. */
   private unanswered: number[] = []
 
-  constructor(openSocket: OpenPacemakerSocket, onFrame: Line['onFrame']) {
+  constructor(openSocket: OpenHeartbeatSocket, onFrame: HeartbeatChannel['onFrame']) {
     this.openSocket = openSocket
     this.onFrame = onFrame
   }
 
-  open(address: LineAddress, opening: Opening): void {
+  open(address: ChannelAddress, opening: Opening): void {
     this.close()
     this.address = address
     this.opening = opening
@@ -132,9 +138,9 @@ class Line {
     const isDue = this.socket !== undefined && (this.missingAnswers > 0 || this.unanswered.length > 0)
     if (!isDue || this.spares.length === 0) return
     this.answerTimer ??= setTimeout(() => {
-      this.patienceMs = Math.min(4 * firstPatienceMs, 2 * this.patienceMs)
+      this.answerTimeoutMs = Math.min(4 * firstAnswerTimeoutMs, 2 * this.answerTimeoutMs)
       this.connectLater()
-    }, this.patienceMs)
+    }, this.answerTimeoutMs)
   }
 
   private stopWaiting(): void {
@@ -157,15 +163,15 @@ class Line {
     const askedAtMs = this.unanswered[0] ?? 0
     if (!wasOpening) this.unanswered.splice(0, messagesIn(frame))
     this.onFrame(frame, askedAtMs)
-    if (!wasOpening) this.judge(frame)
+    if (!wasOpening) this.checkAnswers(frame)
     this.awaitAnswer()
   }
 
-  private judge(answers: Uint8Array): void {
+  private checkAnswers(answers: Uint8Array): void {
     if (((answers[errorFlag.position] ?? 0) & errorFlag.bit) === 0) {
       this.refusedCount = 0
       this.retryMs = firstRetryMs
-      this.patienceMs = firstPatienceMs
+      this.answerTimeoutMs = firstAnswerTimeoutMs
       return
     }
     this.refusedCount += messagesIn(answers)
@@ -176,8 +182,8 @@ class Line {
     const { socket } = this
     if (socket === undefined || this.missingAnswers > 0) return
     // With another broker at hand, it does not wait until the session is over.
-    const mostUnanswered = this.spares.length > 0 ? 1 : maxUnanswered
-    if (this.unanswered.push(Date.now()) > mostUnanswered * this.beats.size) return this.connectLater()
+    const unansweredLimit = this.spares.length > 0 ? 1 : maxUnanswered
+    if (this.unanswered.push(Date.now()) > unansweredLimit * this.beats.size) return this.connectLater()
     const idleMs = progressAtMs === undefined ? 0 : performance.now() - progressAtMs
     new DataView(frame.buffer, frame.byteOffset).setUint32(frame.length - 4, Math.min(idleMs, 0xffffffff))
     socket.send(frame)
@@ -200,47 +206,47 @@ function messagesIn(frame: Uint8Array): number {
   return count
 }
 
-export class Pacemaker {
-  private readonly lines = new Map<number, Line>()
-  private readonly openSocket: OpenPacemakerSocket
-  private readonly tell: (news: PacemakerNews) => void
+export class HeartbeatSender {
+  private readonly channels = new Map<number, HeartbeatChannel>()
+  private readonly openSocket: OpenHeartbeatSocket
+  private readonly onReply: (reply: HeartbeatReply) => void
 
-  constructor(openSocket: OpenPacemakerSocket, tell: (news: PacemakerNews) => void) {
+  constructor(openSocket: OpenHeartbeatSocket, onReply: (reply: HeartbeatReply) => void) {
     this.openSocket = openSocket
-    this.tell = tell
+    this.onReply = onReply
   }
 
-  take(order: PacemakerOrder): void {
-    const line = this.lineOf(order.line)
-    if (order.kind === 'open') return line.open(order.address, order.opening)
-    if (order.kind === 'spares') return line.setSpares(order.urls)
-    if (order.kind === 'close') {
-      for (const { timer } of line.beats.values()) clearInterval(timer)
-      line.close()
-      return void this.lines.delete(order.line)
+  take(command: HeartbeatCommand): void {
+    const channel = this.channelOf(command.channel)
+    if (command.kind === 'open') return channel.open(command.address, command.opening)
+    if (command.kind === 'spares') return channel.setSpares(command.urls)
+    if (command.kind === 'close') {
+      for (const { timer } of channel.beats.values()) clearInterval(timer)
+      channel.close()
+      return void this.channels.delete(command.channel)
     }
-    const beat = line.beats.get(order.beat)
-    if (order.kind === 'beat') {
-      if (beat === undefined) this.begin(line, order.beat, order.frame, order.everyMs)
-      else beat.frame = order.frame
-    } else if (order.kind === 'progress') {
-      if (beat !== undefined) beat.progressAtMs = order.isWaiting ? undefined : performance.now()
+    const beat = channel.beats.get(command.beat)
+    if (command.kind === 'beat') {
+      if (beat === undefined) this.begin(channel, command.beat, command.frame, command.everyMs)
+      else beat.frame = command.frame
+    } else if (command.kind === 'progress') {
+      if (beat !== undefined) beat.progressAtMs = command.isWaiting ? undefined : performance.now()
     } else {
       clearInterval(beat?.timer)
-      line.beats.delete(order.beat)
+      channel.beats.delete(command.beat)
     }
   }
 
-  private lineOf(number: number): Line {
-    const line =
-      this.lines.get(number) ??
-      new Line(this.openSocket, (frame, askedAtMs) => this.tell({ line: number, frame, askedAtMs }))
-    this.lines.set(number, line)
-    return line
+  private channelOf(number: number): HeartbeatChannel {
+    const channel =
+      this.channels.get(number) ??
+      new HeartbeatChannel(this.openSocket, (frame, askedAtMs) => this.onReply({ channel: number, frame, askedAtMs }))
+    this.channels.set(number, channel)
+    return channel
   }
 
-  private begin(line: Line, number: number, frame: Uint8Array, everyMs: number): void {
-    const beat: Beat = { frame, progressAtMs: performance.now(), timer: setInterval(() => line.send(beat), everyMs) }
-    line.beats.set(number, beat)
+  private begin(channel: HeartbeatChannel, number: number, frame: Uint8Array, everyMs: number): void {
+    const beat: Beat = { frame, progressAtMs: performance.now(), timer: setInterval(() => channel.send(beat), everyMs) }
+    channel.beats.set(number, beat)
   }
 }

@@ -11,7 +11,7 @@ const backoff = { firstMs: 50, maxMs: 2000 }
 /** After so many attempts in vain the program hears of it. */
 const warnAfterAttempts = 8
 
-export class PatientRequests {
+export class RetryingRequests {
   private readonly connection: Connection
   private readonly warn: (error: StreamBusError) => void
 

@@ -36,7 +36,7 @@ const abort = call(Api.AbortTransaction, writeAbortTransactionRequest, () => {})
 
 const backoff = { firstMs: 10, maxMs: 500 }
 /** An abort only spares readers the wait for the timeout. */
-const abortPatienceMs = 5000
+const abortTimeoutMs = 5000
 const takenOver = ['PRODUCER_FENCED', 'INVALID_PRODUCER_ID_MAPPING']
 
 const runAgain = 'Run it again.'
@@ -52,7 +52,7 @@ export class Transactions {
   private readonly options: ProducerOptions
   private readonly makeProducer: MakeProducer
   private readonly timeoutMs: number
-  private readonly patienceMs: number
+  private readonly requestTimeoutMs: number
   private identity: Identity = { producerId: -1, producerEpoch: -1 }
   /** False at first, and after an abort without an answer. */
   private isEpochNew = false
@@ -72,7 +72,7 @@ export class Transactions {
     this.options = options
     this.makeProducer = (own, identify) => new ProducerClass(connection, topics, own, undefined, identify)
     this.timeoutMs = options.transactionTimeoutMs ?? 30_000
-    this.patienceMs = options.deliveryTimeoutMs ?? 120_000
+    this.requestTimeoutMs = options.deliveryTimeoutMs ?? 120_000
   }
 
   async run<Result>(act: (tx: Transaction) => Result | Promise<Result>): Promise<Result> {
@@ -170,7 +170,7 @@ export class Transactions {
 
   private async commit(): Promise<void> {
     try {
-      await this.finish(true, this.patienceMs)
+      await this.finish(true, this.requestTimeoutMs)
     } catch (cause) {
       const { name, message } = StreamBusError.from(cause)
       if (name === 'TRANSACTION_ABORTABLE') throw new StreamBusError(name, message, { remedy: runAgain })
@@ -191,12 +191,12 @@ export class Transactions {
   private async abort(): Promise<void> {
     this.isEpochNew = false
     // Otherwise the next transaction aborts it as it starts, or the broker does at its timeout.
-    await this.finish(false, Math.min(abortPatienceMs, this.patienceMs)).catch(() => {})
+    await this.finish(false, Math.min(abortTimeoutMs, this.requestTimeoutMs)).catch(() => {})
   }
 
-  private async finish(commit: boolean, patienceMs: number): Promise<void> {
+  private async finish(commit: boolean, requestTimeoutMs: number): Promise<void> {
     const request = { transactionalId: this.options.transactionalId!, ...this.identity, commit }
-    this.identity = await this.ask(end(request), patienceMs)
+    this.identity = await this.ask(end(request), requestTimeoutMs)
     this.isEpochNew = true
   }
 
@@ -208,15 +208,18 @@ export class Transactions {
   }
 
   /** Asks until there is an answer, or the time is over. */
-  async ask<Response>(request: Call<Response>, patienceMs = this.patienceMs): Promise<Response> {
+  async ask<Response>(request: Call<Response>, requestTimeoutMs = this.requestTimeoutMs): Promise<Response> {
     const late = new AbortController()
     let last: StreamBusError | undefined
     const timer = setTimeout(() => {
       const because = last === undefined ? '' : `; last: ${last.message}`
       late.abort(
-        new StreamBusError('REQUEST_TIMED_OUT', `the coordinator did not answer within ${patienceMs} ms${because}`),
+        new StreamBusError(
+          'REQUEST_TIMED_OUT',
+          `the coordinator did not answer within ${requestTimeoutMs} ms${because}`,
+        ),
       )
-    }, patienceMs)
+    }, requestTimeoutMs)
     try {
       for (let attempt = 0; ; attempt++) {
         try {

@@ -36,8 +36,8 @@ const commitOffsets = call(Api.CommitInTransaction, writeCommitInTransactionRequ
 const gatherMs = 100
 const recordsPerLook = 256
 /** Their offsets fit into one transaction, whatever the group is called. */
-const mostPartitions = 200
-const mostAttempts = 10
+const maxPartitions = 200
+const maxAttempts = 10
 const backoff = { firstMs: 50, maxMs: 2000 }
 const rebalances = ['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH']
 /** The transaction was aborted, and the next may succeed. */
@@ -125,7 +125,7 @@ class Transform {
         if (this.isProgramAtFault) this.stopAtCurrent(error)
         else {
           const mayPass = StreamBusError.is(error) && (error.retriable || passing.includes(error.name))
-          if (!mayPass || ++failures === mostAttempts) throw error
+          if (!mayPass || ++failures === maxAttempts) throw error
           if (!rebalances.includes(error.name)) this.warnOfRepeat(error)
         }
         // After a timeout the program may still be at work. Its next write fails.
@@ -167,7 +167,7 @@ class Transform {
   private warnOfRepeat(cause: StreamBusError): void {
     const { current } = this
     const at = current === undefined ? '' : ` at offset ${current.offset} of ${current.topic}-${current.partition}`
-    const message = `transform() has failed${at}, and tries again, up to ${mostAttempts} times: ${cause.message}`
+    const message = `transform() has failed${at}, and tries again, up to ${maxAttempts} times: ${cause.message}`
     warn(this.consumer.options, new StreamBusError(cause.name, message, { cause, remedy: cause.remedy }))
   }
 
@@ -182,7 +182,7 @@ class Transform {
       } finally {
         this.feed.putBack(taken)
       }
-      if (Date.now() >= untilMs || this.inHand.size === mostPartitions || open.failure !== undefined) break
+      if (Date.now() >= untilMs || this.inHand.size === maxPartitions || open.failure !== undefined) break
       if (this.reached !== undefined) break
       await open.handle.ready()
     }

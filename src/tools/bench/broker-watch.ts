@@ -12,7 +12,7 @@ import type { GcResult, TimelinePoint } from './run-result.js'
 import type { ThreadTarget } from './thread/thread-data.js'
 
 const answerTimeoutMs = 2000
-const mostAnswerBytes = 16 * 1024 * 1024
+const maxAnswerBytes = 16 * 1024 * 1024
 /** A process of this machine is the broker when both say that it started then. */
 const sameStartMs = 10_000
 const MiB = 1024 * 1024
@@ -116,7 +116,7 @@ function metricsText(address: string, { tls, token }: ThreadTarget): Promise<str
       let sizeBytes = 0
       response.on('data', (part: Buffer) => {
         sizeBytes += part.length
-        if (sizeBytes > mostAnswerBytes) request.destroy(new Error('the answer is too long'))
+        if (sizeBytes > maxAnswerBytes) request.destroy(new Error('the answer is too long'))
         else parts.push(part)
       })
       response.on('error', reject)

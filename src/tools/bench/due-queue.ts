@@ -18,7 +18,7 @@ export class DueQueue {
       this.counts[last]!++
       return
     }
-    if (this.end === this.dues.length) this.makeRoom()
+    if (this.end === this.dues.length) this.grow()
     this.dues[this.end] = dueMs
     this.counts[this.end++] = 1
   }
@@ -37,7 +37,7 @@ export class DueQueue {
   }
 
   /** Moves what is left to the front, or into twice the memory if that is more than half of it. */
-  private makeRoom(): void {
+  private grow(): void {
     const { start, end } = this
     const isCrowded = (end - start) * 2 > this.dues.length
     const dues = isCrowded ? new Float64Array(this.dues.length * 2) : this.dues

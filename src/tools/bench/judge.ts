@@ -5,7 +5,7 @@
 import { type Bound, isHeld, marginShare } from './bound.js'
 import { type Difference, spreadOf } from './statistics.js'
 
-export interface Ruling {
+export interface BoundResult {
   readonly verdict: 'held' | 'missed'
   /** The value that was compared with the bound. */
   readonly measured: number
@@ -14,7 +14,7 @@ export interface Ruling {
 }
 
 /** Judges one value per run. Undefined without values: an objective that wasn't measured is never held. */
-export function judgeValues(values: readonly number[], bound: Bound, by: 'median' | 'worst'): Ruling | undefined {
+export function checkValues(values: readonly number[], bound: Bound, by: 'median' | 'worst'): BoundResult | undefined {
   const spread = spreadOf(values)
   if (spread === undefined) return undefined
   const worst = bound.wanted === 'at most' ? spread.highest : spread.lowest

@@ -90,17 +90,17 @@ export interface LoadPlan {
 }
 
 const defaultRate = 1000
-const mostThreads = 64
-const mostConnections = 10_000
-const mostSubscribers = 100_000
-const mostPartitions = 10_000
+const maxThreads = 64
+const maxConnections = 10_000
+const maxSubscribers = 100_000
+const maxPartitions = 10_000
 
 /** Throws USAGE for what can't be. */
 export function planOf(options: LoadOptions): LoadPlan {
   const { kind, keys = 0, fill = 0, oneAtATime = false, verify = true, decode = false } = options
-  const threads = whole('threads', options.threads ?? 1, 1, mostThreads)
-  const partitions = whole('partitions', options.partitions ?? 1, 1, mostPartitions)
-  const topics = whole('topics', options.topics ?? 1, 1, mostPartitions)
+  const threads = whole('threads', options.threads ?? 1, 1, maxThreads)
+  const partitions = whole('partitions', options.partitions ?? 1, 1, maxPartitions)
+  const topics = whole('topics', options.topics ?? 1, 1, maxPartitions)
   const topic = options.topic ?? `bench-${partitions}`
   const isPaced = kind === 'e2e' || kind === 'fanout'
   const rate = options.rate ?? (isPaced && !oneAtATime ? defaultRate : undefined)
@@ -123,7 +123,7 @@ export function planOf(options: LoadOptions): LoadPlan {
     flush: options.flush ?? 'commit',
     deleteTopics: options.deleteTopics ?? false,
     threads,
-    connections: whole('connections', options.connections ?? threads, threads, mostConnections),
+    connections: whole('connections', options.connections ?? threads, threads, maxConnections),
     recordBytes,
     keys: whole('keys', keys, 0, 10_000_000),
     batchBytes: options.batchBytes ?? 262_144,
@@ -132,7 +132,7 @@ export function planOf(options: LoadOptions): LoadPlan {
     rate: rate === undefined ? undefined : inRange('rate', rate, 0.001, 1e9),
     stepMs: inRange('step', options.stepMs ?? 1, 0.05, 1000),
     oneAtATime,
-    subscribers: whole('subscribers', options.subscribers ?? 10, 1, mostSubscribers),
+    subscribers: whole('subscribers', options.subscribers ?? 10, 1, maxSubscribers),
     decode,
     fill: whole('fill', fill, 0, 1e10),
     seconds: inRange('seconds', options.seconds ?? 10, 0.001, 1e6),

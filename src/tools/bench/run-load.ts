@@ -17,7 +17,7 @@ import { type RunResult, runResultVersion } from './run-result.js'
 import { stageResults } from './stages.js'
 import { Counter, mergedOf, totalOf } from './thread-memory.js'
 import type { ThreadTarget } from './thread/thread-data.js'
-import { practiseLooking, Timeline } from './timeline.js'
+import { warmUpSampling, Timeline } from './timeline.js'
 
 export interface LoadProgress {
   readonly phase: 'preparing' | 'warming up' | 'measuring' | 'reading back'
@@ -115,7 +115,7 @@ class Run {
     hooks.signal?.addEventListener('abort', onAbort, { once: true })
     try {
       await threads.ready()
-      practiseLooking(threads.memories)
+      warmUpSampling(threads.memories)
       if (plan.warmUpSeconds > 0) await this.phase('warming up', plan.warmUpSeconds)
       const startedAt = new Date().toISOString()
       const before = await momentOf(watch)
@@ -149,7 +149,7 @@ class Run {
     hooks.signal?.throwIfAborted()
     const startMs = threads.startFrom(clockMs() + leadMs)
     const counter = plan.kind === 'produce' || plan.kind === 'replay' ? Counter.acknowledged : Counter.delivered
-    const tell = () => {
+    const reportProgress = () => {
       const elapsed = Math.max(0, (clockMs() - startMs) / 1000)
       hooks.onProgress?.({
         phase: name,
@@ -158,7 +158,7 @@ class Run {
         records: totalOf(threads.memories, counter),
       })
     }
-    const timer = hooks.onProgress === undefined ? undefined : setInterval(tell, progressIntervalMs)
+    const timer = hooks.onProgress === undefined ? undefined : setInterval(reportProgress, progressIntervalMs)
     try {
       await threads.run({ startMs, seconds })
       await this.untilDelivered()
@@ -185,8 +185,9 @@ class Run {
     if (!plan.verify || (plan.kind !== 'produce' && plan.kind !== 'e2e' && plan.kind !== 'fanout')) return undefined
     const startMs = clockMs()
     let records = 0
-    const tell = () => hooks.onProgress?.({ phase: 'reading back', seconds: (clockMs() - startMs) / 1000, records })
-    const timer = hooks.onProgress === undefined ? undefined : setInterval(tell, progressIntervalMs)
+    const reportProgress = () =>
+      hooks.onProgress?.({ phase: 'reading back', seconds: (clockMs() - startMs) / 1000, records })
+    const timer = hooks.onProgress === undefined ? undefined : setInterval(reportProgress, progressIntervalMs)
     try {
       return await readBack(client, topics.places, sent, (count) => (records += count), hooks.signal)
     } finally {

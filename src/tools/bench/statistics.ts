@@ -86,11 +86,11 @@ export function areEnough(beforeCount: number, afterCount: number): boolean {
 }
 
 /** From here on the normal distribution is near enough, and the counting would take long. */
-const mostCounted = 2500
+const maxCounted = 2500
 
 /** The largest k with a chance of at most 2.5 % that U is below k; 0: there is none. */
 function rankOf(one: number, other: number): number {
-  if (one * other > mostCounted) {
+  if (one * other > maxCounted) {
     const deviation = Math.sqrt((one * other * (one + other + 1)) / 12)
     return Math.max(0, Math.floor((one * other) / 2 - tailDeviations * deviation))
   }

@@ -9,16 +9,16 @@ import { Counter, mergedOf, type ThreadMemory, totalOf } from './thread-memory.j
 const intervalMs = 1000
 const figures = 3
 /** Enough for V8 to compile what goes over all buckets. */
-const practiceLooks = 30
+const warmUpSamples = 30
 
 /**
  * What a look costs the machine, it costs what is measured, once in a second. Call it before the warm-up: the passes
  * over the buckets take 0.3 to 1.8 ms when they were compiled, waits included, and 0.4 to 5 when not (two cores, two or
  * three runs).
  */
-export function practiseLooking(memories: readonly ThreadMemory[]): void {
+export function warmUpSampling(memories: readonly ThreadMemory[]): void {
   const before = mergedOf(memories, 'produce')
-  for (let left = practiceLooks; left > 0; left--) {
+  for (let left = warmUpSamples; left > 0; left--) {
     const since = mergedOf(memories, 'produce').since(before)
     for (const percentile of [50, 99, 100]) since.percentileMs(percentile)
   }

@@ -24,8 +24,8 @@ export const notDue = 0
 
 /** So many bytes of values are made; they come in turn, so that a batch rarely holds two with the same random bytes. */
 const poolBytes = 1 << 20
-const fewestValues = 64
-const mostValues = 8192
+const minValues = 64
+const maxValues = 8192
 
 export function sealOf(number: number, tag: number): number {
   return (Math.imul(number | 0, 0x9e37_79b1) ^ tag) >>> 0
@@ -44,7 +44,7 @@ export class ValuePool {
   /** `isText`: words instead of random bytes, which no codec could pack. */
   constructor(sizes: ValueSizes, tag: number, isText: boolean) {
     const wanted = Math.floor(poolBytes / sizes.meanBytes)
-    const valueCount = Math.min(mostValues, Math.max(fewestValues, wanted))
+    const valueCount = Math.min(maxValues, Math.max(minValues, wanted))
     const lengths = Array.from({ length: valueCount }, () => sizes.sizeFor(Math.random()))
     const bytes = Buffer.alloc(lengths.reduce((sum, length) => sum + length, 0))
     if (isText) fillWithWords(bytes)

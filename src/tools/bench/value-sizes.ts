@@ -11,7 +11,7 @@ interface Share {
   readonly weight: number
 }
 
-const mostBytes = 16 * 1024 * 1024
+const maxValueBytes = 16 * 1024 * 1024
 const forms = '100, 50..200, or sizes with weights such as 100:0.9,1000:0.1'
 
 export class ValueSizes {
@@ -57,7 +57,7 @@ function shareOf(text: string, given: number | string): Share {
   const minBytes = Number(parts[1])
   const maxBytes = Number(parts[2] ?? minBytes)
   if (minBytes < headBytes) throw refused(given, `a value holds its number and when it was due: ${headBytes} at least`)
-  if (maxBytes > mostBytes) throw refused(given, `a value has at most ${mostBytes} bytes`)
+  if (maxBytes > maxValueBytes) throw refused(given, `a value has at most ${maxValueBytes} bytes`)
   if (maxBytes < minBytes) throw refused(given, `${text} ends before it begins`)
   return { minBytes, maxBytes, weight: Number(parts[3] ?? 1) }
 }

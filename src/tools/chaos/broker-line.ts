@@ -19,7 +19,7 @@ import { listOffsetsCall } from '#src/client/topics.js'
 
 const answerMs = 5000
 
-export class BrokerLine {
+export class BrokerConnection {
   readonly brokerId: number
   readonly client: Client
 
@@ -28,9 +28,9 @@ export class BrokerLine {
     this.client = client
   }
 
-  static async open(brokerId: number, server: string, { token, tls }: ConnectOptions): Promise<BrokerLine> {
+  static async open(brokerId: number, server: string, { token, tls }: ConnectOptions): Promise<BrokerConnection> {
     const client = await connect({ server, token, tls, clientName: 'streambus chaos', discover: false })
-    return new BrokerLine(brokerId, client)
+    return new BrokerConnection(brokerId, client)
   }
 
   get isConnected(): boolean {

@@ -66,11 +66,11 @@ export function percentileMs(load: Latencies, share: number, fromMs = 0, toMs = 
   return sorted[Math.ceil(share * sorted.length) - 1] ?? Number.NaN
 }
 
-const mostMoments = 600
+const maxMoments = 600
 
 export function timelineOf(load: Latencies): Moment[] {
   const durationMs = load.dueMs(load.latenciesMs.length)
-  const stepMs = 100 * Math.max(1, Math.ceil(durationMs / 100 / mostMoments))
+  const stepMs = 100 * Math.max(1, Math.ceil(durationMs / 100 / maxMoments))
   const counts = new Uint32Array(Math.floor(durationMs / stepMs))
   for (const [id, latencyMs = Number.NaN] of load.latenciesMs.entries()) {
     const index = Math.floor((load.dueMs(id) + latencyMs) / stepMs)

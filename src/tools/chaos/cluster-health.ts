@@ -4,12 +4,18 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
-import type { BrokerLine } from './broker-line.js'
+import type { BrokerConnection } from './broker-line.js'
 
 const pollMs = 100
 
 /** Returns the first thing that is wrong, if any. */
-export function troubleIn({ brokers, metadataLeader, sets, moves, problems }: ClusterDocument): string | undefined {
+export function firstProblemIn({
+  brokers,
+  metadataLeader,
+  sets,
+  moves,
+  problems,
+}: ClusterDocument): string | undefined {
   const away = brokers.find(({ state }) => state !== 'up' && state !== 'drained')
   if (away !== undefined) return `broker ${away.brokerId} is ${away.state}`
   if (metadataLeader < 0) return 'the metadata has no leader'
@@ -22,21 +28,21 @@ export function troubleIn({ brokers, metadataLeader, sets, moves, problems }: Cl
   return problems.find(({ severity }) => severity === 'critical')?.what
 }
 
-async function troubleAt(line: BrokerLine): Promise<string | undefined> {
-  const silent = `broker ${line.brokerId} doesn't answer`
-  return line.isConnected ? line.document().then(troubleIn, () => silent) : silent
+async function firstProblemAt(brokerConnection: BrokerConnection): Promise<string | undefined> {
+  const silent = `broker ${brokerConnection.brokerId} doesn't answer`
+  return brokerConnection.isConnected ? brokerConnection.document().then(firstProblemIn, () => silent) : silent
 }
 
 /** Waits until the cluster is healthy. Returns what is still wrong when the time is over. */
-export async function troubleAfter(
-  lines: readonly BrokerLine[],
+export async function waitUntilHealthy(
+  brokerConnections: readonly BrokerConnection[],
   timeoutMs: number,
   signal?: AbortSignal,
 ): Promise<string | undefined> {
   const endMs = performance.now() + timeoutMs
   for (;;) {
-    const trouble = (await Promise.all(lines.map(troubleAt))).find((found) => found !== undefined)
-    if (trouble === undefined || performance.now() >= endMs || signal?.aborted === true) return trouble
+    const problem = (await Promise.all(brokerConnections.map(firstProblemAt))).find((found) => found !== undefined)
+    if (problem === undefined || performance.now() >= endMs || signal?.aborted === true) return problem
     await delay(pollMs)
   }
 }

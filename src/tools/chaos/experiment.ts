@@ -12,7 +12,7 @@ import {
   percentileMs,
   timelineOf,
 } from './chaos-report.js'
-import { troubleAfter } from './cluster-health.js'
+import { waitUntilHealthy } from './cluster-health.js'
 import { brokersOf, type Layout, refuseOutage } from './damage-limit.js'
 import { type Scenario, type Step, stepText, timeText } from './scenario.js'
 import type { Testbed } from './testbed.js'
@@ -30,7 +30,7 @@ const warmUpMs = 500
 const exitMs = 250
 const windDownMs = 10_000
 /** The histories are in memory. */
-const mostRecords = 3_000_000
+const maxRecords = 3_000_000
 
 export class Experiment {
   readonly workload: Workload
@@ -58,7 +58,7 @@ export class Experiment {
     const topic = await testbed.createTopic(scenario.partitions)
     const layout = await testbed.layout()
     for (const step of scenario.steps) aim(step, layout, options)
-    return new Experiment(testbed, new Workload(testbed.client, testbed.lines, topic, scenario), options)
+    return new Experiment(testbed, new Workload(testbed.client, testbed.brokerConnections, topic, scenario), options)
   }
 
   get hasFoundDamage(): boolean {
@@ -85,7 +85,7 @@ export class Experiment {
       scenario,
       startedAt,
       release: testbed.client.brokerVersion,
-      servers: testbed.lines.map(({ client }) => client.server),
+      servers: testbed.brokerConnections.map(({ client }) => client.server),
       isHeld: stopped === undefined && checks.every(({ verdict }) => verdict === 'held'),
       stopped,
       acknowledged: workload.acknowledged,
@@ -132,7 +132,7 @@ export class Experiment {
     const startMs = workload.nowMs
     const text = stepText(step, brokers, peers)
     const span: FaultSpan = { kind: step.kind, text, startMs, endMs: startMs + step.durationMs }
-    await Promise.all(brokers.map((id) => testbed.line(id).inject(step, peers)))
+    await Promise.all(brokers.map((id) => testbed.brokerConnection(id).inject(step, peers)))
     this.measured.faults.push(span)
     this.say(text)
     await this.pass(step.durationMs)
@@ -147,37 +147,39 @@ export class Experiment {
     const { recoveryMs } = this.options.scenario
     const { mayEnd = false } = faultTable[kind]
     if (mayEnd) await this.pass(exitMs)
-    const trouble = await troubleAfter(this.testbed.lines, recoveryMs, this.stopping.signal)
-    if (trouble === undefined) return
+    const problem = await waitUntilHealthy(this.testbed.brokerConnections, recoveryMs, this.stopping.signal)
+    if (problem === undefined) return
     const remedy = mayEnd ? '. If nothing restarts your brokers, start it yourself' : ''
-    throw new Error(`${timeText(recoveryMs)} after the fault, ${trouble}${remedy}`)
+    throw new Error(`${timeText(recoveryMs)} after the fault, ${problem}${remedy}`)
   }
 
   /** The automatic stop. */
   private watch(): void {
     const { nowMs, answeredUntilMs, firstFailure, latenciesMs } = this.workload
     const { longestWaitMs } = this.options.scenario
-    const gone = this.testbed.lines.find((line) => !line.isConnected && !this.hit.includes(line.brokerId))
+    const gone = this.testbed.brokerConnections.find(
+      (brokerConnection) => !brokerConnection.isConnected && !this.hit.includes(brokerConnection.brokerId),
+    )
     // A broker that has lost its majority disconnects readers.
-    const isOutage = 2 * this.hit.length >= this.testbed.lines.length
+    const isOutage = 2 * this.hit.length >= this.testbed.brokerConnections.length
     if (gone !== undefined && !isOutage) this.stop(`broker ${gone.brokerId} went away, although it had no fault`)
     if (nowMs - answeredUntilMs > longestWaitMs) this.stop(`a record waited for more than ${timeText(longestWaitMs)}`)
     if (firstFailure !== undefined) this.stop(`a record failed: ${firstFailure}`)
-    if (latenciesMs.length > mostRecords) this.stop(`the history is full at ${mostRecords} records`)
+    if (latenciesMs.length > maxRecords) this.stop(`the history is full at ${maxRecords} records`)
   }
 
   private async windDown(): Promise<void> {
     const { testbed, workload, measured } = this
     // A broker that doesn't answer ends its fault by itself.
-    const healed = await Promise.allSettled(this.hit.map((id) => testbed.line(id).heal()))
+    const healed = await Promise.allSettled(this.hit.map((id) => testbed.brokerConnection(id).heal()))
     const last = measured.faults.at(-1)
     if (last !== undefined && healed.every(({ status }) => status === 'fulfilled')) {
       last.endMs = Math.min(last.endMs, workload.nowMs)
     }
     await workload.stop(windDownMs)
     if (last !== undefined) last.longestWaitMs ??= percentileMs(workload, 1, last.startMs)
-    const trouble = await troubleAfter(testbed.lines, windDownMs)
-    if (trouble !== undefined) throw new Error(trouble)
+    const problem = await waitUntilHealthy(testbed.brokerConnections, windDownMs)
+    if (problem !== undefined) throw new Error(problem)
     this.say('reading every record from every broker')
     measured.damage = await workload.verify()
   }

@@ -22,7 +22,7 @@ const ranges: Readonly<Record<keyof typeof scenarioDefaults, readonly [number, n
   recoveryMs: [100, 3_600_000],
   steadyMs: [200, 600_000],
 }
-const mostSteps = 100
+const maxSteps = 100
 
 type Path = readonly (string | number)[]
 
@@ -53,8 +53,8 @@ export function scenarioOf(file: ConfigFile, name: string): Scenario {
   }
   const { steps, description = '' } = values
   if (typeof description !== 'string') refuse(file, ['description'], 'description must be a text')
-  if (!Array.isArray(steps) || steps.length === 0 || steps.length > mostSteps) {
-    refuse(file, ['steps'], `steps must be a list of 1 to ${mostSteps} faults`)
+  if (!Array.isArray(steps) || steps.length === 0 || steps.length > maxSteps) {
+    refuse(file, ['steps'], `steps must be a list of 1 to ${maxSteps} faults`)
   }
   const read = steps.map((step, index) => stepOf(file, ['steps', index], step))
   return { ...scenarioDefaults, ...numbers, name, description, steps: read }

@@ -7,16 +7,16 @@ import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import { type Client, connect, type ConnectOptions } from '#src/client/index.js'
-import { BrokerLine } from './broker-line.js'
-import { troubleAfter, troubleIn } from './cluster-health.js'
+import { BrokerConnection } from './broker-line.js'
+import { waitUntilHealthy, firstProblemIn } from './cluster-health.js'
 import type { Layout } from './damage-limit.js'
 
 const copies = 3
-const patienceMs = 10_000
+const healthTimeoutMs = 10_000
 
 export class Testbed {
   readonly client: Client
-  readonly lines: BrokerLine[] = []
+  readonly brokerConnections: BrokerConnection[] = []
   readonly topicName = `streambus-chaos-${randomBytes(4).toString('hex')}`
 
   private constructor(client: Client) {
@@ -42,63 +42,63 @@ export class Testbed {
         remedy: 'Start one on this machine: streambus cluster local',
       })
     }
-    if (document.brokers.some(({ state }) => state === 'down')) refuseTrouble(troubleIn(document))
+    if (document.brokers.some(({ state }) => state === 'down')) throwIfUnhealthy(firstProblemIn(document))
     const scheme = this.client.connection.address.url.startsWith('wss:') ? 'wss://' : ''
     for (const { brokerId, host, port } of document.brokers) {
       const server = `${scheme}${host.includes(':') ? `[${host}]` : host}:${port}`
-      this.lines.push(await BrokerLine.open(brokerId, server, options))
+      this.brokerConnections.push(await BrokerConnection.open(brokerId, server, options))
     }
-    refuseTrouble(await troubleAfter(this.lines, patienceMs))
+    throwIfUnhealthy(await waitUntilHealthy(this.brokerConnections, healthTimeoutMs))
     // This fails without the setting or the right, before any harm is done.
-    await Promise.all(this.lines.map((line) => line.heal()))
+    await Promise.all(this.brokerConnections.map((brokerConnection) => brokerConnection.heal()))
   }
 
   /** If the command is killed, the records expire after a day. */
   async createTopic(partitions: number): Promise<TopicInfo> {
-    const admin = this.lines[0]!.client.admin()
+    const admin = this.brokerConnections[0]!.client.admin()
     const name = this.topicName
     await admin.createTopic({ name, partitions, replicationFactor: copies, configs: { 'retention.ms': '1d' } })
-    refuseTrouble(await troubleAfter(this.lines, patienceMs))
+    throwIfUnhealthy(await waitUntilHealthy(this.brokerConnections, healthTimeoutMs))
     return (await admin.listTopics({ names: [name] }))[0]!
   }
 
   /** Returns whether it is gone. */
   deleteTopic(): Promise<boolean> {
-    const deleting = this.client.admin().deleteTopic(this.topicName, { signal: AbortSignal.timeout(patienceMs) })
+    const deleting = this.client.admin().deleteTopic(this.topicName, { signal: AbortSignal.timeout(healthTimeoutMs) })
     return deleting.then(
       () => true,
       (error) => StreamBusError.is(error) && error.name === 'UNKNOWN_TOPIC_OR_PARTITION',
     )
   }
 
-  line(brokerId: number): BrokerLine {
-    return this.lines.find((line) => line.brokerId === brokerId)!
+  brokerConnection(brokerId: number): BrokerConnection {
+    return this.brokerConnections.find((brokerConnection) => brokerConnection.brokerId === brokerId)!
   }
 
   /** Waits a little if an election is under way. */
   async layout(): Promise<Layout> {
-    const line = this.lines[0]!
-    const admin = line.client.admin()
-    for (const endMs = performance.now() + patienceMs; ; ) {
-      refuseTrouble(await troubleAfter(this.lines, patienceMs))
-      const { metadataLeader } = await line.document()
+    const brokerConnection = this.brokerConnections[0]!
+    const admin = brokerConnection.client.admin()
+    for (const endMs = performance.now() + healthTimeoutMs; ; ) {
+      throwIfUnhealthy(await waitUntilHealthy(this.brokerConnections, healthTimeoutMs))
+      const { metadataLeader } = await brokerConnection.document()
       const internal = await admin.listTopics({ names: ['__consumer_offsets', '__transaction_state'] })
       const topics = [...(await admin.listTopics()), ...internal]
       const own = topics.find(({ name }) => name === this.topicName)?.partitions[0]
       if (own === undefined) throw new Error(`somebody deleted the topic ${this.topicName}`)
       if (Math.min(own.leader, metadataLeader) < 0 && performance.now() < endMs) continue
-      return { brokers: this.lines.map(({ brokerId }) => brokerId), metadataLeader, own, topics }
+      return { brokers: this.brokerConnections.map(({ brokerId }) => brokerId), metadataLeader, own, topics }
     }
   }
 
   async close(): Promise<void> {
-    await Promise.allSettled([this, ...this.lines].map(({ client }) => client.close()))
+    await Promise.allSettled([this, ...this.brokerConnections].map(({ client }) => client.close()))
   }
 }
 
-function refuseTrouble(trouble: string | undefined): void {
-  if (trouble === undefined) return
-  throw new StreamBusError('NOT_ENOUGH_REPLICAS', `the cluster is not healthy enough for a fault: ${trouble}`, {
+function throwIfUnhealthy(problem: string | undefined): void {
+  if (problem === undefined) return
+  throw new StreamBusError('NOT_ENOUGH_REPLICAS', `the cluster is not healthy enough for a fault: ${problem}`, {
     remedy: 'See what to do: streambus cluster status',
   })
 }

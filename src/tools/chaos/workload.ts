@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { forEachBatch, RecordReader } from '#core/storage/log/record-batch.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import type { Client, Producer } from '#src/client/index.js'
-import type { BrokerLine } from './broker-line.js'
+import type { BrokerConnection } from './broker-line.js'
 import { type Append, type Damage, damageOf, noRecord, type Operation } from './history.js'
 import type { Load } from './scenario.js'
 
@@ -26,7 +26,7 @@ export class Workload {
   readonly latenciesMs: (number | undefined)[] = []
   acknowledged = 0
   firstFailure: string | undefined
-  private readonly lines: readonly BrokerLine[]
+  private readonly brokerConnections: readonly BrokerConnection[]
   private readonly topic: TopicInfo
   private readonly load: Load
   private readonly producer: Producer
@@ -37,14 +37,17 @@ export class Workload {
   private oldestWaiting = 0
 
   /** Starts at once. The topic must be empty. */
-  constructor(client: Client, lines: readonly BrokerLine[], topic: TopicInfo, load: Load) {
-    this.lines = lines
+  constructor(client: Client, brokerConnections: readonly BrokerConnection[], topic: TopicInfo, load: Load) {
+    this.brokerConnections = brokerConnections
     this.topic = topic
     this.load = load
     this.histories = topic.partitions.map(() => [])
     this.producer = client.producer({ acks: -1, deliveryTimeoutMs })
     this.timer = setInterval(() => this.sendDue(), sendIntervalMs)
-    this.readers = lines.flatMap((line) => [this.readAtLeader(line), this.followCopy(line)])
+    this.readers = brokerConnections.flatMap((brokerConnection) => [
+      this.readAtLeader(brokerConnection),
+      this.followCopy(brokerConnection),
+    ])
   }
 
   /** Since the start. */
@@ -80,8 +83,10 @@ export class Workload {
   async verify(): Promise<Damage> {
     const logs: number[][] = []
     for (const { partition } of this.topic.partitions) {
-      const end = await this.latest(this.lines[0]!, partition, finalReadMs)
-      const copies = await Promise.all(this.lines.map((line) => this.readCopy(line, partition, end)))
+      const end = await this.latest(this.brokerConnections[0]!, partition, finalReadMs)
+      const copies = await Promise.all(
+        this.brokerConnections.map((brokerConnection) => this.readCopy(brokerConnection, partition, end)),
+      )
       logs.push(copies[0]!)
     }
     return damageOf(this.histories, logs)
@@ -120,17 +125,17 @@ export class Workload {
     return this.recordOf(id).equals(value) ? id : noRecord
   }
 
-  private readAtLeader(line: BrokerLine): Promise<void> {
+  private readAtLeader(brokerConnection: BrokerConnection): Promise<void> {
     return this.repeat(async (partition) => {
-      const end = await this.latest(line, partition, readTimeoutMs)
-      if (end > 0) await this.fetch(line, partition, end - 1, readTimeoutMs)
+      const end = await this.latest(brokerConnection, partition, readTimeoutMs)
+      if (end > 0) await this.fetch(brokerConnection, partition, end - 1, readTimeoutMs)
     })
   }
 
-  private followCopy(line: BrokerLine): Promise<void> {
+  private followCopy(brokerConnection: BrokerConnection): Promise<void> {
     const offsets = this.histories.map(() => 0)
     return this.repeat(async (partition) => {
-      offsets[partition]! += (await this.fetch(line, partition, offsets[partition]!, readTimeoutMs)).length
+      offsets[partition]! += (await this.fetch(brokerConnection, partition, offsets[partition]!, readTimeoutMs)).length
     })
   }
 
@@ -142,29 +147,42 @@ export class Workload {
     }
   }
 
-  private async readCopy(line: BrokerLine, partition: number, end: number): Promise<number[]> {
+  private async readCopy(brokerConnection: BrokerConnection, partition: number, end: number): Promise<number[]> {
     const log: number[] = []
     for (let progressMs = this.nowMs; log.length < end; ) {
-      const ids = await this.fetch(line, partition, log.length, finalReadMs)
+      const ids = await this.fetch(brokerConnection, partition, log.length, finalReadMs)
       for (const id of ids) log.push(id)
       if (ids.length > 0) progressMs = this.nowMs
       if (this.nowMs - progressMs > finalReadMs) {
-        throw new Error(`broker ${line.brokerId} has only ${log.length} of ${end} records of partition ${partition}`)
+        throw new Error(
+          `broker ${brokerConnection.brokerId} has only ${log.length} of ${end} records of partition ${partition}`,
+        )
       }
     }
     return log
   }
 
-  private async latest(line: BrokerLine, partition: number, timeoutMs: number): Promise<number> {
+  private async latest(brokerConnection: BrokerConnection, partition: number, timeoutMs: number): Promise<number> {
     const call = this.nowUs
-    const offset = await line.latest(this.topic.partitions[partition]!.partitionId, timeoutMs)
-    this.histories[partition]!.push({ op: 'latest', broker: line.brokerId, call, return: this.nowUs, offset })
+    const offset = await brokerConnection.latest(this.topic.partitions[partition]!.partitionId, timeoutMs)
+    this.histories[partition]!.push({
+      op: 'latest',
+      broker: brokerConnection.brokerId,
+      call,
+      return: this.nowUs,
+      offset,
+    })
     return offset
   }
 
-  private async fetch(line: BrokerLine, partition: number, offset: number, timeoutMs: number): Promise<number[]> {
+  private async fetch(
+    brokerConnection: BrokerConnection,
+    partition: number,
+    offset: number,
+    timeoutMs: number,
+  ): Promise<number[]> {
     const call = this.nowUs
-    const { batches } = await line.fetch(this.topic.partitions[partition]!.partitionId, offset, timeoutMs)
+    const { batches } = await brokerConnection.fetch(this.topic.partitions[partition]!.partitionId, offset, timeoutMs)
     const ids: number[] = []
     forEachBatch(batches, 0, batches.length, (batch) => {
       const isSound = batch.crcMatches()
@@ -174,7 +192,14 @@ export class Workload {
       }
     })
     if (ids.length > 0) {
-      this.histories[partition]!.push({ op: 'fetch', broker: line.brokerId, call, return: this.nowUs, offset, ids })
+      this.histories[partition]!.push({
+        op: 'fetch',
+        broker: brokerConnection.brokerId,
+        call,
+        return: this.nowUs,
+        offset,
+        ids,
+      })
     }
     return ids
   }

@@ -84,7 +84,7 @@ export const checks: readonly Check[] = [
     page: 'produce',
     play(stage) {
       let count = 0
-      stage.broker.fateOf = () => (count++ % 4 === 0 ? 'answer late' : 'answer')
+      stage.broker.outcomeOf = () => (count++ % 4 === 0 ? 'answer late' : 'answer')
       stage.give(200, 10)
     },
   },
@@ -124,7 +124,7 @@ export const checks: readonly Check[] = [
     about: 'splits a batch that is too large',
     page: 'handle-errors',
     play(stage) {
-      stage.broker.fateOf = ({ batch }) => (batch.recordCount > 4 ? { refuse: 'MESSAGE_TOO_LARGE' } : 'answer')
+      stage.broker.outcomeOf = ({ batch }) => (batch.recordCount > 4 ? { refuse: 'MESSAGE_TOO_LARGE' } : 'answer')
       stage.give(20, 1)
     },
   },
@@ -154,7 +154,7 @@ export const checks: readonly Check[] = [
     async play(stage) {
       let isFirst = true
       let attempts = 0
-      stage.broker.fateOf = ({ isStored }) => {
+      stage.broker.outcomeOf = ({ isStored }) => {
         if (isStored) {
           attempts++
           return { refuse: 'DUPLICATE_SEQUENCE_NUMBER' }
@@ -176,7 +176,7 @@ export const checks: readonly Check[] = [
     async play(stage) {
       for (const error of ['OUT_OF_ORDER_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCER_ID'] as const) {
         const forgotten = stage.broker.lastProducerId
-        stage.broker.fateOf = ({ batch }) => (batch.producerId <= forgotten ? { refuse: error } : 'answer')
+        stage.broker.outcomeOf = ({ batch }) => (batch.producerId <= forgotten ? { refuse: error } : 'answer')
         stage.give(10, 3)
         await stage.settle()
       }

@@ -29,7 +29,7 @@ export const taskPartitions = 2
 export const resultPartitions = 3
 
 /** What becomes of a batch that the client produces. */
-export type Fate =
+export type ProduceOutcome =
   | 'answer'
   | 'lose the request'
   | 'lose the answer'
@@ -76,7 +76,7 @@ export class ScriptedBroker implements ConnectionOwner {
   readonly results: Result[] = []
   readonly tasks: readonly MemoryPartition[]
   frameStyle: FrameStyle = 'merged'
-  fateOf: (attempt: Attempt) => Fate = () => 'answer'
+  outcomeOf: (attempt: Attempt) => ProduceOutcome = () => 'answer'
   /** Turns new connections away. */
   isStarting = false
   /** When each connection was opened, those that were turned away included. */
@@ -226,7 +226,7 @@ export class ScriptedBroker implements ConnectionOwner {
   private tick(): void {
     const nowMs = performance.now()
     for (const connection of this.connections) {
-      if (nowMs - connection.lastHeardMs <= this.idleTimeoutMs) continue
+      if (nowMs - connection.lastReceivedMs <= this.idleTimeoutMs) continue
       const what = `nothing came for ${this.idleTimeoutMs} ms`
       this.broken('ping', what)
       connection.fail('IDLE_TIMEOUT', what, 4408)
@@ -357,16 +357,17 @@ export class ScriptedBroker implements ConnectionOwner {
     const records = this.checkedRecords(bytes)
     const batch = new RecordBatchView(bytes)
     const knownOffset = partition.offsetOf(batch)
-    const fate = this.fateOf({ batch, partition, isStored: knownOffset !== undefined })
-    if (fate === 'lose the request') return connection.drop()
-    if (typeof fate === 'object') throw new StreamBusError(fate.refuse, 'the conformance broker refuses this batch')
+    const outcome = this.outcomeOf({ batch, partition, isStored: knownOffset !== undefined })
+    if (outcome === 'lose the request') return connection.drop()
+    if (typeof outcome === 'object')
+      throw new StreamBusError(outcome.refuse, 'the conformance broker refuses this batch')
     const baseOffset = knownOffset ?? this.store(partition, bytes, records)
-    if (fate === 'lose the answer') return connection.drop()
+    if (outcome === 'lose the answer') return connection.drop()
     const answer = (): void =>
       connection.answer(header, (out) => protocol.writeProduceResponse(out, { baseOffset, logStartOffset: 0 }))
-    if (fate === 'answer late') return void setTimeout(() => (answer(), connection.flush()), lateMs)
+    if (outcome === 'answer late') return void setTimeout(() => (answer(), connection.flush()), lateMs)
     answer()
-    if (fate === 'answer twice') answer()
+    if (outcome === 'answer twice') answer()
   }
 
   private countInFlight(one: ScriptedConnection, correlationId: number, partitionId: number, sizeBytes: number): void {

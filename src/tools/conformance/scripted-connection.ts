@@ -38,7 +38,7 @@ export class ScriptedConnection {
   readonly subscriptions = new Map<number, Subscription>()
   isReady = false
   isGreeted = false
-  lastHeardMs = performance.now()
+  lastReceivedMs = performance.now()
   /** Batches without an answer, by correlation id. */
   readonly unanswered = new Map<number, { readonly partitionId: number; readonly sizeBytes: number }>()
   private readonly socket: WebSocket
@@ -61,7 +61,7 @@ export class ScriptedConnection {
 
   private onMessage(frame: Buffer, isBinary: boolean): void {
     if (!this.isOpen) return
-    this.lastHeardMs = performance.now()
+    this.lastReceivedMs = performance.now()
     try {
       if (!isBinary) throw new StreamBusError('MALFORMED_FRAME', 'a text frame')
       readFrame(frame, (header, body) => this.onRequest(header, body))

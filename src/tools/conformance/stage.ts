@@ -7,7 +7,7 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { partitionForKey } from '#core/storage/log/murmur2.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { type Fate, resultPartitions, type ScriptedBroker, taskPartitions } from './scripted-broker.js'
+import { type ProduceOutcome, resultPartitions, type ScriptedBroker, taskPartitions } from './scripted-broker.js'
 import { isDone, newTask, resultProblem, type Task } from './tasks.js'
 
 /** What came in place of what was expected. */
@@ -75,9 +75,9 @@ export class Stage {
   // ---- what happens to results
 
   /** The first `count` batches of results have this fate. */
-  first(count: number, fate: Fate): void {
+  first(count: number, outcome: ProduceOutcome): void {
     let left = count
-    this.broker.fateOf = () => (left-- > 0 ? fate : 'answer')
+    this.broker.outcomeOf = () => (left-- > 0 ? outcome : 'answer')
   }
 
   /** Refuses the first batch `count` times, and with it what follows in its partition. */
@@ -85,7 +85,7 @@ export class Stage {
     const refusals = { firstAtMs: 0 }
     let left = count
     let partitionId = -1
-    this.broker.fateOf = ({ partition }) => {
+    this.broker.outcomeOf = ({ partition }) => {
       if (partitionId < 0) {
         partitionId = partition.partitionId
         refusals.firstAtMs = performance.now()
@@ -145,7 +145,7 @@ export class Stage {
   private reset(): void {
     this.broker.frameStyle = 'merged'
     this.broker.isStarting = false
-    this.broker.fateOf = () => 'answer'
+    this.broker.outcomeOf = () => 'answer'
   }
 
   /** All tasks are judged once more. */

@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { withoutOwnVariables } from '#src/broker/process/own-program.js'
-import { tether } from './tether.js'
+import { killWithParent } from './tether.js'
 
 export interface BrokerOverrides {
   readonly config?: Partial<BrokerConfig>
@@ -37,7 +37,7 @@ export interface LocalBrokerOptions {
 const pollMs = 50
 const stopTimeoutMs = 40_000
 /** A broker that ends by itself so often in a row, never having been ready for `steadyMs`, stays down. */
-const mostFailedRuns = 3
+const maxFailedRuns = 3
 const steadyMs = 10_000
 const rotateLogBytes = 8 << 20
 
@@ -142,7 +142,7 @@ export class LocalBroker {
       env: { ...withoutOwnVariables(process.env), ...this.overrides.env },
     })
     closeSync(log)
-    tether(child)
+    killWithParent(child)
     this.child = child
     this.isStopped = false
     this.failure = this.readyAtMs = undefined
@@ -194,7 +194,7 @@ export class LocalBroker {
     const wasSteady = this.readyAtMs !== undefined && performance.now() - this.readyAtMs > steadyMs
     const wasAskedTo = ['SIGKILL', 'SIGTERM', 'exit code 0'].includes(how)
     this.failedRuns = wasSteady || wasAskedTo ? 0 : this.failedRuns + 1
-    if (this.failedRuns >= (restartAfterMs === undefined ? 1 : mostFailedRuns)) {
+    if (this.failedRuns >= (restartAfterMs === undefined ? 1 : maxFailedRuns)) {
       this.failure = this.error(`ended with ${how}`)
     } else if (restartAfterMs !== undefined) {
       this.restartTimer = setTimeout(() => this.restart(), restartAfterMs * 2 ** this.failedRuns)

@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 
 /** The system closes the pipe when this process ends. A line releases the shell, before the pid can be used again. */
-export function tether(child: ChildProcess): void {
+export function killWithParent(child: ChildProcess): void {
   if (child.pid === undefined) return
   const guard = spawn('/bin/sh', ['-c', `read line || kill -9 ${child.pid}`], {
     stdio: ['pipe', 'ignore', 'ignore'],

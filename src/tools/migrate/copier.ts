@@ -89,7 +89,7 @@ export class Copier {
   private async open(due: readonly PartitionCopy[]): Promise<void> {
     const { source, target } = this.route
     // A failure of this shows in the requests below, for the partitions that it concerns.
-    if (due.some(({ trouble }) => trouble !== undefined))
+    if (due.some(({ lastFailure }) => lastFailure !== undefined))
       await Promise.allSettled([source.refreshElsewhere(), target.refreshElsewhere()])
     // In this order, so that neither the source's end nor the ledger is older than what another process has copied.
     const targets = await boundsOf(target, due)
@@ -188,14 +188,14 @@ export class Copier {
   private async send(writes: readonly Write[], channel: string): Promise<void> {
     const { target, batchBytes } = this.route
     const requests: Write[][] = []
-    let roomBytes = 0
+    let budgetBytes = 0
     for (const write of writes.filter(({ cursor }) => isOpen(cursor))) {
-      if (write.bytes.length + entryBytes > roomBytes) {
+      if (write.bytes.length + entryBytes > budgetBytes) {
         requests.push([])
-        roomBytes = Math.min(usualRequestBytes, batchBytes)
+        budgetBytes = Math.min(usualRequestBytes, batchBytes)
       }
       requests.at(-1)!.push(write)
-      roomBytes -= write.bytes.length + entryBytes
+      budgetBytes -= write.bytes.length + entryBytes
     }
     const outcomes = (await Promise.all(requests.map((some) => produce(target, some, channel)))).flat()
     for (const [index, { cursor, batch }] of requests.flat().entries()) {

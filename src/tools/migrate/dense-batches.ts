@@ -18,8 +18,8 @@ export interface DenseTarget {
 }
 
 /** Kafka takes one batch of a partition at a time, so smaller ones are joined. */
-const leastBatchBytes = 128 << 10
-const mostBatchBytes = 512 << 10
+const minBatchBytes = 128 << 10
+const maxBatchBytes = 512 << 10
 /** More than a record takes besides its body. */
 const recordHeadBytes = 32
 
@@ -32,7 +32,7 @@ export function denseBatches(
   const out: Outgoing[] = []
   const packer = new Packer()
   // Compression can also make bytes grow.
-  const roomBytes = Math.min(mostBatchBytes, target.maxMessageBytes / 2)
+  const budgetBytes = Math.min(maxBatchBytes, target.maxMessageBytes / 2)
   let endOffset = targetEnd
   let codec = 0
   const send = (batch: RecordBatchView): void => {
@@ -51,7 +51,7 @@ export function denseBatches(
   }
   const fitsWhole = (batch: RecordBatchView): boolean => {
     const { baseOffset, lastOffset, recordCount, sizeBytes } = batch
-    if (sizeBytes < leastBatchBytes || sizeBytes > target.maxMessageBytes || hasAppendTime(batch)) return false
+    if (sizeBytes < minBatchBytes || sizeBytes > target.maxMessageBytes || hasAppendTime(batch)) return false
     if (baseOffset < fromOffset || lastOffset - baseOffset !== recordCount - 1) return false
     return place(baseOffset) && target.sourceOf(endOffset + packer.count + recordCount - 1) === lastOffset
   }
@@ -63,7 +63,7 @@ export function denseBatches(
     }
     for (const records = new Records(batch); records.next(); ) {
       if (records.offset < fromOffset || !place(records.offset)) continue
-      if (packer.sizeBytes + recordHeadBytes + records.bodyEnd - records.bodyStart > roomBytes) flush()
+      if (packer.sizeBytes + recordHeadBytes + records.bodyEnd - records.bodyStart > budgetBytes) flush()
       if (packer.count === 0 || batch.codec !== 0) codec = batch.codec
       packer.add(records, packer.count)
     }

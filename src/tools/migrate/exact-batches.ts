@@ -6,7 +6,7 @@
  */
 import { writeInt64 } from '#core/base/bytes/int64.js'
 import { migrationLimits } from '#core/base/config/migration-limits.js'
-import { copyMark, mostCopiedOffsets } from '#core/storage/log/copied-batch.js'
+import { copyMark, maxCopiedOffsets } from '#core/storage/log/copied-batch.js'
 import { BatchLayout, correctMaxTimestamp, RecordBatchView } from '#core/storage/log/record-batch.js'
 import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
 import { failure } from './failure.js'
@@ -26,7 +26,7 @@ export function exactBatches(committed: Committed, fromOffset: number, targetEnd
     if (offset - endOffset > migrationLimits.gapOffsets) {
       throw failure(`the offsets jump from ${endOffset} to ${offset}`, 'Leave the topic out with --exclude.')
     }
-    if (last !== undefined && offset - last.baseOffset <= mostCopiedOffsets) return
+    if (last !== undefined && offset - last.baseOffset <= maxCopiedOffsets) return
     for (const bytes of anonymousGaps(endOffset, offset)) out.push(dated(new RecordBatchView(bytes), timestamp))
   }
   for (const fetched of batches) {

@@ -8,7 +8,7 @@ export function failure(what: string, remedy: string): StreamBusError {
   return new StreamBusError('MIGRATION_FAILED', what, { remedy })
 }
 
-export function passing(what: string, remedy = ''): StreamBusError {
+export function retriableFailure(what: string, remedy = ''): StreamBusError {
   return new StreamBusError('MIGRATION_FAILED', what, { remedy, retriable: true })
 }
 

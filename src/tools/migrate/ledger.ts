@@ -8,7 +8,7 @@ import { migrationLimits } from '#core/base/config/migration-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordReader } from '#core/storage/log/record-batch.js'
-import { failure, orThrow, passing } from './failure.js'
+import { failure, orThrow, retriableFailure } from './failure.js'
 import { createTopics, type Settings } from './kafka/admin.js'
 import type { KafkaCluster } from './kafka/cluster.js'
 import { boundsOf, produce } from './kafka/partitions.js'
@@ -228,7 +228,7 @@ export class Ledger {
       throw new StreamBusError(outcome.name, `${ledgerTopic}: ${outcome.message}`, outcome)
     }
     await cluster.refresh()
-    if (!cluster.topics.has(ledgerTopic)) throw passing(`${cluster.name} is creating ${ledgerTopic}`)
+    if (!cluster.topics.has(ledgerTopic)) throw retriableFailure(`${cluster.name} is creating ${ledgerTopic}`)
   }
 
   private async append(lines: readonly Line[]): Promise<void> {

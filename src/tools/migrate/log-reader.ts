@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
-import { orThrow, passing } from './failure.js'
+import { orThrow, retriableFailure } from './failure.js'
 import type { KafkaCluster } from './kafka/cluster.js'
 import { fetchCommitted, type Position } from './kafka/fetch.js'
 import { boundsOf } from './kafka/partitions.js'
@@ -21,7 +21,7 @@ export interface LongRead {
 }
 
 const shortFetchBytes = 64 << 10
-const mostIdleFetches = 5
+const maxIdleFetches = 5
 
 export class LogReader {
   /** The records below it are deleted, as far as this reader has noticed. */
@@ -46,7 +46,7 @@ export class LogReader {
 
   async nextBatch(): Promise<RecordBatchView | undefined> {
     while (this.batches.length === 0 && this.position.offset < this.endOffset) {
-      await (this.long === undefined ? this.fetch() : this.cluster.patiently(() => this.fetch()))
+      await (this.long === undefined ? this.fetch() : this.cluster.withRetries(() => this.fetch()))
     }
     return this.batches.pop()
   }
@@ -92,8 +92,8 @@ export class LogReader {
     }
     const { batches, nextOffset } = orThrow(outcome!)
     this.idleCount = nextOffset > position.offset ? 0 : this.idleCount + 1
-    if (this.idleCount > mostIdleFetches)
-      throw passing(`${cluster.name} returns no records at offset ${position.offset}`)
+    if (this.idleCount > maxIdleFetches)
+      throw retriableFailure(`${cluster.name} returns no records at offset ${position.offset}`)
     if (this.idleCount > 0) await pause(10 * this.idleCount)
     this.batches = batches.filter(({ baseOffset }) => baseOffset < this.endOffset).reverse()
     this.fromOffset = position.offset

@@ -6,7 +6,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { installNativeCrc32c } from '#src/client/platform/node-crc32c.js'
 import { Copier } from './copier.js'
-import { expected, passing } from './failure.js'
+import { expected, retriableFailure } from './failure.js'
 import { type Copies, GroupCopier, type GroupProgress } from './group-copier.js'
 import { alterSettings, hasSetting } from './kafka/admin.js'
 import type { KafkaCluster } from './kafka/cluster.js'
@@ -32,7 +32,7 @@ export interface MigrationOptions {
 }
 
 /** Creating a topic, noting it in the ledger and copying it each take a round. */
-const mostRounds = 3
+const maxRounds = 3
 
 export class Migration {
   /** As of the last look. */
@@ -89,7 +89,7 @@ export class Migration {
       ]),
     )
     for (const [at, copy] of all.entries()) {
-      const { error = bounds[at], count = 0 } = copy.trouble ?? {}
+      const { error = bounds[at], count = 0 } = copy.lastFailure ?? {}
       // The first refusals may come from a broker that has yet to learn of the topic's settings.
       if (StreamBusError.is(error))
         findings.push({ subject: placeText(copy), error, isPassing: error.retriable || count < 4 })
@@ -110,7 +110,7 @@ export class Migration {
     const isFirst = this.brokers.size === 0
     for (let round = 1; ; round++) {
       const plans = (await planner.plans()).filter((plan) => plan.state === 'finished' || !this.finished.has(plan.name))
-      this.reportNews(plans, isFirst)
+      this.reportChanges(plans, isFirst)
       this.plans = plans
       const wanted = plans.filter((plan) => plan.state === 'copying' || (plan.state === 'new' && options.beginsTopics))
       this.assign(wanted.filter(isBegun))
@@ -120,7 +120,7 @@ export class Migration {
         wanted.filter((plan) => 'source' in plan),
         options.report,
       )
-      if (hasChanged && round < mostRounds) continue
+      if (hasChanged && round < maxRounds) continue
       const blocked = plans
         .filter((plan) => plan.state === 'blocked')
         .filter((plan) => options.beginsTopics || plan.hasBegun)
@@ -128,12 +128,14 @@ export class Migration {
       return [
         ...blocked.map(({ name, problem }) => findingOf(name, problem)),
         ...Array.from(problems, ([name, error]) => findingOf(name, error)),
-        ...(unready.length > 0 ? [findingOf(undefined, passing(`${route.target.name} is changing its topics`))] : []),
+        ...(unready.length > 0
+          ? [findingOf(undefined, retriableFailure(`${route.target.name} is changing its topics`))]
+          : []),
       ]
     }
   }
 
-  private reportNews(plans: readonly TopicPlan[], isFirst: boolean): void {
+  private reportChanges(plans: readonly TopicPlan[], isFirst: boolean): void {
     const { route, options } = this
     const states = new Map(this.plans.map(({ name, state }) => [name, state]))
     for (const plan of plans) {
@@ -248,18 +250,18 @@ export class Migration {
       this.copies.values(),
       (copies) => [copies[0]!.plan.entry, copies.map((one) => one.copiedOffset)] as const,
     )
-    await target.patiently(() => this.planner.ledger.finish(ends))
+    await target.withRetries(() => this.planner.ledger.finish(ends))
     const plans = this.plans.filter(isBegun)
     await inParallel(plans, 8, ({ name, entry }) =>
-      target.patiently(() => alterSettings(target, name, atFinish(route, entry.note.settings))),
+      target.withRetries(() => alterSettings(target, name, atFinish(route, entry.note.settings))),
     )
     const names = route.keepsOffsets ? plans.map(({ name }) => name) : []
-    await target.patiently(async () => {
+    await target.withRetries(async () => {
       const closed = await Promise.all(
         Array.from(target.brokers.keys(), (id) => hasSetting(target, id, names, 'migrating')),
       )
       if (closed.includes(true))
-        throw passing(`some brokers of ${target.name} haven't opened the topics yet`, 'Run this again.')
+        throw retriableFailure(`some brokers of ${target.name} haven't opened the topics yet`, 'Run this again.')
     })
     return plans
   }

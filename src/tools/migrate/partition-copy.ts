@@ -36,7 +36,7 @@ export interface Chunk {
   readonly nextOffset: number
 }
 
-export interface Trouble {
+export interface CopyFailure {
   readonly error: StreamBusError
   readonly sinceMs: number
   readonly count: number
@@ -59,7 +59,7 @@ export class PartitionCopy implements Place {
   sourceStartOffset = 0
   /** The target's log start, as far as it is known. */
   startOffset = 0
-  trouble: Trouble | undefined
+  lastFailure: CopyFailure | undefined
   retryMs = 0
   private readonly route: Route
   private heldOffset = -1
@@ -184,7 +184,7 @@ export class PartitionCopy implements Place {
   /** The target's log ends here now. */
   reached(targetEnd: number): void {
     this.copiedOffset = this.map.sourceOf(targetEnd)
-    this.trouble = undefined
+    this.lastFailure = undefined
   }
 
   /** Another process may have written there first, which is no trouble. If so, the next try is at a later offset. */
@@ -197,9 +197,9 @@ export class PartitionCopy implements Place {
 
   fail(error: StreamBusError): void {
     const nowMs = performance.now()
-    const { sinceMs = nowMs, count = 0 } = this.trouble ?? {}
+    const { sinceMs = nowMs, count = 0 } = this.lastFailure ?? {}
     this.cursor = undefined
-    this.trouble = { error, sinceMs, count: count + 1 }
+    this.lastFailure = { error, sinceMs, count: count + 1 }
     // On a grid, so that partitions with the same trouble share their requests.
     const stepMs = Math.min(longestRetryMs, firstRetryMs * 2 ** count)
     this.retryMs = Math.ceil(nowMs / stepMs) * stepMs

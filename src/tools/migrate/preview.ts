@@ -41,7 +41,7 @@ export interface Preview {
 
 /** Plans, after checking that every pattern finds a topic: a typo must not look like a migration that is done. */
 export async function checkedPlans(route: Route, planner: Planner): Promise<TopicPlan[]> {
-  const plans = await route.target.patiently(() => planner.plans())
+  const plans = await route.target.withRetries(() => planner.plans())
   const names = [...planner.sourceNames, ...plans.map(({ name }) => name)]
   const unused = route.topics.find((pattern) => !names.some((name) => matches(pattern, name)))
   if (unused === undefined && plans.length > 0) return plans
@@ -69,7 +69,7 @@ export async function preview(route: Route, planner: Planner): Promise<Preview> 
   const [disks, targetDisks, tried, groups] = await Promise.all([
     disksOf(source),
     disksOf(target),
-    target.patiently(() =>
+    target.withRetries(() =>
       createTopics(
         target,
         missing.map((plan) => newTopicOf(route, plan)),
@@ -106,7 +106,7 @@ export async function preview(route: Route, planner: Planner): Promise<Preview> 
   })
   const notes = [
     ...topicNotes(route, plans, topics),
-    ...roomNotes(route, topics, targetDisks?.freeBytes),
+    ...diskSpaceNotes(route, topics, targetDisks?.freeBytes),
     ...groups.notes,
     ...(await rightsNotes(route)),
   ]
@@ -145,7 +145,7 @@ function topicNotes(route: Route, plans: readonly TopicPlan[], topics: readonly 
   )
 }
 
-function roomNotes({ target }: Route, topics: readonly TopicPreview[], freeBytes: number | undefined): string[] {
+function diskSpaceNotes({ target }: Route, topics: readonly TopicPreview[], freeBytes: number | undefined): string[] {
   const fresh = topics.filter(({ state }) => state === 'new')
   const needBytes = fresh.reduce((sum, { sizeBytes = 0, targetCopies = 1 }) => sum + sizeBytes * targetCopies, 0)
   if (freeBytes === undefined || needBytes <= freeBytes) return []

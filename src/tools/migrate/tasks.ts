@@ -43,16 +43,19 @@ export function whenSlow<Result>(work: Promise<Result>, afterMs: number, onSlow:
 }
 
 /** Longer than Kafka takes to replace a broker that has died. */
-const patienceMs = 30_000
+const retryTimeoutMs = 30_000
 
 /** Repeats `work` while its errors are retriable, for half a minute from the first. */
-export async function patiently<Result>(work: () => Promise<Result>, between: () => Promise<unknown>): Promise<Result> {
+export async function withRetries<Result>(
+  work: () => Promise<Result>,
+  between: () => Promise<unknown>,
+): Promise<Result> {
   let deadlineMs: number | undefined
   for (let waitMs = 20; ; waitMs = Math.min(2 * waitMs, 1000)) {
     try {
       return await work()
     } catch (error) {
-      deadlineMs ??= performance.now() + patienceMs
+      deadlineMs ??= performance.now() + retryTimeoutMs
       if (!expected(error).retriable || performance.now() > deadlineMs) throw error
     }
     await pause(waitMs)

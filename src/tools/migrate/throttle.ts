@@ -4,8 +4,8 @@
  */
 import { pause } from './tasks.js'
 
-const mostFetchBytes = 8 << 20
-const leastFetchBytes = 16 << 10
+const maxFetchBytes = 8 << 20
+const minFetchBytes = 16 << 10
 
 export class Throttle {
   totalBytes = 0
@@ -17,7 +17,7 @@ export class Throttle {
 
   constructor(bytesPerSecond = Number.POSITIVE_INFINITY) {
     this.bytesPerSecond = bytesPerSecond
-    this.fetchBytes = Math.max(leastFetchBytes, Math.min(mostFetchBytes, Math.floor(bytesPerSecond / 8)))
+    this.fetchBytes = Math.max(minFetchBytes, Math.min(maxFetchBytes, Math.floor(bytesPerSecond / 8)))
   }
 
   /** Waits until these bytes, which have just been read, are within the rate. */

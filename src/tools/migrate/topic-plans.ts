@@ -17,7 +17,7 @@ import { holdsStreams } from '#core/base/config/topic-kind.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
-import { expected, failure, orThrow, type Outcome, passing, startOver } from './failure.js'
+import { expected, failure, orThrow, type Outcome, retriableFailure, startOver } from './failure.js'
 import { type DescribedSetting, describeSettings, type Settings } from './kafka/admin.js'
 import type { KafkaCluster, Place, TopicView } from './kafka/cluster.js'
 import { boundsOf } from './kafka/partitions.js'
@@ -52,7 +52,7 @@ export type TopicPlan =
   | { readonly state: 'blocked'; readonly name: string; readonly problem: StreamBusError; readonly hasBegun: boolean }
   | { readonly state: 'left out'; readonly name: string; readonly why: string }
 
-export const rescue = 'To rescue them, see "Records left behind" in docs/kafka/migration.md.'
+export const rescueHint = 'To rescue them, see "Records left behind" in docs/kafka/migration.md.'
 
 export function placesOf({ name, partitions }: TopicView): Place[] {
   return partitions.map((_, partition) => ({ topic: name, partition }))
@@ -128,7 +128,7 @@ export class Planner {
       const remedy = `Its copy is kept. Leave the topic out with --exclude. ${deletion}`
       throw failure(`it was deleted on ${route.source.name}, or the user may no longer see it`, remedy)
     }
-    if (source.partitions.length === 0) throw passing(`${route.source.name} names no partitions`)
+    if (source.partitions.length === 0) throw retriableFailure(`${route.source.name} names no partitions`)
     const ids = { sourceCluster: route.source.clusterId, sourceId: source.topicId, targetId: target?.topicId ?? '' }
     const entry = this.ledger.entries.get(keyOf(ids))
     const settings = orThrow(described)
@@ -175,7 +175,7 @@ export class Planner {
     if (!isUnchanged(ends))
       throw failure(
         `it has received records on ${route.target.name} since it was moved from there`,
-        `They may exist nowhere else. ${rescue} ${redo}`,
+        `They may exist nowhere else. ${rescueHint} ${redo}`,
       )
     if (Date.now() - opposite!.finishedMs! > tombstoneMs && !isUnchanged(await endsOf(route.source, source))) {
       const stay = `it is compacted, and has been on ${route.source.name} for longer than its delete.retention.ms`

@@ -78,7 +78,7 @@ async function verifyOne(
   const nothing = { startOffset: 0, stableOffset: 0, endOffset: 0 }
   // In this order, so that neither the ledger nor the source's end is older than the copy's end.
   const [target = nothing] = partition < plan.target.partitions.length ? await allBoundsOf(route.target, [copy]) : []
-  await route.target.patiently(() => planner.ledger.catchUp())
+  await route.target.withRetries(() => planner.ledger.catchUp())
   const [source = nothing] = await allBoundsOf(route.source, [copy])
   const { endOffsets } = plan.entry
   const endOffset = endOffsets === undefined ? map.sourceOf(target.endOffset) : (endOffsets[partition] ?? 0)

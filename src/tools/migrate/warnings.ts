@@ -13,7 +13,7 @@ import { mapOf } from './ledger.js'
 import { someOf } from './progress.js'
 import type { Route } from './route.js'
 import { inParallel } from './tasks.js'
-import { type BegunPlan, placesOf, rescue } from './topic-plans.js'
+import { type BegunPlan, placesOf, rescueHint } from './topic-plans.js'
 
 export function transactionHint({ keepsOffsets }: Route): string {
   const how = keepsOffsets
@@ -83,7 +83,7 @@ export async function leftRecordWarnings({ source }: Route, plans: readonly Begu
     const offset = Math.max(startOffset, place.copiedOffset)
     return endOffset > offset ? [`${placeText(place)} (${endOffset - offset} from offset ${offset})`] : []
   })
-  return left.length === 0 ? [] : [`${source.name} has records that were not copied: ${someOf(left)}. ${rescue}`]
+  return left.length === 0 ? [] : [`${source.name} has records that were not copied: ${someOf(left)}. ${rescueHint}`]
 }
 
 /** Groups that use finished topics on the source. One that has stopped shows only until the target's has passed it. */

@@ -97,7 +97,7 @@ ${label === undefined ? undefined : flag}</g>`
 }
 
 /** So few points are shown as such: a line between two seconds is no measurement. */
-const mostDots = 15
+const maxDots = 15
 
 function lineOf({ name, colour, isDashed, isFaint, points, hints = [] }: Series, toX: To, toY: To): Markup {
   const drawn = points.filter(([px, py]) => Number.isFinite(px) && Number.isFinite(py))
@@ -106,7 +106,7 @@ function lineOf({ name, colour, isDashed, isFaint, points, hints = [] }: Series,
   const [first] = drawn
   if (first === undefined) return html``
   const line = html`<path class="line ${style}" d="M${drawn.map(place).join('L')}"/>`
-  const few = drawn.length > mostDots ? [] : drawn
+  const few = drawn.length > maxDots ? [] : drawn
   const dots = few.map(([px, py]) => html`<circle class="dot ${style}" cx="${toX(px)}" cy="${toY(py)}" r="2.3"/>`)
   const spots = hints.map(
     ([hx, hy, text]) =>

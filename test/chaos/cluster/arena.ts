@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { percentileMs } from '#src/tools/chaos/chaos-report.js'
-import { troubleAfter } from '#src/tools/chaos/cluster-health.js'
+import { waitUntilHealthy } from '#src/tools/chaos/cluster-health.js'
 import { exportHistories } from '#src/tools/chaos/history.js'
 import { timeText } from '#src/tools/chaos/scenario.js'
 import { Testbed } from '#src/tools/chaos/testbed.js'
@@ -109,7 +109,7 @@ export class Arena {
 
   private async untilHealthy(): Promise<void> {
     await this.cluster.untilReady(patienceMs)
-    const trouble = await troubleAfter(this.testbed.lines, patienceMs)
+    const trouble = await waitUntilHealthy(this.testbed.brokerConnections, patienceMs)
     if (trouble !== undefined) throw new Error(`after ${timeText(patienceMs)}, ${trouble}`)
   }
 
@@ -134,7 +134,7 @@ export class Arena {
     this.ballast = new Ballast(this.testbed)
     await this.ballast.create()
     const topic = await this.testbed.createTopic(load.partitions)
-    this.workload = new Workload(this.testbed.client, this.testbed.lines, topic, load)
+    this.workload = new Workload(this.testbed.client, this.testbed.brokerConnections, topic, load)
     this.witness = new GroupWitness(this.testbed, topic, this.fail)
     await until('the group has committed nothing', () => this.witness.committedRecords > 0)
   }
@@ -184,7 +184,9 @@ export class Arena {
 
   /** Any part may be missing after a failed start. */
   private async keepEvidence(this: Partial<Arena> & Pick<Arena, 'folder' | 'kill'>): Promise<void> {
-    const documents = await Promise.all(this.testbed?.lines.map((line) => line.document().catch(String)) ?? [])
+    const documents = await Promise.all(
+      this.testbed?.brokerConnections.map((brokerConnection) => brokerConnection.document().catch(String)) ?? [],
+    )
     writeFileSync(join(this.folder, 'status.json'), JSON.stringify(documents, null, 2))
     await Promise.all(this.cluster?.brokers.map((broker) => this.kill(broker)) ?? [])
     exportHistories(this.workload?.histories ?? [], join(this.folder, 'history'))

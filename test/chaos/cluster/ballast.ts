@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { forEachBatch } from '#core/storage/log/record-batch.js'
-import type { BrokerLine } from '#src/tools/chaos/broker-line.js'
+import type { BrokerConnection } from '#src/tools/chaos/broker-line.js'
 import type { Testbed } from '#src/tools/chaos/testbed.js'
 
 const topic = 'ballast'
@@ -44,20 +44,23 @@ export class Ballast {
 
   /** Throws unless all brokers hold the same bytes. */
   async compareCopies(): Promise<void> {
-    const { client, lines } = this.testbed
+    const { client, brokerConnections } = this.testbed
     const [info] = await client.admin().listTopics({ names: [topic] })
     for (const { partition, partitionId } of info!.partitions) {
-      const digests = await Promise.all(lines.map((line) => this.digestAt(line, partitionId)))
+      const digests = await Promise.all(
+        brokerConnections.map((brokerConnection) => this.digestAt(brokerConnection, partitionId)),
+      )
       if (new Set(digests).size > 1) throw new Error(`the copies of ballast-${partition} differ: ${digests.join(' ')}`)
     }
   }
 
-  private async digestAt(line: BrokerLine, partitionId: number): Promise<string> {
+  private async digestAt(brokerConnection: BrokerConnection, partitionId: number): Promise<string> {
     const hash = createHash('sha1')
     const endMs = performance.now() + patienceMs
     for (let offset = this.start; offset < this.end; ) {
-      if (performance.now() > endMs) throw new Error(`the ballast on broker ${line.brokerId} ends at ${offset}`)
-      const { batches } = await line.fetch(partitionId, offset, patienceMs)
+      if (performance.now() > endMs)
+        throw new Error(`the ballast on broker ${brokerConnection.brokerId} ends at ${offset}`)
+      const { batches } = await brokerConnection.fetch(partitionId, offset, patienceMs)
       hash.update(batches)
       forEachBatch(batches, 0, batches.length, ({ lastOffset }) => {
         offset = lastOffset + 1

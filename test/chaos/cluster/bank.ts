@@ -80,7 +80,7 @@ export class Bank {
 
   /** From the files of each broker, where the first audit read from memory. */
   private async auditAgain(): Promise<void> {
-    for (const { client } of this.arena.testbed.lines) {
+    for (const { client } of this.arena.testbed.brokerConnections) {
       this.booked.clear()
       const reader = client.consumer({ topic: 'ledger', from: 'earliest', untilEnd: true })
       await reader.run({ eachRecord: (record) => this.audit(record.json() as Entry) })

@@ -17,13 +17,13 @@ export class GroupWitness {
   private readonly fail: (reason: string) => void
   private isRunning = true
 
-  constructor({ client, lines }: Testbed, topic: codecs.TopicInfo, fail: (reason: string) => void) {
+  constructor({ client, brokerConnections }: Testbed, topic: codecs.TopicInfo, fail: (reason: string) => void) {
     this.fail = fail
     this.committed = topic.partitions.map(() => 0)
     const reached = topic.partitions.map(() => 0)
     this.members = [0, 1].map(() => client.consumer({ topic: topic.name, group, from: 'earliest' }))
     for (const member of this.members) this.consume(member, reached).catch((error) => fail(`a member ended: ${error}`))
-    for (const line of lines) void this.watch(line, topic)
+    for (const brokerConnection of brokerConnections) void this.watch(brokerConnection, topic)
   }
 
   get committedRecords(): number {
@@ -43,7 +43,10 @@ export class GroupWitness {
     }
   }
 
-  private async watch({ client, brokerId }: Testbed['lines'][number], { topicId }: codecs.TopicInfo): Promise<void> {
+  private async watch(
+    { client, brokerId }: Testbed['brokerConnections'][number],
+    { topicId }: codecs.TopicInfo,
+  ): Promise<void> {
     const call: Call<codecs.FetchOffsetsResponse> = {
       api: codecs.Api.FetchOffsets,
       write: (writer) => codecs.writeFetchOffsetsRequest(writer, { group, topicIds: [topicId] }),

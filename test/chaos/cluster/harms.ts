@@ -19,7 +19,7 @@ function injected(kind: FaultKind, peersOf: (broker: LocalBroker) => number[] = 
     const amountMs = random.between(amount[0], kind === 'clock-jump' ? amount[1] : Math.min(amount[1], 300))
     const durationMs = kind === 'kill' ? 0 : random.between(300, 3000)
     if (mayEnd) arena.expectedEnds.set(broker.id, kind === 'kill' ? 'SIGKILL' : 'exit code 70')
-    await arena.testbed.line(broker.id).inject({ kind, durationMs, amountMs }, peersOf(broker))
+    await arena.testbed.brokerConnection(broker.id).inject({ kind, durationMs, amountMs }, peersOf(broker))
     await delay(durationMs)
     if (!mayEnd) return
     const isOver = () => broker.logTail(50).includes(`${kind} is over`) && !broker.logTail(50).includes('injected')

@@ -16,7 +16,7 @@ const client = await connect({ servers: servers.split(','), waitForBroker: true 
 const keys = Array.from({ length: accountsPerTeller }, (_, account) => `${name}/${account}`)
 const changeOfMind = new Error('the teller changes its mind')
 /** The newest transfer that is known to be committed. */
-let leastVersion = 0
+let minVersion = 0
 
 async function bookOrders(producer: Producer): Promise<void> {
   const consumer = client.consumer({ topic: 'orders', group: 'tellers', from: 'earliest' })
@@ -42,8 +42,8 @@ async function readBalances(): Promise<number[]> {
   const version = Math.max(...stored.map((one) => one?.version ?? 0))
   const sum = balances.reduce((total, balance) => total + balance)
   if (sum !== accountsPerTeller * openingBalance) throw new Error(`${name} has ${sum}: ${JSON.stringify(stored)}`)
-  if (version < leastVersion) throw new Error(`${name} has lost transfer ${leastVersion}: ${JSON.stringify(stored)}`)
-  leastVersion = version
+  if (version < minVersion) throw new Error(`${name} has lost transfer ${minVersion}: ${JSON.stringify(stored)}`)
+  minVersion = version
   console.log('sum')
   return balances
 }
@@ -61,7 +61,7 @@ async function moveMoney(producer: Producer): Promise<void> {
       for (const [account, amount] of changes) {
         const value = JSON.stringify({
           balance: balances[account]! + amount,
-          version: leastVersion + 1,
+          version: minVersion + 1,
         } satisfies Balance)
         await tx.send({ topic: 'balances', key: keys[account]!, value })
         if (randomInt(20) > 0) continue
@@ -72,7 +72,7 @@ async function moveMoney(producer: Producer): Promise<void> {
         throw changeOfMind
       }
     })
-    leastVersion++
+    minVersion++
     for (const [account, amount] of changes) balances[account]! += amount
     if (randomInt(10) === 0) balances = await readBalances()
   }

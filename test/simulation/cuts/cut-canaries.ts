@@ -2,8 +2,8 @@
  * Mistakes that the histories of cuts must find.
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
  */
-import { BrokerChoice, type KnownBroker, type Situation } from '#core/client/broker-choice.js'
-import { type SignsOfLife, SilenceWatch } from '#core/client/silence-watch.js'
+import { BrokerChoice, type KnownBroker, type ChoiceInputs } from '#core/client/broker-choice.js'
+import { type LivenessSignals, SilenceWatch } from '#core/client/silence-watch.js'
 import { MajorityWatch, type Reach } from '#core/cluster/reports/majority-watch.js'
 import { type ListedBroker, ListedBrokers } from '#core/cluster/reports/listed-brokers.js'
 import { DialPlan } from '#core/cluster/links/dial-plan.js'
@@ -36,7 +36,7 @@ export const cutCanaries: Readonly<Record<string, () => () => void>> = {
     (_listed, real, brokers: ListedBroker[], _isCutOff: boolean, nowMs: number) => real(brokers, true, nowMs),
   ),
   'no-third-broker-is-used': around(RelaySearch, 'attempt', () => undefined),
-  'client-waits-for-an-accuser': around(SilenceWatch, 'step', (watch, real, nowMs: number, signs: SignsOfLife) => {
+  'client-waits-for-an-accuser': around(SilenceWatch, 'step', (watch, real, nowMs: number, signs: LivenessSignals) => {
     const action = real(nowMs, signs)
     if (watch.state === 'unreachable' && !signs.isAccused) watch.state = 'pinged'
     return action
@@ -44,7 +44,7 @@ export const cutCanaries: Readonly<Record<string, () => () => void>> = {
   'client-stays-while-its-home-answers': around(
     BrokerChoice,
     'step',
-    (_choice, real, nowMs: number, situation: Situation<KnownBroker>) =>
+    (_choice, real, nowMs: number, situation: ChoiceInputs<KnownBroker>) =>
       situation.home?.isSilent === false ? { kind: 'stay' } : real(nowMs, situation),
   ),
   'own-address-is-given-up': around(DialPlan, 'pauseAfter', (_plan, real, code: string) =>

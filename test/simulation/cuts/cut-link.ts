@@ -33,7 +33,7 @@ class End {
     if (nowMs - Math.max(verdict.heardMs, this.openedMs) > silenceMs) this.close()
     const [wasSound, hasControl] = [verdict.isSound, this.far !== undefined]
     this.isProved = hasControl && (this.isProved || works)
-    this.health = verdict.judge({ hasControl, isProved: this.isProved, stalledMs: 0 }, nowMs)
+    this.health = verdict.evaluate({ hasControl, isProved: this.isProved, stalledMs: 0 }, nowMs)
     if (wasSound && !verdict.isSound) this.isProved = false
   }
 

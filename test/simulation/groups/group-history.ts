@@ -40,7 +40,7 @@ const keptEvents = 60
 const names = ['orders', 'refunds', 'audit']
 /** Sessions, leases and rebalance timeouts of whoever is gone have ended by then. */
 const quietMs = { streambus: 40_000, kafka: 65_000 }
-const mostMembers = 8
+const maxMembers = 8
 
 /** Throws what is wrong, with the last events. `mistake`: of the host or the members, for canaries. */
 export function runGroupHistory(seed: number, mistake = '', clients: Clients = 'streambus'): GroupHistory {
@@ -114,7 +114,7 @@ class History {
 
   private addMember(): void {
     const { random } = this.world
-    if (this.living().length >= mostMembers) return
+    if (this.living().length >= maxMembers) return
     const instanceId = random.chance(0.3) ? `i${random.below(3)}` : ''
     const topics = random.chance(0.8) ? names : names.filter(() => random.chance(0.7)).concat('orders')
     const Kind = this.mix === undefined ? SimMember : random.pick(this.mix)

@@ -6,7 +6,7 @@
 import type { MachineRecord, MachineReply, MachineRequest } from '#core/coordinators/common/machine.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-room.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
@@ -71,7 +71,7 @@ export class SimCoordinator {
   private held: Held[] = []
   private waiting: Encoded[] = []
   private readonly asked = new Map<number, Encoded>()
-  private lastTicket = 0
+  private lastCallId = 0
   private stalledMs = 0
   private isStalled = false
   private checkpoint: { readonly start: number; cursor: unknown } | undefined
@@ -129,11 +129,11 @@ export class SimCoordinator {
 
   private step(waiting: Encoded): void {
     const { api, body, owner, isReset = false } = waiting
-    const ticket = ++this.lastTicket
-    this.asked.set(ticket, waiting)
+    const callId = ++this.lastCallId
+    this.asked.set(callId, waiting)
     this.counts.steps++
     const asked: MachineRequest = {
-      ticket,
+      callId,
       api,
       body,
       principal: 'p',
@@ -154,8 +154,8 @@ export class SimCoordinator {
       this.world.timeline.after(this.world.random.below(15), () => this.crash())
     }
     for (const reply of replies) {
-      const { onStep, onReply } = this.asked.get(reply.ticket)!
-      this.asked.delete(reply.ticket)
+      const { onStep, onReply } = this.asked.get(reply.callId)!
+      this.asked.delete(reply.callId)
       onStep?.(reply)
       const step = this.counts.steps
       this.hold(() => onReply(reply, step))
@@ -282,7 +282,7 @@ export class SimCoordinator {
   }
 
   private load(): GroupCoordinator {
-    const machine = new GroupCoordinator(this.world.topics, new SharedRoom(64 << 20), brokerConfigOf())
+    const machine = new GroupCoordinator(this.world.topics, new SharedBudget(64 << 20), brokerConfigOf())
     for (const batch of this.log) machine.apply(batch)
     machine.finishLoading(this.wallMs, this.steadyMs)
     return machine

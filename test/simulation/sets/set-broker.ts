@@ -46,7 +46,7 @@ export class SetBroker {
   speed = 1
   crashCount = 0
   /** Each start has a random number of shards, up to this. */
-  mostShards = 2
+  maxShards = 2
   /** From its next start on. */
   journalBytes: number
   makeMachines: () => MachineMakers = () => ({ __consumer_offsets: () => new KeyValueMachine() })
@@ -178,11 +178,11 @@ export class SetBroker {
   private start(): void {
     const { disk, holder, image, journalBytes } = this
     const { random, replication } = this.options
-    const shardCount = random.between(1, this.mostShards)
+    const shardCount = random.between(1, this.maxShards)
     const machines = this.makeMachines()
     const options = { disk, random, image, shardCount, journalBytes, replication, holder, machines }
     // With one shard, every partition waits to be opened, as most of very many do.
-    this.run = new InlineBroker(shardCount === 1 ? { ...options, mostOpenedAtOnce: 0 } : options, this.clockMs)
+    this.run = new InlineBroker(shardCount === 1 ? { ...options, maxOpenedAtOnce: 0 } : options, this.clockMs)
   }
 
   private act(nowMs: number, action: () => void): void {

@@ -7,10 +7,10 @@ import { RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
 import type { RaftConfig } from '#core/cluster/metadata/raft/raft-types.js'
 import type { Completion } from '#core/storage/replica/completions.js'
 import { Replica } from '#core/storage/replica/replica.js'
-import { CatchUp } from '#core/cluster/replica-set/catch-up.js'
+import { FollowerCatchUp } from '#core/cluster/replica-set/catch-up.js'
 import { partitionsOf } from '#core/cluster/replica-set/entry-body.js'
 import { Leadership } from '#core/cluster/replica-set/leadership.js'
-import type { PullRequest, RaftParcel } from '#core/cluster/replica-set/peer-message.js'
+import type { PullRequest, RaftEnvelope } from '#core/cluster/replica-set/peer-message.js'
 import { readRaftMessage } from '#core/cluster/replica-set/raft-message.js'
 import { RaftRound } from '#core/cluster/replica-set/raft-round.js'
 import { ReplicaSet } from '#core/cluster/replica-set/replica-set.js'
@@ -20,7 +20,7 @@ import type { SetPoint } from '#core/cluster/replica-set/set-point.js'
 import type { SetRecord } from '#core/cluster/replica-set/set-record.js'
 import { SetReplay } from '#core/cluster/replica-set/set-replay.js'
 import { Partition } from '#workers/shard/partition.js'
-import { Moves } from '#workers/shard/sets/moves.js'
+import { PartitionMoves } from '#workers/shard/sets/moves.js'
 import { Settler } from '#workers/shard/settler.js'
 import { SetPartitions } from '#workers/shard/sets/set-partitions.js'
 import { patch, patchGetter } from '../canaries.js'
@@ -79,12 +79,12 @@ const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
   }),
   'applies-twice': around(Replica, 'agree', (replica, real, batch) => real(batch, replica.highWatermark)),
   'old-image-skips-records': around(SetPartitions, 'canApply', () => true),
-  'bodies-are-believed': around(SetNode, 'unpack', (node, _real, { bytes, bodies }: RaftParcel) => {
+  'bodies-are-believed': around(SetNode, 'unpack', (node, _real, { bytes, bodies }: RaftEnvelope) => {
     const facts = readRaftMessage(bytes)!
     for (const [at, { index, term }] of facts.entries.entries()) node['bodies'].set(`${index}/${term}`, bodies[at]!)
     return facts
   }),
-  'snapshot-before-all-is-pulled': () => patchGetter(CatchUp.prototype, 'isComplete', () => true),
+  'snapshot-before-all-is-pulled': () => patchGetter(FollowerCatchUp.prototype, 'isComplete', () => true),
   'snapshot-lacks-a-partition': around(
     SetPartitions,
     'answerPull',
@@ -95,7 +95,7 @@ const mistakes: Readonly<Record<string, SetCanary['apply']>> = {
   'closed-partition-takes-writes': around(Partition, 'restrict', (_partition, real, access: string) => {
     real(access === 'closed' ? 'open' : access)
   }),
-  'move-ends-before-it-is-settled': around(Moves, 'afterWrite', (moves, real, nowMs) => {
+  'move-ends-before-it-is-settled': around(PartitionMoves, 'afterWrite', (moves, real, nowMs) => {
     for (const one of moves['moving'].values()) if (moves['hasAll'](one)) one.settledAt = 0
     real(nowMs)
   }),
@@ -134,9 +134,9 @@ const rareMistakes = {
   'replaced-leader-answers-alone': around(
     Partition,
     'awaitAgreement',
-    (partition, real, completion: Completion, ticket, offset) => {
-      if (partition.isAgreed(partition.logEndOffset)) completion.agreed(ticket, partition.replica, offset)
-      else real(completion, ticket, offset)
+    (partition, real, completion: Completion, requestId, offset) => {
+      if (partition.isAgreed(partition.logEndOffset)) completion.agreed(requestId, partition.replica, offset)
+      else real(completion, requestId, offset)
     },
   ),
   'raft-id-is-used-again': around(SetOperator, 'replaceDisk', (_operator, _real, broker: SetBroker) => {

@@ -2,7 +2,7 @@
  * What must hold in a cluster after every step, whatever has failed.
  * Runs on: the test process. It reads private fields of sets: no answer to a client would show these mistakes so soon.
  */
-import { holdingOf, memberOf } from '#core/cluster/placement/holding.js'
+import { replicaRoleOf, memberOf } from '#core/cluster/placement/holding.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { SetBase } from '#core/cluster/replica-set/set-point.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -126,7 +126,7 @@ export class SetJudge {
     return (
       image.cluster!.sets.every((set) => memberOf(set, holder)?.raftId === sets.get(set.setId)?.log.raftId) &&
       places.every((place) => {
-        const isHeld = holdingOf(image, place, holder) !== 'none'
+        const isHeld = replicaRoleOf(image, place, holder) !== 'none'
         const hasFolder = disk.exists(`/data/topics/${place.topic.name}-${place.partition.partition}`)
         return partitions.has(place.partition.partitionId) === isHeld && hasFolder === isHeld
       })

@@ -13,7 +13,7 @@ import type { SetCluster } from './set-cluster.js'
 const retriable = (
   ['NOT_LEADER_OR_FOLLOWER', 'NOT_ENOUGH_REPLICAS', 'KAFKA_STORAGE_ERROR', 'SHUTTING_DOWN', 'UNKNOWN_TOPIC_ID'] as const
 ).map((name): number => errorTable[name].code)
-const mostInFlight = 5
+const maxInFlight = 5
 const builder = new RecordBatchBuilder()
 
 /** The ring of a frozen broker fills up. */
@@ -45,7 +45,7 @@ export class SetProducer {
   }
 
   addBatch(): void {
-    if (this.waiting.length === mostInFlight) return
+    if (this.waiting.length === maxInFlight) return
     const { random } = this.cluster
     const count = random.between(1, 4)
     const largest = random.pick([20, 20, 500, 500, 3000, 20_000])

@@ -3,7 +3,7 @@
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
  */
 import { HotStream } from '#core/coordinators/streams/hot-stream.js'
-import { PartitionSweep } from '#core/frontend/streams/partition-sweep.js'
+import { StreamExpirySweep } from '#core/frontend/streams/partition-sweep.js'
 import type { KeyCommand, StreamReply } from '#core/coordinators/streams/stream-commands.js'
 import { StreamMachine } from '#core/coordinators/streams/stream-machine.js'
 import type { StreamHeader } from '#core/coordinators/streams/stream-record.js'
@@ -53,5 +53,5 @@ export const streamCanaries: Readonly<Record<string, () => () => void>> = {
     hot.usedMs = machine['context'].nowMs
     return state
   }),
-  'live-streams-are-trimmed': around(PartitionSweep, 'unlessDead', () => Number.POSITIVE_INFINITY),
+  'live-streams-are-trimmed': around(StreamExpirySweep, 'unlessDead', () => Number.POSITIVE_INFINITY),
 }

@@ -10,7 +10,7 @@ import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { ForkSteps } from '#core/frontend/streams/fork-steps.js'
 import { lookUpStream } from '#core/frontend/streams/look-up-stream.js'
 import { pack } from '#core/coordinators/streams/packing.js'
-import { PartitionSweep } from '#core/frontend/streams/partition-sweep.js'
+import { StreamExpirySweep } from '#core/frontend/streams/partition-sweep.js'
 import { StreamCache } from '#core/coordinators/streams/stream-cache.js'
 import type * as commands from '#core/coordinators/streams/stream-commands.js'
 import { StreamLoader } from '#core/frontend/streams/stream-loader.js'
@@ -57,9 +57,9 @@ export class StreamCluster {
     }
   }
 
-  /** For up to `mostMs`, and at least until the next step. */
-  pause(mostMs: number): Promise<void> {
-    return new Promise((wake) => this.sleepers.add({ untilMs: this.sets.nowMs + this.random.between(0, mostMs), wake }))
+  /** For up to `maxMs`, and at least until the next step. */
+  pause(maxMs: number): Promise<void> {
+    return new Promise((wake) => this.sleepers.add({ untilMs: this.sets.nowMs + this.random.between(0, maxMs), wake }))
   }
 
   /** Undefined: it may or may not have taken effect. */
@@ -78,7 +78,7 @@ export class StreamCluster {
     const { steps, logs: index } = this
     const fetch = (offset: number) => index.fetch(partitionId, offset)
     const clock = { timeMs: () => startMs + this.sets.nowMs, rest: () => this.pause(0) }
-    await new PartitionSweep({ partitionId, loader, steps, index, fetch, ...clock }).run().catch(unlessRetriable)
+    await new StreamExpirySweep({ partitionId, loader, steps, index, fetch, ...clock }).run().catch(unlessRetriable)
   }
 
   async step(): Promise<void> {

@@ -6,16 +6,16 @@
 import { decode } from '#core/coordinators/common/shapes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { answerOf, type Message, messageOf, MessageType, viewOf } from '#core/frontend/forwarding/message.js'
-import { askHere } from '#core/frontend/forwarding/questions.js'
+import { queryLocalShard } from '#core/frontend/forwarding/questions.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import type { Forwarder } from '#core/frontend/forwarding/forwarder.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
-import { BaseGuard, type GuardContext } from '#core/frontend/requests/guard.js'
+import { BaseServices, type BaseOperationContext } from '#core/frontend/requests/guard.js'
 import { Router } from '#core/frontend/shards/router.js'
 import type { ProducedBatch, ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
 import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
-import { Errands } from '#core/frontend/transactions/errands.js'
+import { MarkerWriter } from '#core/frontend/transactions/errands.js'
 import { transactionMessages } from '#core/coordinators/transaction/messages.js'
 import type { InlineBroker } from '../inline-shard.js'
 import type { SetBroker } from '../sets/set-broker.js'
@@ -28,9 +28,9 @@ export class SimulatedMain {
   readonly broker: SetBroker
   readonly run: InlineBroker
   readonly router: Router
-  readonly guard: BaseGuard
+  readonly services: BaseServices
   private readonly cluster: TransactionCluster
-  private readonly errands: Errands
+  private readonly markerWriter: MarkerWriter
   private readonly unanswered = new Set<(error: Error) => void>()
 
   constructor(cluster: TransactionCluster, broker: SetBroker, run: InlineBroker) {
@@ -68,8 +68,12 @@ export class SimulatedMain {
       nextProducerId: async () => nextProducerId++,
     }
     // Transactions use nothing else of it.
-    this.guard = new BaseGuard({ ...parts, router: this.router, cluster: access } as unknown as GuardContext)
-    this.errands = new Errands(this.guard)
+    this.services = new BaseServices({
+      ...parts,
+      router: this.router,
+      cluster: access,
+    } as unknown as BaseOperationContext)
+    this.markerWriter = new MarkerWriter(this.services)
   }
 
   get isAlive(): boolean {
@@ -82,11 +86,11 @@ export class SimulatedMain {
       source.drain(Number.POSITIVE_INFINITY)
       source.pumpWaiting()
     }
-    this.errands.review()
+    this.markerWriter.review()
   }
 
   end(): void {
-    this.errands.stop()
+    this.markerWriter.stop()
     for (const reject of this.unanswered) reject(unreachable)
   }
 
@@ -120,15 +124,16 @@ export class SimulatedMain {
       },
       ask: async (type, partitionId, frame) => {
         const question = messageOf(MessageType.question, partitionId, type, 0, frame)
-        const ask = ({ router }: SimulatedMain) => new Promise<Message>((resolve) => askHere(router, question, resolve))
+        const ask = ({ router }: SimulatedMain) =>
+          new Promise<Message>((resolve) => queryLocalShard(router, question, resolve))
         const answer = await this.forward(partitionId, true, ask).catch((error: unknown) => answerOf(codeOf(error)))
         return { code: answer.subject, reply: viewOf(answer.bytes) }
       },
       coordinate: ({ caller, partitionId, api, body }) => {
         // That a late end hits the next transaction of a client that keeps its epoch is the flaw that KIP-890 fixes.
         const mayBeLate = api !== end.api || decode(end.request, body).raisesEpoch
-        return this.forward(partitionId, mayBeLate, ({ guard }) =>
-          guard.groups.sendHere(caller, partitionId, api, body),
+        return this.forward(partitionId, mayBeLate, ({ services }) =>
+          services.groups.sendHere(caller, partitionId, api, body),
         )
       },
       obstacleOf: () => undefined,

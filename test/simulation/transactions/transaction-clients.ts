@@ -6,12 +6,12 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FetchResult } from '#core/frontend/reads/fetch.js'
-import type { BaseGuard } from '#core/frontend/requests/guard.js'
+import type { BaseServices } from '#core/frontend/requests/guard.js'
 import type { ProducedBatch } from '#core/frontend/shards/shard-proxy.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { DeleteRecordsRequest, RequestType } from '#core/threads/mailbox/shard-frames.js'
-import { brokerAsker as caller } from '#core/frontend/transactions/errands.js'
+import { brokerCaller as caller } from '#core/frontend/transactions/errands.js'
 import { nobody } from '#core/coordinators/transaction/transaction.js'
 import { unreachable } from './simulated-main.js'
 import type { TransactionCluster } from './transaction-cluster.js'
@@ -29,13 +29,13 @@ function expected(error: unknown): StreamBusError {
 async function ask<Answer>(
   cluster: TransactionCluster,
   attempts: number,
-  work: (guard: BaseGuard) => Promise<Answer>,
+  work: (services: BaseServices) => Promise<Answer>,
 ): Promise<Answer> {
   for (let left = attempts; ; left--) {
     try {
       const main = cluster.anyMain()
       if (main === undefined) throw unreachable
-      return await main.serve(() => work(main.guard))
+      return await main.serve(() => work(main.services))
     } catch (error) {
       if (!expected(error).retriable || left === 1) throw error
     }
@@ -138,7 +138,7 @@ export class Copier {
       this.sequences.set(partitionId, baseSequence + 1)
       attempt.writeCount++
       const batch = { token: 0, partitionId, acks: -1, bytes, start: 0, length: bytes.length, startedMs: 0 }
-      await ask(cluster, random.pick([1, 5, 5]), (guard) => produce(guard, batch, addsPartitions))
+      await ask(cluster, random.pick([1, 5, 5]), (services) => produce(services, batch, addsPartitions))
     }
   }
 
@@ -158,7 +158,7 @@ export class Copier {
 }
 
 function produce(
-  { transactionalWrites, context }: BaseGuard,
+  { transactionalWrites, context }: BaseServices,
   batch: ProducedBatch,
   addsPartitions: boolean,
 ): Promise<void> {

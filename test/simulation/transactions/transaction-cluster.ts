@@ -47,10 +47,10 @@ export class TransactionCluster {
     return this.sets.random.chance(this.troubleChance)
   }
 
-  /** For up to `mostMs`, and at least until the next step. */
-  pause(mostMs: number): Promise<void> {
+  /** For up to `maxMs`, and at least until the next step. */
+  pause(maxMs: number): Promise<void> {
     const { nowMs, random } = this.sets
-    return new Promise((wake) => this.sleepers.add({ untilMs: nowMs + random.between(0, mostMs), wake }))
+    return new Promise((wake) => this.sleepers.add({ untilMs: nowMs + random.between(0, maxMs), wake }))
   }
 
   anyMain(): SimulatedMain | undefined {

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { judgeValues } from '#src/tools/bench/judge.js'
+import { checkValues } from '#src/tools/bench/judge.js'
 
 describe('the judge of benchmarks', () => {
   it('takes the worst run from the side that the bound limits', () => {
@@ -11,12 +11,12 @@ describe('the judge of benchmarks', () => {
       ['at most', 15],
       ['at least', 5],
     ] as const) {
-      const ruling = judgeValues([5, 15, 10], { wanted, bound: 10 }, 'worst')
-      expect(ruling).to.deep.equal({ verdict: 'missed', measured, marginPercent: -50 })
+      const boundResult = checkValues([5, 15, 10], { wanted, bound: 10 }, 'worst')
+      expect(boundResult).to.deep.equal({ verdict: 'missed', measured, marginPercent: -50 })
     }
   })
 
   it('has no verdict without runs', () => {
-    expect(judgeValues([], { wanted: 'at most', bound: 10 }, 'median')).to.equal(undefined)
+    expect(checkValues([], { wanted: 'at most', bound: 10 }, 'median')).to.equal(undefined)
   })
 })

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { Forgetting } from '#src/broker/jobs/forgetting.js'
+import { DeletedTopicPurger } from '#src/broker/jobs/forgetting.js'
 import { enter, leave } from '../../simulation/globals.js'
 import { Trace } from '../../simulation/trace.js'
 import { World } from '../../simulation/world.js'
@@ -18,7 +18,7 @@ describe('main forgets deleted topics', () => {
   let image: MetadataImage
   let proposed: number[]
   let propose: (version: number) => Promise<void>
-  let forgetting: Forgetting
+  let purger: DeletedTopicPurger
 
   beforeEach(() => {
     world = new World(new Random(1), new Random(2), new Trace(0))
@@ -29,7 +29,7 @@ describe('main forgets deleted topics', () => {
     image = imageWith(10)
     proposed = []
     propose = () => Promise.resolve()
-    forgetting = new Forgetting({
+    purger = new DeletedTopicPurger({
       intervalMs,
       image: () => image,
       propose: (version) => {
@@ -69,9 +69,9 @@ describe('main forgets deleted topics', () => {
 
   it('not before the broker is ready, and then not at once', async () => {
     image = imageWith(1000)
-    forgetting.cleared(1000)
+    purger.cleared(1000)
     await pass(10 * intervalMs)
-    forgetting.start()
+    purger.start()
     await pass(900)
     expect(proposed).to.deep.equal([])
     await pass(200)
@@ -79,11 +79,11 @@ describe('main forgets deleted topics', () => {
   })
 
   it('after a minute where there are few, all that may be forgotten by then', async () => {
-    forgetting.start()
+    purger.start()
     await pass(1000)
-    forgetting.cleared(3)
+    purger.cleared(3)
     await pass(50_000)
-    forgetting.cleared(7)
+    purger.cleared(7)
     await pass(8000)
     expect(proposed).to.deep.equal([])
     await pass(2000)
@@ -92,12 +92,12 @@ describe('main forgets deleted topics', () => {
 
   it('within a second where there are 64 of them, and counts none that may not be forgotten', async () => {
     image = imageWith(100)
-    forgetting.start()
+    purger.start()
     await pass(2000)
-    forgetting.cleared(63)
+    purger.cleared(63)
     await pass(2000)
     expect(proposed).to.deep.equal([])
-    forgetting.cleared(64)
+    purger.cleared(64)
     await pass(10)
     expect(proposed).to.deep.equal([64])
   })
@@ -106,10 +106,10 @@ describe('main forgets deleted topics', () => {
     let refuse: (error: Error) => void = () => undefined
     propose = () => new Promise((_resolve, reject) => (refuse = reject))
     image = imageWith(100)
-    forgetting.start()
-    forgetting.cleared(80)
+    purger.start()
+    purger.cleared(80)
     await pass(2000)
-    forgetting.cleared(100)
+    purger.cleared(100)
     await pass(10 * intervalMs)
     expect(proposed).to.deep.equal([80])
     refuse(new Error('not now'))
@@ -118,17 +118,17 @@ describe('main forgets deleted topics', () => {
   })
 
   it('not when nothing can go, in a cluster of several brokers, or after the end', async () => {
-    forgetting.start()
-    forgetting.cleared(0)
+    purger.start()
+    purger.cleared(0)
     await pass(2 * intervalMs)
     image = imageWith(100, [0, 1])
-    forgetting.cleared(100)
+    purger.cleared(100)
     await pass(2 * intervalMs)
     image = imageWith(100)
-    forgetting.cleared(100)
-    forgetting.stop()
+    purger.cleared(100)
+    purger.stop()
     await pass(2 * intervalMs)
-    forgetting.cleared(100)
+    purger.cleared(100)
     await pass(2 * intervalMs)
     expect(proposed).to.deep.equal([])
   })

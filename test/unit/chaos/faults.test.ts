@@ -9,7 +9,7 @@ import { TokenTable } from '#core/frontend/auth/token-table.js'
 import { FaultInjector } from '#src/broker/fault-injector.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
 import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
-import { ClockWatch, distrustMs } from '#workers/shard/clock-watch.js'
+import { ClockJumpDetector, distrustMs } from '#workers/shard/clock-watch.js'
 import { type Disk, systemErrorCode } from '#workers/shared/disk.js'
 import { faultyDisk } from '#workers/shared/injected-faults.js'
 import { GatewayFixture } from '../../support/gateway-fixture.js'
@@ -102,7 +102,7 @@ describe('injected faults', () => {
 
   it('never move the clock of retention ahead, however often they are renewed', () => {
     const startMs = Date.now()
-    const watch = new ClockWatch(startMs, 0)
+    const watch = new ClockJumpDetector(startMs, 0)
     inject({ kind: 'clock-jump', amountMs: 1_800_000 })
     expect(watch.look(Date.now(), 0)).to.be.at.least(1_800_000)
     expect(watch.trustedMs(Date.now(), distrustMs)).to.be.closeTo(startMs, 60_000)

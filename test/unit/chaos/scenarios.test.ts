@@ -9,7 +9,7 @@ import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { configFileOf } from '#src/broker/config/config-file.js'
 import { builtInScenarios } from '#src/tools/chaos/built-in-scenarios.js'
 import { checksOf, timelineOf } from '#src/tools/chaos/chaos-report.js'
-import { troubleIn } from '#src/tools/chaos/cluster-health.js'
+import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import { brokersOf, refuseOutage } from '#src/tools/chaos/damage-limit.js'
 import { damageOf, type Operation } from '#src/tools/chaos/history.js'
 import { scenarioOf } from '#src/tools/chaos/scenario-file.js'
@@ -52,7 +52,13 @@ describe('chaos scenarios', () => {
   it('need every copy in sync', () => {
     const troubleWith = (state: string) => {
       const sets = [{ setId: 4, leader: 0, copies: [{ brokerId: 1, state }] }]
-      return troubleIn({ brokers: [], metadataLeader: 0, sets, moves: [], problems: [] } as unknown as ClusterDocument)
+      return firstProblemIn({
+        brokers: [],
+        metadataLeader: 0,
+        sets,
+        moves: [],
+        problems: [],
+      } as unknown as ClusterDocument)
     }
     expect(troubleWith('in sync')).to.equal(undefined)
     expect(troubleWith('behind')).to.equal('the copy of set 4 on broker 1 is behind')

@@ -17,7 +17,7 @@ import { startScreen } from '#src/broker/process/start-screen.js'
 import { certifiableName } from '#src/cli/certificates/host-names.js'
 import { examine } from '#src/cli/commands/doctor.js'
 import { machine } from '#src/cli/doctor/probes.js'
-import { rehearseStart } from '#src/cli/doctor/start-rehearsal.js'
+import { dryRunStart } from '#src/cli/doctor/start-rehearsal.js'
 import type { ConnectOptions } from '#src/client/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { runCli } from '../../support/run-cli.js'
@@ -93,7 +93,7 @@ describe('before a first start', () => {
 
   describe('config check', () => {
     const rehearse = (given: Partial<BrokerConfig>) =>
-      rehearseStart(machine, brokerConfigOf({ port: 0, dataFolder: path('new'), ...given }))
+      dryRunStart(machine, brokerConfigOf({ port: 0, dataFolder: path('new'), ...given }))
     const folderWith = (name: string, file: string, text: string) => {
       mkdirSync(path(name))
       writeFileSync(path(`${name}/${file}`), text)
@@ -182,7 +182,7 @@ describe('before a first start', () => {
     const doctor = (target: ConnectOptions) => examine(machine, path('broker.yaml'), target, {})
     try {
       expect(startScreen(broker.facts, 'streambus', 1)).to.contain(`STREAMBUS_SERVER=${servers[0]}`)
-      const moved = await rehearseStart(machine, brokerConfigOf({ ...settings, port: 0 }))
+      const moved = await dryRunStart(machine, brokerConfigOf({ ...settings, port: 0 }))
       if (process.platform === 'linux') expect(moved.warnings.join()).to.contain(`pid ${process.pid} is using the data`)
       const levels = new Set<string | undefined>()
       for (const target of [{}, { token }, { tls }, { servers }, { servers, token }, { servers, tls, token }]) {

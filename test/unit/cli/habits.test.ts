@@ -5,11 +5,11 @@
 import { expect } from 'chai'
 import type { Command } from 'commander'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { habits, withoutHabits } from '#src/cli/habits.js'
+import { foreignArguments, translateForeignArguments } from '#src/cli/habits.js'
 import { buildProgram } from '#src/cli/program.js'
 
 const build = () => buildProgram({ name: 'streambus', typed: 'streambus', isJson: false, end: () => {} })
-const ours = (line: string) => withoutHabits(build(), line.split(' '), 'streambus').join(' ')
+const ours = (line: string) => translateForeignArguments(build(), line.split(' '), 'streambus').join(' ')
 
 /** Throws what the program has against the line; runs nothing. */
 async function parse(line: string): Promise<void> {
@@ -130,7 +130,7 @@ describe('habits from other tools', () => {
     })
   }
 
-  for (const { typed, instead } of habits) {
+  for (const { typed, instead } of foreignArguments) {
     if (instead === undefined) {
       const words = typed.replace('* ', '').split(' ')
       if (!lines.some(([line]) => words.every((word) => line.includes(word))))

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { BrokerChoice, type KnownBroker, type Situation } from '#core/client/broker-choice.js'
+import { BrokerChoice, type KnownBroker, type ChoiceInputs } from '#core/client/broker-choice.js'
 
 const brokers = [0, 1, 2].map((brokerId) => ({ brokerId, host: 'h', port: 1 }))
 
@@ -12,7 +12,7 @@ function broker(brokerId: number, more: Partial<KnownBroker> = {}): KnownBroker 
 }
 
 /** The broker that it moves to within five seconds, if every spare answers its pings. */
-function target(given: Partial<Situation<KnownBroker>>, choice = new BrokerChoice()): number | undefined {
+function target(given: Partial<ChoiceInputs<KnownBroker>>, choice = new BrokerChoice()): number | undefined {
   let pingedAtMs = -1
   const usual = { home: undefined, spares: [], needsRecords: true, hasUnsafeBatches: false }
   for (let nowMs = 0; nowMs < 5000; nowMs += 100) {

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { spawnSync } from 'node:child_process'
 import fc from 'fast-check'
 import { codecNames } from '#core/storage/log/record-batch.js'
-import { mostUnpackedBytes } from '#core/storage/log/unpacked-size.js'
+import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { xerialBlocks, xerialFrame } from '#core/storage/log/xerial.js'
 import { type Client, connect } from '#src/client/index.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
@@ -66,7 +66,7 @@ describe('compression', () => {
   it('sees how much packed bytes hold', () => {
     const bytes = someBytes(500_000)
     for (const name of names) {
-      const most = mostUnpackedBytes(codecNames.indexOf(name), nodePacker(name)!.pack(bytes), 10 * MiB)
+      const most = maxUnpackedBytes(codecNames.indexOf(name), nodePacker(name)!.pack(bytes), 10 * MiB)
       // Blocks of zstd count as 128 KiB.
       expect(most, name).to.be.within(500_000, name === 'zstd' ? 512 * 1024 : 500_000)
     }

@@ -3,12 +3,12 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { LetterWarnings } from '#src/client/processing/letter-warnings.js'
+import { DeadLetterWarnings } from '#src/client/processing/letter-warnings.js'
 
 describe('warnings of dead letters', () => {
   it('name each record, and count those of a flood', () => {
     const messages: string[] = []
-    const warnings = new LetterWarnings('t.dead', 'h:1', ({ message }) => void messages.push(message))
+    const warnings = new DeadLetterWarnings('t.dead', 'h:1', ({ message }) => void messages.push(message))
     const fail = (offset: number, nowMs: number) =>
       warnings.add({ topic: 't', partition: 0, offset, lastOffset: offset }, new Error('no'), nowMs)
     for (let offset = 0; offset < 50; offset++) fail(offset, 1000 + offset)

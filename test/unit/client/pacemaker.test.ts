@@ -4,9 +4,9 @@
  */
 import { expect } from 'chai'
 import {
-  Pacemaker,
-  type PacemakerNews,
-  type PacemakerSocket,
+  HeartbeatSender,
+  type HeartbeatReply,
+  type HeartbeatSocket,
   type SocketEvents,
 } from '#src/client/processing/pacemaker.js'
 
@@ -15,7 +15,7 @@ const frameOf = (...bytes: number[]) => Uint8Array.from([0, 0, 0, bytes.length, 
 const opening = { frame: frameOf(1), answerCount: 2 }
 const address = { url: 'ws://broker', tls: undefined }
 
-interface FakeSocket extends PacemakerSocket {
+interface FakeSocket extends HeartbeatSocket {
   readonly url: string
   readonly events: SocketEvents
   readonly sent: Uint8Array[]
@@ -24,8 +24,8 @@ interface FakeSocket extends PacemakerSocket {
 
 describe('the pacemaker', () => {
   let sockets: FakeSocket[]
-  let news: PacemakerNews[]
-  let pacemaker: Pacemaker
+  let news: HeartbeatReply[]
+  let heartbeatSender: HeartbeatSender
 
   beforeEach(() => {
     sockets = []
@@ -42,12 +42,12 @@ describe('the pacemaker', () => {
       sockets.push(socket)
       return socket
     }
-    pacemaker = new Pacemaker(openSocket, (one) => news.push(one))
-    pacemaker.take({ kind: 'open', line: 1, address, opening })
-    pacemaker.take({ kind: 'beat', line: 1, beat: 7, frame: frameOf(7, 0, 0, 0, 0), everyMs: 5 })
+    heartbeatSender = new HeartbeatSender(openSocket, (one) => news.push(one))
+    heartbeatSender.take({ kind: 'open', channel: 1, address, opening })
+    heartbeatSender.take({ kind: 'beat', channel: 1, beat: 7, frame: frameOf(7, 0, 0, 0, 0), everyMs: 5 })
   })
 
-  afterEach(() => pacemaker.take({ kind: 'close', line: 1 }))
+  afterEach(() => heartbeatSender.take({ kind: 'close', channel: 1 }))
 
   async function until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise((resolve) => setTimeout(resolve, 1))
@@ -60,7 +60,7 @@ describe('the pacemaker', () => {
   }
 
   it('turns to a spare broker after one heartbeat without an answer', async () => {
-    pacemaker.take({ kind: 'spares', line: 1, urls: ['ws://spare'] })
+    heartbeatSender.take({ kind: 'spares', channel: 1, urls: ['ws://spare'] })
     greet(sockets[0]!)
     await until(() => sockets.length === 2)
     expect(sockets[0]!.sent).to.have.length(2)
@@ -68,14 +68,14 @@ describe('the pacemaker', () => {
   })
 
   it('turns to a spare broker when its own never answers the opening', async () => {
-    pacemaker.take({ kind: 'spares', line: 1, urls: ['ws://spare'] })
+    heartbeatSender.take({ kind: 'spares', channel: 1, urls: ['ws://spare'] })
     await until(() => sockets.length === 2)
     expect([sockets[0]!.isClosed, sockets[1]!.url]).to.deep.equal([true, 'ws://spare'])
   })
 
   it('turns to a spare broker when its own keeps refusing heartbeats', () => {
     const refusal = frameOf(0, 0, 0, 3)
-    pacemaker.take({ kind: 'spares', line: 1, urls: ['ws://spare'] })
+    heartbeatSender.take({ kind: 'spares', channel: 1, urls: ['ws://spare'] })
     greet(sockets[0]!)
     for (const answer of [refusal, frameOf(7), refusal]) sockets[0]!.events.received(answer)
     expect(sockets[0]!.isClosed).to.equal(false)
@@ -92,7 +92,7 @@ describe('the pacemaker', () => {
     expect(socket!.sent).to.have.length(2)
     const idleOf = (frame: Uint8Array) => new DataView(frame.buffer).getUint32(frame.length - 4)
     await until(() => idleOf(socket!.sent.at(-1)!) >= 5)
-    pacemaker.take({ kind: 'progress', line: 1, beat: 7, isWaiting: true })
+    heartbeatSender.take({ kind: 'progress', channel: 1, beat: 7, isWaiting: true })
     const count = socket!.sent.length
     socket!.events.received(frameOf(7))
     await until(() => socket!.sent.length > count)

@@ -46,9 +46,9 @@ describe('a local cluster', () => {
   })
 
   it('leaves no process behind when the parent is killed', async () => {
-    const url = new URL('../../../src/tools/local-cluster/tether.js', import.meta.url)
+    const url = new URL('../../../src/tools/local-cluster/kill-with-parent.js', import.meta.url)
     const script = `import('${url.href}').then((module) => {
-      module.tether(child_process.spawn('sleep', ['300'], { stdio: 'inherit', detached: true }))
+      module.killWithParent(child_process.spawn('sleep', ['300'], { stdio: 'inherit', detached: true }))
       process.kill(process.pid, 'SIGKILL')
     })`
     // The parent's output closes only when the child, which shares it, has ended too.

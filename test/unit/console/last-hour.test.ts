@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type BrokerState, diskFullInMs, type Doubt, verdictOf } from '../../../console/overview/verdict.js'
+import { type BrokerState, diskFullInMs, type Uncertainty, verdictOf } from '../../../console/overview/verdict.js'
 import { barScale, barsPath, extentOf, linePath, roundScale } from '../../../console/store/charts.js'
 import { Figures, slotMs } from '../../../console/store/figures.js'
 import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
@@ -140,7 +140,7 @@ describe('the verdict', () => {
   })
 
   it('gives no all-clear while the groups have not been looked at, or can not be', () => {
-    const sentenceOf = (doubt: Doubt) => verdictOf(hour(), state, doubt, nowMs).sentence.replaceAll('\u202f', ' ')
+    const sentenceOf = (doubt: Uncertainty) => verdictOf(hour(), state, doubt, nowMs).sentence.replaceAll('\u202f', ' ')
     expect(sentenceOf({ why: 'waiting' })).to.equal('Looking at the groups …')
     expect(sentenceOf({ why: 'no right' })).to.equal('Records flow. Your token sees no groups.')
     expect(sentenceOf({ why: 'failed', detail: 'no coordinator' })).to.equal('The groups can’t be checked.')

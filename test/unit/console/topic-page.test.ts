@@ -9,7 +9,7 @@ import { fieldNames, likelyField, scaleOf, someOf } from '../../../console/topic
 import { cellText, Columns, columnsWithin, fieldsOf } from '../../../console/topic/columns.js'
 import { withCondition } from '../../../console/topic/condition.js'
 import { jsonFields, partsOf } from '../../../console/topic/json-text.js'
-import { Paper } from '../../../console/topic/paper.js'
+import { RecordWindow } from '../../../console/topic/paper.js'
 import { consumeOptions, recordPlaceText, startPlaceOf } from '../../../console/topic/place.js'
 import { checkHeaders, headersOf } from '../../../console/topic/headers.js'
 import type { Gap, ShownRecord } from '../../../console/topic/records.js'
@@ -105,28 +105,28 @@ describe('the paper of a page of messages', () => {
   const records = (start: number, end: number) => Array.from({ length: end - start }, (_, at) => record(start + at))
 
   it('knows what comes before and after its lines, whatever it forgets', () => {
-    const paper = new Paper([{ topic: 't', partition: 0, offset: 50 }])
-    paper.addBefore(records(40, 50), paper.before(whole), [{ ...whole[0]!, endOffset: 40 }])
-    paper.append(records(50, 60))
-    expect(paper.before(whole)).to.deep.equal([{ ...whole[0], endOffset: 40 }])
-    expect(paper.after(whole)).to.deep.equal([{ ...whole[0], startOffset: 60 }])
-    expect(paper.firstNumber).to.equal(-10)
-    paper.trimStart(15, 1e9)
-    expect(paper.before(whole)).to.deep.equal([{ ...whole[0], endOffset: 45 }])
-    expect(paper.trimEnd(10, 1e9)).to.equal(true)
-    expect(paper.nextOffsets('t')).to.deep.equal({ 0: 55 })
-    expect(paper.firstNumber).to.equal(-5)
-    expect(paper.lines).to.have.length(10)
+    const recordWindow = new RecordWindow([{ topic: 't', partition: 0, offset: 50 }])
+    recordWindow.addBefore(records(40, 50), recordWindow.before(whole), [{ ...whole[0]!, endOffset: 40 }])
+    recordWindow.append(records(50, 60))
+    expect(recordWindow.before(whole)).to.deep.equal([{ ...whole[0], endOffset: 40 }])
+    expect(recordWindow.after(whole)).to.deep.equal([{ ...whole[0], startOffset: 60 }])
+    expect(recordWindow.firstNumber).to.equal(-10)
+    recordWindow.trimStart(15, 1e9)
+    expect(recordWindow.before(whole)).to.deep.equal([{ ...whole[0], endOffset: 45 }])
+    expect(recordWindow.trimEnd(10, 1e9)).to.equal(true)
+    expect(recordWindow.nextOffsets('t')).to.deep.equal({ 0: 55 })
+    expect(recordWindow.firstNumber).to.equal(-5)
+    expect(recordWindow.lines).to.have.length(10)
   })
 
   it('puts records in the place of a gap, and what follows keeps its number', () => {
-    const paper = new Paper([{ topic: 't', partition: 0, offset: 0 }])
+    const recordWindow = new RecordWindow([{ topic: 't', partition: 0, offset: 0 }])
     const spans = [{ topic: 't', partition: 0, startOffset: 0, endOffset: 5 }]
     const gap: Gap = { kind: 'gap', count: 5, spans, timestampMs: 0, error: undefined }
-    paper.append([gap, record(5)])
-    paper.replace(gap, records(0, 5))
-    expect(paper.lines.map((line) => line.kind === 'record' && line.offset)).to.deep.equal([0, 1, 2, 3, 4, 5])
-    expect(paper.firstNumber + 5).to.equal(1)
+    recordWindow.append([gap, record(5)])
+    recordWindow.replace(gap, records(0, 5))
+    expect(recordWindow.lines.map((line) => line.kind === 'record' && line.offset)).to.deep.equal([0, 1, 2, 3, 4, 5])
+    expect(recordWindow.firstNumber + 5).to.equal(1)
   })
 })
 

@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect } from 'chai'
-import { BackgroundFreeing, leastBackgroundBytes } from '#workers/shared/background-freeing.js'
+import { BackgroundFreeing, minBackgroundBytes } from '#workers/shared/background-freeing.js'
 import { createDisk } from '#workers/shared/disk.js'
 import { until } from '../../support/cluster-fixture.js'
 import { openFilesOf } from '../../support/open-files.js'
@@ -14,7 +14,7 @@ describe('freeing large files in the background', () => {
   let folder = ''
   const held = (): string[] => openFilesOf((path) => path.startsWith(folder)).map(({ path }) => path)
 
-  function make(name: string, sizeBytes = leastBackgroundBytes): string {
+  function make(name: string, sizeBytes = minBackgroundBytes): string {
     writeFileSync(`${folder}/${name}`, '')
     truncateSync(`${folder}/${name}`, sizeBytes)
     return `${folder}/${name}`
@@ -31,7 +31,7 @@ describe('freeing large files in the background', () => {
   })
 
   it('holds only large segments, and at most 32', () => {
-    make('small.log', leastBackgroundBytes - 1)
+    make('small.log', minBackgroundBytes - 1)
     for (let number = 0; number < 40; number++) make(`${number}.log`)
     new BackgroundFreeing().around(folder, () => {
       expect(held()).to.have.lengthOf(32).and.not.include(`${folder}/small.log`)

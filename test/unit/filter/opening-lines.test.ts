@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import type { ToFilter } from '#core/frontend/workers/filter-messages.js'
-import { OpeningLines } from '#workers/filter/opening-lines.js'
+import { CompileThrottle } from '#workers/filter/opening-lines.js'
 
 describe('filters that take long to compile', () => {
   it('let those of others go first, keep their order, and can end while they wait', () => {
@@ -12,7 +12,7 @@ describe('filters that take long to compile', () => {
     const timers: (() => void)[] = []
     const handled: string[] = []
     const loop = { nowMs: () => nowMs, after: (_delayMs: number, run: () => void) => void timers.push(run) }
-    const lines = new OpeningLines(loop, (message) => {
+    const lines = new CompileThrottle(loop, (message) => {
       handled.push(`${message.kind} ${message.id}`)
       if (message.kind === 'open' && message.sender === 1) nowMs += 30
     })

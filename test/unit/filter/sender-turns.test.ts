@@ -3,11 +3,11 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { SenderTurns } from '#workers/filter/sender-turns.js'
+import { PrincipalScheduler } from '#workers/filter/sender-turns.js'
 
 /** Counts the looks, up to 1,000, that pass before one needs a turn. */
 function looksWithoutTurn(lookMs: number, pauseMs: number): number {
-  const turns = new SenderTurns()
+  const turns = new PrincipalScheduler()
   let count = 0
   for (let nowMs = 1000; count < 1000 && !turns.needsTurn(nowMs); nowMs += lookMs + pauseMs) {
     turns.tookWithoutTurn(lookMs, nowMs + lookMs)
@@ -18,7 +18,7 @@ function looksWithoutTurn(lookMs: number, pauseMs: number): number {
 
 describe("a principal's filters", () => {
   it('work a few at a time, and pass over those that have ended meanwhile', () => {
-    const turns = new SenderTurns(2)
+    const turns = new PrincipalScheduler(2)
     const begun: number[] = []
     for (let id = 0; id < 6; id++) {
       turns.ask(() => {
@@ -36,7 +36,7 @@ describe("a principal's filters", () => {
   })
 
   it('look at what arrives without a turn, until they took much time', () => {
-    const turns = new SenderTurns()
+    const turns = new PrincipalScheduler()
     expect(turns.needsTurn(1000)).to.equal(false)
     turns.tookWithoutTurn(15, 1015)
     expect(turns.needsTurn(1015)).to.equal(false)

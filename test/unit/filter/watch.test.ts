@@ -15,9 +15,9 @@ import type { FromFilter } from '#core/frontend/workers/filter-messages.js'
 import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 import { BatchSearch } from '#workers/filter/batch-search.js'
 import { compileFilter } from '#workers/filter/compile-filter.js'
-import { SenderTurns } from '#workers/filter/sender-turns.js'
+import { PrincipalScheduler } from '#workers/filter/sender-turns.js'
 import { UnpackedBatches } from '#workers/filter/unpacked-batches.js'
-import { Watch } from '#workers/filter/watch.js'
+import { FilteredSubscription } from '#workers/filter/watch.js'
 import { batchOf } from '../../support/filter-fixture.js'
 import { Random } from '../../support/random.js'
 
@@ -30,7 +30,7 @@ const expected = [
   (id: number) => id % 7 === 1 || id % 7 === 5,
 ]
 /** So much is sent at once, and 64 small records or a large one. */
-const mostBytes = (256 + 64) * 1024
+const maxBytes = (256 + 64) * 1024
 
 class World {
   endOffset = 0
@@ -136,7 +136,7 @@ class Subscriber {
     expect(this.hasAsked, 'an answer that nobody asked for').to.equal(true)
     this.hasAsked = false
     const { memory, end, nextOffset } = message
-    expect(end - headroomBytes).to.be.lessThan(mostBytes)
+    expect(end - headroomBytes).to.be.lessThan(maxBytes)
     const bytes = new Uint8Array(memory, 0, end)
     for (const batch = new RecordBatchView(bytes, headroomBytes); batch.position < end; ) {
       expect(batch.validate(end - batch.position)).to.equal('ok')
@@ -176,14 +176,19 @@ function shareOfSlowFilters(othersSearch: () => boolean): number {
     workedMs += 100
     return fromOffset + 1
   }
-  const turns = new SenderTurns()
+  const turns = new PrincipalScheduler()
   const { subscriptions, endOffset } = world
   for (let id = 0; id < 20; id++) {
     const send = () => loop.nextTurn(() => watch.more())
     const context = { loop, subscriptions, send, worksFor: () => undefined, othersSearch }
     const place = { partitionId: 1, partition: 0, offset: 0, endOffset }
     const request = { kind: 'open', id, filter: '', sender: 0, ...place } as const
-    const watch: Watch = new Watch(context, request, { search } as unknown as BatchSearch, turns)
+    const watch: FilteredSubscription = new FilteredSubscription(
+      context,
+      request,
+      { search } as unknown as BatchSearch,
+      turns,
+    )
     watch.more()
   }
   while (nowMs < 60_000) {
@@ -199,7 +204,7 @@ function play(random: Random): void {
   const world = new World(random)
   for (let count = random.below(10); count > 0; count--) world.append()
   const unpacked = new UnpackedBatches()
-  const turns = [new SenderTurns(1), new SenderTurns(2)] as const
+  const turns = [new PrincipalScheduler(1), new PrincipalScheduler(2)] as const
   const watches = filters.map((text, id) => {
     const offset = random.below(world.endOffset + 1)
     const subscriber = new Subscriber(offset)
@@ -211,7 +216,7 @@ function play(random: Random): void {
     const search = new BatchSearch(compileFilter(text), place, unpacked)
     const othersSearch = () => random.chance(0.5)
     const context = { loop, subscriptions, send, worksFor: () => undefined, othersSearch }
-    const watch = new Watch(context, request, search, turns[sender]!)
+    const watch = new FilteredSubscription(context, request, search, turns[sender]!)
     return { id, offset, subscriber, watch }
   })
   const isDone = (): boolean => watches.every(({ subscriber }) => subscriber.nextOffset >= world.endOffset)

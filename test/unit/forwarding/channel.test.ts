@@ -9,13 +9,13 @@ import { Channel } from '#core/frontend/forwarding/channel.js'
 import { holdsWholeBatches } from '#core/frontend/forwarding/fetch-message.js'
 import { coordinateMessage } from '#core/frontend/forwarding/group-messages.js'
 import { messageOf, MessageType } from '#core/frontend/forwarding/message.js'
-import type { GroupAsker, GroupSender } from '#core/frontend/groups/group-proxy.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
+import type { CoordinatorCaller, GroupSender } from '#core/frontend/groups/group-proxy.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { RequestType } from '#core/threads/mailbox/shard-frames.js'
 
 const nothing = (): void => undefined
 const principal = { name: 'line\nbreak', readableTopics: ['orders.'] }
-const caller = { principal, remoteAddress: '10.0.0.1' } as unknown as GroupAsker
+const caller = { principal, remoteAddress: '10.0.0.1' } as unknown as CoordinatorCaller
 const requestOf = (connection: number) =>
   coordinateMessage({ caller, connection, partitionId: 0, api: 1, body: Uint8Array.of(10) })
 
@@ -25,7 +25,7 @@ function loop() {
   const senders: GroupSender[] = []
   const events: unknown[] = []
   const proxy = { produce: () => 0, request: () => 0, largestBatchBytes: 1000 }
-  const guard = {
+  const services = {
     context: {
       isStopping: () => false,
       loop: { nowMs: () => 0 },
@@ -40,10 +40,10 @@ function loop() {
   const channel: Channel = new Channel(1, {
     sendPacket: (packet) => packets.push(packet),
     onReady: nothing,
-    onRoom: nothing,
+    onDrain: nothing,
     onMessage: (id, message) => adapter.take(id, message),
   })
-  const adapter = new ChannelAdapter(channel, guard as unknown as Guard)
+  const adapter = new ChannelAdapter(channel, services as unknown as FrontEndServices)
   const deliver = async (): Promise<void> => {
     for (await Promise.resolve(); packets.length > 0; await Promise.resolve()) channel.receive(packets.shift()!)
   }

@@ -7,7 +7,7 @@ import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
 import type { Channel } from '#core/frontend/forwarding/channel.js'
-import { Dispatcher, type Errand } from '#core/frontend/forwarding/dispatcher.js'
+import { Dispatcher, type RoutedRequest } from '#core/frontend/forwarding/dispatcher.js'
 import { answerOf, type OnAnswer } from '#core/frontend/forwarding/message.js'
 import { Routes } from '#core/frontend/forwarding/routes.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
@@ -41,7 +41,7 @@ class World {
     }),
   })
 
-  submit(name: string, kind: Partial<Errand> = {}): () => void {
+  submit(name: string, kind: Partial<RoutedRequest> = {}): () => void {
     const write = { partitionId: 0, need: 'leader', isRead: false, sizeBytes: 0, waitMs: 0 } as const
     return this.dispatcher.submit({
       ...write,

@@ -27,7 +27,7 @@ const context = {
 
 /** Resolves with 'committed', or the name of the error. */
 function commit(memberId: string, failure: ErrorName): Promise<unknown> {
-  const guard = {
+  const services = {
     context,
     requireRight: nothing,
     refuseTooMany: nothing,
@@ -37,7 +37,7 @@ function commit(memberId: string, failure: ErrorName): Promise<unknown> {
     groups: { askInOrder: (...given: unknown[]) => given.at(-1) },
   }
   const request = { group: 'g', memberId, offsets: [{ partition: 0, offset: 5 }] }
-  return Promise.resolve(advanceOffsets.run(guard as never, {} as never, { request } as never)).then(
+  return Promise.resolve(advanceOffsets.run(services as never, {} as never, { request } as never)).then(
     () => 'committed',
     (error: Error) => error.name,
   )

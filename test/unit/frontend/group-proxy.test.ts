@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect } from 'chai'
-import { type GroupAsker, GroupProxy } from '#core/frontend/groups/group-proxy.js'
+import { type CoordinatorCaller, GroupProxy } from '#core/frontend/groups/group-proxy.js'
 
 describe('the group proxy', () => {
   it('lets no request pass those that wait for the topic of the groups, whenever it comes', async () => {
@@ -20,7 +20,7 @@ describe('the group proxy', () => {
         sent.push(body[0]!)
         return Promise.resolve(body)
       }
-      const ask = (number: number) => proxy.ask({} as GroupAsker, 26, 'shop', Uint8Array.of(number))
+      const ask = (number: number) => proxy.ask({} as CoordinatorCaller, 26, 'shop', Uint8Array.of(number))
       const first = ask(1)
       for (let step = 0; step < delay; step++) await Promise.resolve()
       await Promise.all([first, ask(2)])
@@ -35,7 +35,7 @@ describe('the group proxy', () => {
       sent.push(body[0]!)
       return Promise.resolve(body)
     }
-    const caller = {} as GroupAsker
+    const caller = {} as CoordinatorCaller
     const commit = (number: number, check?: Promise<void>) =>
       proxy.askInOrder(caller, 26, 'shop', Uint8Array.of(number), check)
     let pass = (): void => undefined

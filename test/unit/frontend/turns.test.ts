@@ -3,13 +3,13 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Turns } from '#core/frontend/requests/turns.js'
+import { TimeSlicer } from '#core/frontend/requests/turns.js'
 import { eventLoop } from '#src/broker/gateway/event-loop.js'
 import { anonymous, Principal, senderOf } from '#core/frontend/auth/principal.js'
 
 describe('turns on the main thread', () => {
   it('alternate between senders', async () => {
-    const turns = new Turns(eventLoop)
+    const turns = new TimeSlicer(eventLoop)
     const order: string[] = []
     const take = (sender: string, name: string) => turns.next(sender).then(() => order.push(name))
     await Promise.all([take('a', 'a1'), take('a', 'a2'), take('a', 'a3'), take('b', 'b1'), take('b', 'b2')])

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { WaitingLines } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
 
 interface Item {
   readonly name: string
@@ -13,12 +13,12 @@ interface Item {
 }
 
 function linesOf(...items: readonly (readonly [sender: string, name: string, sizeBytes?: number])[]) {
-  const lines = new WaitingLines<Item>(({ sizeBytes }) => sizeBytes)
+  const lines = new RoundRobinQueue<Item>(({ sizeBytes }) => sizeBytes)
   for (const [sender, name, sizeBytes = 1] of items) lines.push(sender, { name, sizeBytes })
   return lines
 }
 
-function takeAll(lines: WaitingLines<Item>): string[] {
+function takeAll(lines: RoundRobinQueue<Item>): string[] {
   const taken: string[] = []
   for (let item = lines.peek(); item !== undefined; item = lines.peek()) {
     taken.push(item.name)

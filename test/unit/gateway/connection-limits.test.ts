@@ -12,9 +12,9 @@ import {
   writeHelloRequest,
 } from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
-import { Admissions } from '#core/frontend/connections/admissions.js'
+import { ConnectionLimits } from '#core/frontend/connections/admissions.js'
 import { exposureOf, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
-import { Newcomers } from '#core/frontend/connections/newcomers.js'
+import { UnauthenticatedConnections } from '#core/frontend/connections/newcomers.js'
 import { anonymous, Principal, type Role } from '#core/frontend/auth/principal.js'
 import { RefusalLog } from '#core/frontend/connections/refusal-log.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
@@ -127,26 +127,26 @@ for (const frontEnd of frontEnds) {
   })
 }
 
-describe('Admissions', () => {
+describe('ConnectionLimits', () => {
   const shop = new Principal({ name: 'shop', roles: ['produce'], topics: ['*'] }, 'a')
   const other = new Principal({ name: 'other', roles: ['produce'], topics: ['*'] }, 'b')
 
   it('follow the configuration while the broker runs', () => {
     const config = { maxConnections: 10, maxConnectionsPerPrincipal: 1, maxConnectionsPerAddress: 1 }
-    const admissions = new Admissions<number>(config)
-    expect(admissions.admit(1, shop, '10.0.0.1')).to.equal(undefined)
-    expect(admissions.admit(2, shop, '10.0.0.2')?.message).to.contain('maxConnectionsPerPrincipal')
-    expect(admissions.admit(2, other, '10.0.0.1')?.message).to.contain('maxConnectionsPerAddress')
+    const connectionLimits = new ConnectionLimits<number>(config)
+    expect(connectionLimits.admit(1, shop, '10.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(2, shop, '10.0.0.2')?.message).to.contain('maxConnectionsPerPrincipal')
+    expect(connectionLimits.admit(2, other, '10.0.0.1')?.message).to.contain('maxConnectionsPerAddress')
     Object.assign(config, { maxConnectionsPerPrincipal: 2, maxConnectionsPerAddress: 3 })
-    expect(admissions.admit(2, shop, '10.0.0.2')).to.equal(undefined)
-    expect(admissions.admit(3, other, '10.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(2, shop, '10.0.0.2')).to.equal(undefined)
+    expect(connectionLimits.admit(3, other, '10.0.0.1')).to.equal(undefined)
   })
 
   it('leave file descriptors for everything else, whatever the configuration says', () => {
-    const admissions = new Admissions<number>(brokerConfigOf({ maxConnections: 100 }), 2)
-    expect(admissions.admit(1, anonymous, '127.0.0.1')).to.equal(undefined)
-    expect(admissions.admit(2, anonymous, '127.0.0.1')).to.equal(undefined)
-    const refusal = admissions.admit(3, anonymous, '127.0.0.1')
+    const connectionLimits = new ConnectionLimits<number>(brokerConfigOf({ maxConnections: 100 }), 2)
+    expect(connectionLimits.admit(1, anonymous, '127.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(2, anonymous, '127.0.0.1')).to.equal(undefined)
+    const refusal = connectionLimits.admit(3, anonymous, '127.0.0.1')
     expect(refusal?.message).to.contain('2 connections are open; the limit of open files')
     expect(refusal?.remedy).to.equal(
       'Close some, or raise the limit of open files (LimitNOFILE= of systemd, ulimit -n).',
@@ -154,23 +154,25 @@ describe('Admissions', () => {
   })
 
   it('limit an address, and an IPv6 network as one, but not this machine', () => {
-    const admissions = new Admissions<number>(brokerConfigOf({ maxConnections: 100, maxConnectionsPerAddress: 1 }))
-    expect(admissions.admit(1, anonymous, '10.0.0.1')).to.equal(undefined)
-    expect(admissions.admit(2, anonymous, '10.0.0.1')?.message).to.contain('10.0.0.1 has 1 open connections')
-    expect(admissions.admit(3, anonymous, '2001:db8::1')).to.equal(undefined)
-    expect(admissions.admit(4, anonymous, '2001:db8::2')?.name).to.equal('TOO_MANY_CONNECTIONS')
-    for (let id = 10; id < 50; id++) expect(admissions.admit(id, anonymous, '127.0.0.1')).to.equal(undefined)
+    const connectionLimits = new ConnectionLimits<number>(
+      brokerConfigOf({ maxConnections: 100, maxConnectionsPerAddress: 1 }),
+    )
+    expect(connectionLimits.admit(1, anonymous, '10.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(2, anonymous, '10.0.0.1')?.message).to.contain('10.0.0.1 has 1 open connections')
+    expect(connectionLimits.admit(3, anonymous, '2001:db8::1')).to.equal(undefined)
+    expect(connectionLimits.admit(4, anonymous, '2001:db8::2')?.name).to.equal('TOO_MANY_CONNECTIONS')
+    for (let id = 10; id < 50; id++) expect(connectionLimits.admit(id, anonymous, '127.0.0.1')).to.equal(undefined)
   })
 
   it('count a connection that authenticates again for its new principal only', () => {
-    const admissions = new Admissions<number>(brokerConfigOf({ maxConnectionsPerPrincipal: 1 }))
-    expect(admissions.admit(1, shop, '127.0.0.1')).to.equal(undefined)
-    expect(admissions.admit(1, shop, '127.0.0.1')).to.equal(undefined)
-    expect(admissions.admit(1, other, '127.0.0.1')).to.equal(undefined)
-    expect(admissions.admit(2, shop, '127.0.0.1')).to.equal(undefined)
-    expect(admissions.admit(3, other, '127.0.0.1')?.name).to.equal('TOO_MANY_CONNECTIONS')
-    admissions.delete(1)
-    expect(admissions.admit(3, other, '127.0.0.1')).to.equal(undefined)
+    const connectionLimits = new ConnectionLimits<number>(brokerConfigOf({ maxConnectionsPerPrincipal: 1 }))
+    expect(connectionLimits.admit(1, shop, '127.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(1, shop, '127.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(1, other, '127.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(2, shop, '127.0.0.1')).to.equal(undefined)
+    expect(connectionLimits.admit(3, other, '127.0.0.1')?.name).to.equal('TOO_MANY_CONNECTIONS')
+    connectionLimits.delete(1)
+    expect(connectionLimits.admit(3, other, '127.0.0.1')).to.equal(undefined)
   })
 })
 
@@ -189,11 +191,11 @@ describe('RefusalLog', () => {
   })
 })
 
-describe('Newcomers', () => {
-  const patienceMs = fixedLimits.newcomerPatienceMs
+describe('UnauthenticatedConnections', () => {
+  const patienceMs = fixedLimits.unauthenticatedGraceMs
 
   it('lose the newest of the address with the most, or its oldest once that has waited too long', () => {
-    const newcomers = new Newcomers<string>()
+    const newcomers = new UnauthenticatedConnections<string>()
     newcomers.add('a1', '10.0.0.1', 0)
     newcomers.add('a2', '10.0.0.1', 1)
     newcomers.add('b1', '10.0.0.2', 2)
@@ -215,7 +217,7 @@ describe('Newcomers', () => {
   ] as const) {
     it(`all get in when hundreds return at once from ${where}`, () => {
       const random = new Random(1)
-      const newcomers = new Newcomers<number>()
+      const newcomers = new UnauthenticatedConnections<number>()
       const handshakes = new Map<number, number>()
       const attempts = new Array<number>(400).fill(0)
       const returnAtMs = attempts.map(() => random.below(100))

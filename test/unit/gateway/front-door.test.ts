@@ -10,7 +10,7 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
-import { FrontDoor } from '#src/broker/gateway/front-door.js'
+import { OriginPolicy } from '#src/broker/gateway/front-door.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
 import { tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { apiOf, batchOf, codeOf, frontEnds, GatewayFixture } from '../../support/gateway-fixture.js'
@@ -137,8 +137,8 @@ for (const frontEnd of frontEnds) {
       await open({ idleTimeoutMs: 60_000 })
       const client = await fixture.connect()
       // As if it had said that a minute ago: the sweep comes once a second.
-      const { connections } = fixture.gateway as unknown as { connections: { all: Set<{ lastHeardMs: number }> } }
-      for (const session of connections.all) session.lastHeardMs -= 61_000
+      const { connections } = fixture.gateway as unknown as { connections: { all: Set<{ lastReceivedMs: number }> } }
+      for (const session of connections.all) session.lastReceivedMs -= 61_000
       expect((await client.closed).code).to.equal(4408)
       expect(client.failure()?.code).to.equal(codeOf('IDLE_TIMEOUT'))
     })
@@ -289,9 +289,9 @@ function dieInMidFrame(port: number, round: number): Promise<void> {
   })
 }
 
-describe('FrontDoor', () => {
+describe('OriginPolicy', () => {
   const config = { host: '127.0.0.1', allowedHosts: ['Broker.example'], allowedOrigins: [], advertisedHost: 'b-1' }
-  const door = new FrontDoor(config, () => true)
+  const originPolicy = new OriginPolicy(config, () => true)
   const allowed = [
     'localhost',
     'localhost:9400',
@@ -318,10 +318,11 @@ describe('FrontDoor', () => {
     'localhost:x',
   ]
 
-  for (const host of allowed) it(`answers to ${host}`, () => expect(door.isAllowedHost(host)).to.equal(true))
-  for (const host of foreign) it(`does not answer to "${host}"`, () => expect(door.isAllowedHost(host)).to.equal(false))
+  for (const host of allowed) it(`answers to ${host}`, () => expect(originPolicy.isAllowedHost(host)).to.equal(true))
+  for (const host of foreign)
+    it(`does not answer to "${host}"`, () => expect(originPolicy.isAllowedHost(host)).to.equal(false))
 
-  const admits = (of: FrontDoor, origin: string, host = '127.0.0.1:9400') =>
+  const admits = (of: OriginPolicy, origin: string, host = '127.0.0.1:9400') =>
     of.admit({ host, origin, protocols: ['streambus.v1'], remoteAddress: '127.0.0.1', certificateName: undefined })
       .allowed
 
@@ -341,17 +342,17 @@ describe('FrontDoor', () => {
     'chrome-extension://localhost',
   ]
   for (const origin of foreignOrigins) {
-    it(`refuses pages of ${origin}`, () => expect(admits(door, origin)).to.equal(false))
+    it(`refuses pages of ${origin}`, () => expect(admits(originPolicy, origin)).to.equal(false))
   }
 
   it('lets in pages of this machine only where its programs connect freely', () => {
     const origin = 'http://localhost:5173'
-    expect(admits(door, origin)).to.equal(true)
-    expect(admits(door, origin, 'localhost:9400')).to.equal(true)
+    expect(admits(originPolicy, origin)).to.equal(true)
+    expect(admits(originPolicy, origin, 'localhost:9400')).to.equal(true)
     // Through a proxy, a loopback origin is a page of another machine.
-    expect(admits(door, origin, 'broker.example')).to.equal(false)
-    expect(admits(new FrontDoor({ ...config, host: '0.0.0.0' }, () => true), origin)).to.equal(false)
-    expect(admits(new FrontDoor(config, () => false), origin)).to.equal(false)
+    expect(admits(originPolicy, origin, 'broker.example')).to.equal(false)
+    expect(admits(new OriginPolicy({ ...config, host: '0.0.0.0' }, () => true), origin)).to.equal(false)
+    expect(admits(new OriginPolicy(config, () => false), origin)).to.equal(false)
   })
 
   it('knows loopback addresses', () => {

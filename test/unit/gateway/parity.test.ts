@@ -250,7 +250,7 @@ for (const frontEnd of frontEnds) {
       }
       await client.until(() => client.deliveries().length === 600)
       expect(new Set(client.deliveries().map((delivery) => delivery.subscriptionId)).size).to.equal(600)
-      expect(fixture.shards[0]!.mostParked).to.be.lessThan(600)
+      expect(fixture.shards[0]!.maxParked).to.be.lessThan(600)
     })
 
     it('refuses a batch that no ring can hold, by name and size', async () => {

@@ -7,7 +7,7 @@ import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { codecNames, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { PlainBatches } from '#core/frontend/compression/plain-batches.js'
-import { UnpackingRoom } from '#core/frontend/compression/unpacking-room.js'
+import { UnpackingBudget } from '#core/frontend/compression/unpacking-room.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
 import { codecs as brokerCodecs } from '#src/broker/gateway/unpackers.js'
@@ -108,9 +108,9 @@ describe('a batch stays packed', () => {
   const options = {
     readable: 1,
     codecs: brokerCodecs,
-    room: new UnpackingRoom(),
+    unpackingBudget: new UnpackingBudget(),
     sender: undefined,
-    mostBytes: 10_000,
+    maxBytes: 10_000,
   }
 
   it('when it is damaged, too large, or of a codec that the broker lacks', async () => {
@@ -127,7 +127,7 @@ describe('a batch stays packed', () => {
 
   it('and others around it are unpacked, a quarter of a megabyte at a time', async () => {
     const batches = Buffer.concat(Array.from({ length: 100 }, () => packed(3, 9, 1000)))
-    const plain = new PlainBatches(batches, { ...options, mostBytes: 1 << 20 })
+    const plain = new PlainBatches(batches, { ...options, maxBytes: 1 << 20 })
     const sizes: number[] = []
     let packedBytes = 0
     for (let part = await plain.next(); part !== undefined; part = await plain.next()) {

@@ -5,12 +5,12 @@
  */
 import { expect } from 'chai'
 import type { GatewayContext } from '#src/broker/gateway/gateway-context.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { batchOf, codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
 
 interface Inside {
   readonly context: GatewayContext
-  readonly guard: Guard
+  readonly services: FrontEndServices
 }
 
 /** Makes a shard refuse what comes, so that `errorOf` is called. */
@@ -61,8 +61,8 @@ describe('an error in an answer', () => {
         if (protocol === 'streambus.v1') {
           await client.subscribe({ subscriptionId: 1, partitionId: 0, offset: -1, creditBytes: 1000 })
         } else await client.json({ op: 'subscribe', topic: 't', partition: 0 })
-        const { guard, context } = fixture.gateway as unknown as Inside
-        if (method === 'errorOf') guard.errorOf = fail
+        const { services, context } = fixture.gateway as unknown as Inside
+        if (method === 'errorOf') services.errorOf = fail
         else {
           const { metrics } = context
           const { sent } = metrics

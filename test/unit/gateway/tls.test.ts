@@ -114,8 +114,8 @@ for (const frontEnd of frontEnds) {
     if (frontEnd === 'ws') {
       it('does not count a connection that has authenticated among the untrusted sockets', async () => {
         const client = await greeted(fixture, { ca: ca.cert })
-        const { transport } = fixture.gateway as unknown as { transport: { newcomers: { count: number } } }
-        expect(transport.newcomers.count).to.equal(0)
+        const { transport } = fixture.gateway as unknown as { transport: { unauthenticated: { count: number } } }
+        expect(transport.unauthenticated.count).to.equal(0)
         expect((await client.ask('Ping')).error).to.equal(undefined)
       })
     }

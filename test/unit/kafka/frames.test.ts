@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Frames } from '#workers/kafka/frames.js'
+import { FrameDecoder } from '#workers/kafka/frames.js'
 import { framed } from '../../support/kafka-client.js'
 import { Random } from '../../support/random.js'
 
@@ -12,7 +12,7 @@ describe('Kafka frames', () => {
     const random = new Random(1)
     const sent = Array.from({ length: 2000 }, () => framed(random.bytes(random.between(2, random.pick([9, 9, 3000])))))
     const stream = Buffer.concat(sent)
-    const frames = new Frames()
+    const frames = new FrameDecoder()
     const taken: Buffer[] = []
     for (let at = 0; at < stream.length; ) {
       frames.push(stream.subarray(at, (at += random.between(1, random.pick([3, 2000])))))

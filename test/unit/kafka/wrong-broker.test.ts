@@ -3,10 +3,10 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { WrongBroker } from '#workers/kafka/wrong-broker.js'
+import { WrongBrokerDetector } from '#workers/kafka/wrong-broker.js'
 
 function isSuspectedAfter(...refusals: [partitionId: number, leaderId: number, nowMs: number][]): boolean {
-  const watch = new WrongBroker()
+  const watch = new WrongBrokerDetector()
   for (const refusal of refusals) watch.refused(...refusal)
   return watch.isSuspected
 }

@@ -7,9 +7,9 @@ import { rejects } from 'node:assert'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { Expected } from '#core/frontend/keys/key-query.js'
-import { Slots } from '#workers/keys/slots.js'
+import { FairSemaphore } from '#workers/keys/slots.js'
 import type { Budget } from '#workers/keys/upkeep.js'
-import { mostOpenRuns } from '#workers/shared/key-runs/run-cache.js'
+import { maxOpenRuns } from '#workers/shared/key-runs/run-cache.js'
 import { batchOf, bytesOf, KeyIndexFixture, type Pair, recordsIn } from '../../support/key-index-fixture.js'
 import { Random } from '../../support/random.js'
 
@@ -52,7 +52,7 @@ describe('the keys worker', () => {
     }
     await world.settle()
     expect(world.metrics.get(world.metrics.index('streambus_key_index_memory_bytes'))).to.be.within(1, 41_000)
-    expect(world.disk.openPaths).to.have.length(mostOpenRuns)
+    expect(world.disk.openPaths).to.have.length(maxOpenRuns)
   })
 
   it('ends a page at its limits, and refuses a record that is too large', async () => {
@@ -95,7 +95,7 @@ describe('the keys worker', () => {
   })
 
   it('lets topics take turns', async () => {
-    const slots = new Slots(1)
+    const slots = new FairSemaphore(1)
     let order = ''
     await Promise.all('aaaab'.split('').map((topic) => slots.run(topic, async () => (order += topic))))
     expect(order).to.equal('aabaa')

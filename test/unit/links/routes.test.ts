@@ -13,13 +13,13 @@ describe('the health of a route', () => {
   function working(): RouteHealth {
     const health = new RouteHealth()
     health.beat(true, 0)
-    expect(health.judge(whole, 0)).to.equal('good')
+    expect(health.evaluate(whole, 0)).to.equal('good')
     return health
   }
 
   it('is suspect, and then failed, when nothing arrives', () => {
     const health = working()
-    expect([600, 800, 1000, 1200].map((atMs) => health.judge(whole, atMs)).join()).to.equal(
+    expect([600, 800, 1000, 1200].map((atMs) => health.evaluate(whole, atMs)).join()).to.equal(
       'good,suspect,suspect,failed',
     )
   })
@@ -27,20 +27,20 @@ describe('the health of a route', () => {
   it('fails when heartbeats stop although other lanes deliver', () => {
     const health = working()
     health.heard(1400)
-    expect([1400, 1600].map((atMs) => health.judge(whole, atMs))).to.deep.equal(['suspect', 'failed'])
+    expect([1400, 1600].map((atMs) => health.evaluate(whole, atMs))).to.deep.equal(['suspect', 'failed'])
   })
 
   it('fails for one stalled connection, until all lanes are proved again', () => {
     const health = working()
-    expect(health.judge({ ...whole, stalledMs: 1200 }, 0)).to.equal('failed')
-    expect(health.judge({ ...whole, isProved: false }, 0)).to.equal('failed')
-    expect(health.judge(whole, 0)).to.equal('good')
+    expect(health.evaluate({ ...whole, stalledMs: 1200 }, 0)).to.equal('failed')
+    expect(health.evaluate({ ...whole, isProved: false }, 0)).to.equal('failed')
+    expect(health.evaluate(whole, 0)).to.equal('good')
   })
 
   it("fails on the other broker's verdict, without passing that back", () => {
     const health = working()
     health.beat(false, 0)
-    expect([health.judge(whole, 0), health.isSound]).to.deep.equal(['failed', true])
+    expect([health.evaluate(whole, 0), health.isSound]).to.deep.equal(['failed', true])
   })
 })
 

@@ -10,8 +10,8 @@ import {
   offsetEntryBytes,
   parseSegmentFileName,
   segmentFileName,
-  soundOffsetEntries,
-  soundTimeEntries,
+  validOffsetEntries,
+  validTimeEntries,
   timeEntryBytes,
 } from '#core/storage/log/index-format.js'
 import { writeInt64 } from '#core/base/bytes/int64.js'
@@ -50,9 +50,9 @@ describe('an index', () => {
   })
 
   it('is sound up to the first entry that does not ascend', () => {
-    expect(soundOffsetEntries(offsetIndex([]))).to.equal(0)
+    expect(validOffsetEntries(offsetIndex([]))).to.equal(0)
     expect(
-      soundOffsetEntries(
+      validOffsetEntries(
         offsetIndex([
           [5, 10],
           [6, 20],
@@ -61,7 +61,7 @@ describe('an index', () => {
       ),
     ).to.equal(2)
     expect(
-      soundOffsetEntries(
+      validOffsetEntries(
         offsetIndex([
           [5, 10],
           [6, 10],
@@ -69,7 +69,7 @@ describe('an index', () => {
       ),
     ).to.equal(1)
     expect(
-      soundOffsetEntries(
+      validOffsetEntries(
         offsetIndex([
           [5, 10],
           [0, 0],
@@ -78,7 +78,7 @@ describe('an index', () => {
       ),
     ).to.equal(1)
     expect(
-      soundTimeEntries(
+      validTimeEntries(
         timeIndex([
           [1, 1],
           [2, 2],
@@ -87,19 +87,19 @@ describe('an index', () => {
       ),
     ).to.equal(2)
     expect(
-      soundTimeEntries(
+      validTimeEntries(
         timeIndex([
           [1, 1],
           [2, 1],
         ]),
       ),
     ).to.equal(1)
-    expect(soundTimeEntries(timeIndex([[2 ** 53 - 1, 1]]))).to.equal(1)
+    expect(validTimeEntries(timeIndex([[2 ** 53 - 1, 1]]))).to.equal(1)
   })
 
   it('is not sound where it is blank', () => {
-    expect(soundOffsetEntries(new DataView(new ArrayBuffer(80)))).to.equal(0)
-    expect(soundTimeEntries(new DataView(new ArrayBuffer(120)))).to.equal(0)
+    expect(validOffsetEntries(new DataView(new ArrayBuffer(80)))).to.equal(0)
+    expect(validTimeEntries(new DataView(new ArrayBuffer(120)))).to.equal(0)
   })
 
   it('is sound without the part of an entry at its end', () => {
@@ -107,8 +107,8 @@ describe('an index', () => {
       [5, 10],
       [6, 20],
     ])
-    expect(soundOffsetEntries(new DataView(view.buffer, 0, 15))).to.equal(1)
-    expect(soundTimeEntries(new DataView(new ArrayBuffer(11)))).to.equal(0)
+    expect(validOffsetEntries(new DataView(view.buffer, 0, 15))).to.equal(1)
+    expect(validTimeEntries(new DataView(new ArrayBuffer(11)))).to.equal(0)
   })
 
   it('stops at a timestamp beyond 2^53 instead of throwing', () => {
@@ -117,9 +117,9 @@ describe('an index', () => {
       [2, 2],
     ])
     view.setInt32(12, 0x7fffffff)
-    expect(soundTimeEntries(view)).to.equal(1)
+    expect(validTimeEntries(view)).to.equal(1)
     view.setInt32(12, -1)
-    expect(soundTimeEntries(view)).to.equal(1)
+    expect(validTimeEntries(view)).to.equal(1)
   })
 })
 

@@ -124,9 +124,9 @@ describe('producer state', () => {
       for (let nowMs = 1e9; nowMs < 1e9 + 20_000; nowMs += 1000) {
         expect(state.expire(nowMs, 2000)).to.equal(0)
         if (nowMs % 2000 === 0) state.append(1, 0, 10, 10, 110, 3)
-        else state.hear(1)
+        else state.markActive(1)
       }
-      state.hear(7)
+      state.markActive(7)
       expect(state.producerCount).to.equal(1)
     })
 

@@ -71,7 +71,7 @@ describe('the check of records', () => {
       expect(problemOf(bytes)).to.equal('ok')
       const { baseTimestamp, maxTimestamp } = new RecordBatchView(bytes)
       expect(baseTimestamp + check.largestDelta).to.equal(maxTimestamp)
-      expect(baseTimestamp + check.leastDelta).to.equal(Math.min(...records.map(([, , timeMs]) => timeMs)))
+      expect(baseTimestamp + check.minDelta).to.equal(Math.min(...records.map(([, , timeMs]) => timeMs)))
     })
     fc.assert(property, { seed: seedOfRun(), numRuns: 200 })
   })

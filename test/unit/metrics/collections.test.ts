@@ -13,7 +13,7 @@ import { ShardMetrics } from '#workers/shard/shard-metrics.js'
 const MiB = 2 ** 20
 const windows = 200
 const collectionsEach = 3
-const mostGrowthMiB = 24
+const maxGrowthMiB = 24
 
 setFlagsFromString('--expose-gc')
 const collect = runInNewContext('gc') as (options?: { type: 'minor' }) => void
@@ -34,14 +34,14 @@ describe('counting collections', () => {
     const metrics = new ShardMetrics(createMetricsMemory('shard'), MiB)
     const none = { settledBytes: 0, settleLagBytes: 0, journalUsedBytes: 0, freeDiskBytes: 0, diskReserveBytes: 0 }
     const growth = growthMiB((index) => metrics.gauges(index * 1000, { ...none, partitionCount: 0 }))
-    expect(growth).to.be.lessThan(mostGrowthMiB)
+    expect(growth).to.be.lessThan(maxGrowthMiB)
   })
 
   it('of main takes no memory, however often it is scraped', () => {
     const gauges = new MainGauges(new MetricsWriter(createMetricsMemory('main'), 'main'))
     gauges.start()
     try {
-      expect(growthMiB(() => gauges.scrape())).to.be.lessThan(mostGrowthMiB)
+      expect(growthMiB(() => gauges.scrape())).to.be.lessThan(maxGrowthMiB)
     } finally {
       gauges.stop()
     }

@@ -5,17 +5,17 @@
 import { expect } from 'chai'
 import { getHeapStatistics } from 'node:v8'
 import { Worker } from 'node:worker_threads'
-import { HeapAccount } from '#core/threads/metrics/heap-account.js'
+import { HeapAllocationTracker } from '#core/threads/metrics/heap-account.js'
 import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 
-describe('HeapAccount', () => {
+describe('HeapAllocationTracker', () => {
   it('adds what the heap grew by from look to look, and nothing for a look with a collection before it', () => {
-    const account = new HeapAccount(100)
+    const account = new HeapAllocationTracker(100)
     expect([150, 150, 400, 120, 121].map((used) => account.look(used))).to.deep.equal([50, 0, 250, 0, 1])
   })
 
   it('is right about a loop that allocates a known amount', () => {
-    const account = new HeapAccount(getHeapStatistics().used_heap_size)
+    const account = new HeapAllocationTracker(getHeapStatistics().used_heap_size)
     let last: number[] = []
     let bytes = 0
     const arrays = 20_000

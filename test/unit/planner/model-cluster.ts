@@ -4,8 +4,8 @@
  * Runs on: the test process.
  */
 import assert from 'node:assert/strict'
-import type { Sighting } from '#core/cluster/reports/broker-report.js'
-import { Census } from '#core/cluster/placement/census.js'
+import type { LatestReport } from '#core/cluster/reports/broker-report.js'
+import { PlacementIndex } from '#core/cluster/placement/census.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '#core/cluster/placement/cluster-image.js'
 import { ClusterState } from '#core/cluster/placement/cluster-state.js'
 import { homeOf } from '#core/cluster/placement/partition-load.js'
@@ -27,7 +27,7 @@ export class ModelCluster {
   readonly lastTerms = new Map<number, number>()
   readonly down = new Set<number>()
   readonly steps: Step[] = []
-  readonly reports = new Map<number, Sighting>()
+  readonly reports = new Map<number, LatestReport>()
   /** The chance that a shard gets something done in a round. */
   speed = 1
   /** False: learners and the targets of moves get no further. */
@@ -131,7 +131,7 @@ export class ModelCluster {
 
   settle(): void {
     this.speed = 1
-    for (let [round, idle] = [0, 0]; idle < (Census.of(this.image).moving.length > 0 ? 30 : 3); round++) {
+    for (let [round, idle] = [0, 0]; idle < (PlacementIndex.of(this.image).moving.length > 0 ? 30 : 3); round++) {
       assert(round < 1000, `the planner never rests: ${JSON.stringify(this.steps.slice(-6))}`)
       this.run(1)
       idle = this.inFlight === undefined ? idle + 1 : 0
@@ -140,7 +140,9 @@ export class ModelCluster {
 
   private deliver(command: ChangePlacement): void {
     const isStale = command.placementVersion !== this.image.cluster!.placementVersion
-    const isFilled = command.steps.some((step) => step.do === 'retire' && Census.of(this.image).at(step).length > 0)
+    const isFilled = command.steps.some(
+      (step) => step.do === 'retire' && PlacementIndex.of(this.image).at(step).length > 0,
+    )
     if (isStale || isFilled) return assert.throws(() => this.apply(command))
     this.apply(command)
     this.steps.push(...command.steps)
@@ -200,7 +202,7 @@ export class ModelCluster {
     }
     if (this.random.chance(this.speed)) this.followed.set(brokerId, this.image.cluster!.placementVersion)
     const copies = this.sets.flatMap((set) => this.copyReport(set, brokerId) ?? [])
-    const moves = Census.of(this.image).moving.flatMap(({ partition }) => this.moveReports(partition, brokerId))
+    const moves = PlacementIndex.of(this.image).moving.flatMap(({ partition }) => this.moveReports(partition, brokerId))
     const followedVersion = this.followed.get(brokerId) ?? -1
     const shards = [{ shard: 0, followedVersion, trouble: undefined, copies, moves, pulledBytes: 0 }]
     const report = { storageId, release: '1', uptimeMs: this.nowMs, catchUpBytesPerSecond: 0, shardCount: 1, shards }

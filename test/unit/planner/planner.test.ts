@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { Census } from '#core/cluster/placement/census.js'
+import { PlacementIndex } from '#core/cluster/placement/census.js'
 import { brokersAt, holdsAnything } from '#core/cluster/placement/placement-change.js'
 import { MemberPlan } from '#core/cluster/planner/plan-members.js'
 import { planRecoveries } from '#core/cluster/planner/plan-recovery.js'
@@ -133,7 +133,7 @@ describe('the planner', () => {
     model.isCopying = false
     model.want('t', 3)
     model.run(6)
-    expect(Census.of(model.image).moving).to.have.length(fixedLimits.movingPartitions)
+    expect(PlacementIndex.of(model.image).moving).to.have.length(fixedLimits.movingPartitions)
     model.isCopying = true
     model.settle()
     expect(sharesOf(model)).to.deep.equal(Array(3).fill({ leads: 50, holds: 150 }))

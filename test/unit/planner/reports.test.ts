@@ -69,7 +69,7 @@ describe('the reports of brokers', () => {
       shardCount: 1,
       peers,
       nowMs: () => nowMs,
-      onNews: () => {},
+      onReportsChanged: () => {},
     })
     for (const change of [{}, { records: 5 }, { term: 2 }]) {
       claim(0, change)
@@ -96,7 +96,7 @@ describe('the reports of brokers', () => {
         ask: async () => {},
         handle: (_subject, handler) => handlers.set(brokerId, handler),
       }
-      const options = { brokerId, storageId: '', shardCount: 1, peers, nowMs: () => 0, onNews: () => {} }
+      const options = { brokerId, storageId: '', shardCount: 1, peers, nowMs: () => 0, onReportsChanged: () => {} }
       const exchange = new ReportExchange(options)
       exchange.takeReport(reportOf(brokerId).shards[0]!)
       for (let step = 0; step < 10; step++) inFlight.shift()?.()

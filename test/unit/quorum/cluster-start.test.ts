@@ -10,7 +10,7 @@ import { readOptions } from '#src/broker/config/config-layers.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
 import { ProducerIds } from '#src/broker/producer-ids.js'
 import { checkClusterConfig, shardCountFor } from '#src/broker/cluster/cluster-config.js'
-import { WaitingRoom } from '#src/broker/cluster/waiting-room.js'
+import { StartupProbeServer } from '#src/broker/cluster/waiting-room.js'
 
 const { config } = readOptions({ clusterPeers: ['a:1', '[::1]:2'], clusterSecret: 's'.repeat(16) })
 
@@ -41,7 +41,7 @@ describe('a broker that starts in a cluster', () => {
 
   it('answers probes while it waits, however many idle connections there are', async () => {
     const port = await freePort()
-    const room = new WaitingRoom(silentLog, undefined)
+    const room = new StartupProbeServer(silentLog, undefined)
     await room.open({ ...config, port }, undefined)
     try {
       const idle = Array.from({ length: 65 }, () => connect(port, '127.0.0.1').on('error', () => undefined))

@@ -24,7 +24,7 @@ export class Three extends SetCluster {
 
   constructor() {
     super(new Random(1), 3, journalBytes)
-    for (const broker of this.brokers) broker.mostShards = 1
+    for (const broker of this.brokers) broker.maxShards = 1
     this.createTopic('orders', 4)
     this.createTopic('single', 4)
     this.becomeWell()

@@ -15,16 +15,16 @@ import { OneTopic } from '../../support/one-topic.js'
 class Notes implements Completion {
   readonly lines: string[] = []
 
-  written(ticket: number, _replica: Replica, offset: number): void {
-    this.lines.push(`${ticket} written at ${offset}`)
+  written(requestId: number, _replica: Replica, offset: number): void {
+    this.lines.push(`${requestId} written at ${offset}`)
   }
 
-  agreed(ticket: number, _replica: Replica, offset: number): void {
-    this.lines.push(`${ticket} agreed at ${offset}`)
+  agreed(requestId: number, _replica: Replica, offset: number): void {
+    this.lines.push(`${requestId} agreed at ${offset}`)
   }
 
-  takenBack(ticket: number, _replica: Replica, code: number): void {
-    this.lines.push(`${ticket} taken back with ${code}`)
+  takenBack(requestId: number, _replica: Replica, code: number): void {
+    this.lines.push(`${requestId} taken back with ${code}`)
   }
 }
 

@@ -80,7 +80,7 @@ class Room {
 
   /** As after a turn of the first shard. */
   step(): number | undefined {
-    return this.broker.shards[0]!.clearing.step(this.broker.nowMs)
+    return this.broker.shards[0]!.purgeTracker.step(this.broker.nowMs)
   }
 
   untilCleared(): void {
@@ -216,8 +216,8 @@ describe('what a shard says of deleted topics', () => {
     room.start(2)
     room.turns(20)
     room.delete(first)
-    const { placement, shard, clearing } = room.broker.shards[0]!
-    if (placement.apply(room.image, shard)) clearing.applied(room.image)
+    const { placement, shard, purgeTracker } = room.broker.shards[0]!
+    if (placement.apply(room.image, shard)) purgeTracker.applied(room.image)
     room.turns(3000)
     expect(room.broker.clearedVersion).to.equal(-1)
     room.apply()

@@ -3,14 +3,14 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ClockWatch, distrustMs, jumpText } from '#workers/shard/clock-watch.js'
+import { ClockJumpDetector, distrustMs, jumpText } from '#workers/shard/clock-watch.js'
 
 const dayMs = 86_400_000
 const startMs = 1_700_000_000_000
 
 describe('the watch on the wall clock', () => {
   it('trusts a clock that goes as fast as the steady one, though slewed', () => {
-    const watch = new ClockWatch(startMs, 0)
+    const watch = new ClockJumpDetector(startMs, 0)
     for (let steadyMs = 300_000; steadyMs < dayMs; steadyMs += 300_000) {
       const wallMs = startMs + steadyMs * 1.0005
       expect(watch.look(wallMs, steadyMs)).to.equal(0)
@@ -20,7 +20,7 @@ describe('the watch on the wall clock', () => {
 
   it('trusts one that was set, ahead or back, only after a while', () => {
     for (const jumpMs of [8 * dayMs, -dayMs, 60_000]) {
-      const watch = new ClockWatch(startMs, 0)
+      const watch = new ClockJumpDetector(startMs, 0)
       expect(watch.look(startMs + 1000 + jumpMs, 1000)).to.equal(jumpMs)
       expect(watch.look(startMs + 2000 + jumpMs, 2000), 'told once').to.equal(0)
       expect(watch.trustedMs(startMs + jumpMs, 2000)).to.equal(Number.NEGATIVE_INFINITY)
@@ -30,7 +30,7 @@ describe('the watch on the wall clock', () => {
   })
 
   it('takes nothing early for a clock that was set ahead by too little to wait for', () => {
-    const watch = new ClockWatch(startMs, 0)
+    const watch = new ClockJumpDetector(startMs, 0)
     let steadyMs = 10
     for (const aheadMs of [5000, -5000, 5000, 30_000]) {
       steadyMs += 100
@@ -43,7 +43,7 @@ describe('the watch on the wall clock', () => {
   })
 
   it('trusts a small step as slowly as a clock is slewed: a record keeps 999 of 1000 parts of its time', () => {
-    const watch = new ClockWatch(startMs, 0)
+    const watch = new ClockJumpDetector(startMs, 0)
     const trustedAt = (steadyMs: number): number => {
       const wallMs = startMs + steadyMs + 30_000
       watch.look(wallMs, steadyMs)
@@ -55,7 +55,7 @@ describe('the watch on the wall clock', () => {
   })
 
   it('takes many small steps ahead as one large one', () => {
-    const watch = new ClockWatch(startMs, 0)
+    const watch = new ClockJumpDetector(startMs, 0)
     const told = Array.from({ length: 3 }, (_, count) => watch.look(startMs + (count + 1) * 25_000, count + 1))
     expect(told.map((jumpMs) => Math.round(jumpMs / 1000))).to.deep.equal([0, 0, 75])
     expect(watch.trustedMs(startMs + 75_004, 4)).to.equal(Number.NEGATIVE_INFINITY)

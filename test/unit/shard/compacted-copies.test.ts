@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { readChanges } from '#core/cluster/replica-set/entry-body.js'
-import { PullAnswers } from '#workers/shard/sets/missing-changes.js'
+import { PullResponder } from '#workers/shard/sets/missing-changes.js'
 import type { SetContext } from '#workers/shard/sets/set-context.js'
 import { TombstoneLimits } from '#workers/shard/sets/tombstone-limits.js'
 import { CompactingTopic } from '../../support/compacting-topic.js'
@@ -27,7 +27,7 @@ describe('a copy of a compacted partition', () => {
   })
 
   it('continues another copy without a hole, even from the middle of an empty batch', () => {
-    const answers = new PullAnswers(1e6, 1e6, (message) => expect.fail(message))
+    const answers = new PullResponder(1e6, 1e6, (message) => expect.fail(message))
     for (const { offset: highWatermark } of topic.history.all) {
       const { body } = answers.answer([{ partitionId, logStartOffset: 0, highWatermark }], partition, 1)!
       const batches: RecordBatchView[] = []

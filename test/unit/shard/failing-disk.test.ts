@@ -13,7 +13,7 @@ const refused = errorTable.KAFKA_STORAGE_ERROR.code
 const configs = { flush: 'commit' }
 const valueBytes = 20_000
 /** More than what several rounds of settling move. */
-const mostBatches = 60
+const maxBatches = 60
 
 type FaultOf = (operation: Operation, path: string) => Fault
 
@@ -82,7 +82,7 @@ const cases: readonly { readonly what: string; readonly says: RegExp; readonly f
 
 /** Batches that were acknowledged until one was refused. */
 function produceUntilRefused(one: OneTopic): number {
-  for (let count = 0; count < mostBatches; count++) {
+  for (let count = 0; count < maxBatches; count++) {
     const { code } = one.produce(valueBytes)
     if (code === refused) return count
     expect(code).to.equal(0)

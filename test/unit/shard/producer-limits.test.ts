@@ -139,7 +139,7 @@ describe('the limit of all partitions of a shard', () => {
     const first = partitions.get(0)!
     expect(limits.admits(first, 0)).to.equal(false)
     expect(limits.admits(first, rememberedMs - 1)).to.equal(false)
-    for (const partition of partitions.values()) partition.producers.hear(0)
+    for (const partition of partitions.values()) partition.producers.markActive(0)
     expect(limits.admits(first, rememberedMs + 1000)).to.equal(true)
     for (const { producers, log } of partitions.values()) {
       expect(knownIds(producers)).to.deep.equal([0])

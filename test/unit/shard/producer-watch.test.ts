@@ -3,7 +3,7 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { ProducerWatch } from '#workers/shard/producer-watch.js'
+import { ProducerMonitor } from '#workers/shard/producer-watch.js'
 import { makeBatch } from '../../support/log-fixture.js'
 import { OneTopic } from '../../support/one-topic.js'
 
@@ -11,7 +11,7 @@ function watched() {
   const one = new OneTopic(1)
   one.start({ flush: 'commit' })
   const { shard } = one.broker.shards[0]!
-  const watch = new ProducerWatch(shard)
+  const watch = new ProducerMonitor(shard)
   const waits: number[] = []
   shard.metrics.transactionWait = (durationMs) => void waits.push(durationMs)
   const produce = (sequence: number) => one.send(makeBatch({ baseOffset: 0, producer: { id: 7, epoch: 0, sequence } }))

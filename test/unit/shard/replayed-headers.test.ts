@@ -13,7 +13,7 @@ import { Random } from '../../support/random.js'
 const KiB = 1024
 const journalBytes = 64 * KiB
 /** As open-shard.ts says: eight journals. What the journal holds at the end comes on top. */
-const mostReplayBytes = 8 * journalBytes
+const maxReplayBytes = 8 * journalBytes
 const topicId = '7'.repeat(32)
 
 function imageOf(partitionCount: number): MetadataImage {
@@ -95,16 +95,16 @@ describe('a start after kill -9', () => {
   for (const partitionCount of [10, 80]) {
     it(`replays no more headers of ${partitionCount} partitions than eight journals have`, () => {
       const many = new ManyPartitions(partitionCount)
-      const rounds = (3 * mostReplayBytes) / (partitionCount * 4 * KiB)
+      const rounds = (3 * maxReplayBytes) / (partitionCount * 4 * KiB)
       for (let round = 0; round < rounds; round++) many.produceToEach()
-      expect(many.replayedAfterKill()).to.be.within(mostReplayBytes / 2, mostReplayBytes + journalBytes)
+      expect(many.replayedAfterKill()).to.be.within(maxReplayBytes / 2, maxReplayBytes + journalBytes)
     })
   }
 
   it('finds no snapshot where there is less than that to replay', () => {
     const many = new ManyPartitions(10)
     for (let round = 0; round < 10; round++) many.produceToEach()
-    expect(many.replayedAfterKill()).to.be.within(10 * 10 * 4 * KiB, mostReplayBytes)
+    expect(many.replayedAfterKill()).to.be.within(10 * 10 * 4 * KiB, maxReplayBytes)
     expect(many.snapshotCount()).to.equal(0)
   })
 })

@@ -41,10 +41,10 @@ function logOfFullDisk(offlineShards: readonly number[]): string[] {
     threads[shard]!['running']!.opened.shard.takeOffline(new StreamBusError('KAFKA_STORAGE_ERROR', 'ENOSPC'))
     threads[shard]!.step()
   }
-  const { chores, opened } = threads[0]!['running']!
+  const { periodicTasks, opened } = threads[0]!['running']!
   for (const freeBytes of [0, 2 ** 50]) {
     opened.shard.gate.reserve.freeBytes = freeBytes
-    chores['tellOfReserve']()
+    periodicTasks['reportDiskReserve']()
   }
   return lines.map((line) => line.split(': ').at(-1)!)
 }

@@ -13,17 +13,17 @@ interface Seen {
   /** When the sync thread synced something of the topic. */
   readonly timesMs: number[]
   /** The most syncs that it was asked for and had not answered. */
-  mostInFlight: number
+  maxInFlight: number
 }
 
 /** Watches the sync thread from now on. */
 function watch(one: OneTopic): Seen {
-  const seen: Seen = { timesMs: [], mostInFlight: 0 }
+  const seen: Seen = { timesMs: [], maxInFlight: 0 }
   const { syncPort } = one.broker.shards[0]!.shard as unknown as { syncPort: { inFlight: number } }
   one.fault = (operation, path) => {
     if (operation !== 'sync' || !path.startsWith('/data/topics')) return undefined
     seen.timesMs.push(one.broker.nowMs)
-    seen.mostInFlight = Math.max(seen.mostInFlight, syncPort.inFlight)
+    seen.maxInFlight = Math.max(seen.maxInFlight, syncPort.inFlight)
     return undefined
   }
   return seen
@@ -40,7 +40,7 @@ describe('settling', () => {
     const pauses = timesMs.slice(1).map((timeMs, index) => timeMs - timesMs[index]!)
     expect(pauses.length).to.be.greaterThan(2)
     expect(Math.min(...pauses), 'the shortest pause').to.be.at.least(3)
-    expect(seen.mostInFlight).to.be.at.most(1)
+    expect(seen.maxInFlight).to.be.at.most(1)
   })
 
   it('asks for all at once at a stop', () => {
@@ -49,7 +49,7 @@ describe('settling', () => {
     const seen = watch(one)
     for (let count = 0; count < 4; count++) one.produce(batchBytes)
     one.broker.stop()
-    expect(seen.mostInFlight).to.be.greaterThan(1)
+    expect(seen.maxInFlight).to.be.greaterThan(1)
   })
 
   it('goes on when the clock is set back by an hour', () => {

@@ -35,7 +35,7 @@ describe('unopened partitions', () => {
   let broker: InlineBroker
 
   function start(image: MetadataImage, shardCount = 1): void {
-    broker = new InlineBroker({ disk, random, image, shardCount, journalBytes: 1 << 20, mostOpenedAtOnce: 0 }, startMs)
+    broker = new InlineBroker({ disk, random, image, shardCount, journalBytes: 1 << 20, maxOpenedAtOnce: 0 }, startMs)
   }
 
   function ask(send: (done: (answer: Answer) => void) => void): Answer {

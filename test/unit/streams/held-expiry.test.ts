@@ -29,7 +29,7 @@ describe('a stream that is due while expiry is on hold', () => {
     const read = await streams.ask('a', { kind: 'head', touches: true })
     expect([read, await streams.write('a'), await streams.delete('a')]).to.deep.equal(['missing', 'missing', 'missing'])
     await streams.sweep()
-    expect([streams.logEndOffset, streams.machine.census.deadBelow]).to.deep.equal([logEndOffset, 0])
+    expect([streams.logEndOffset, streams.machine.streamCounts.deadBelow]).to.deep.equal([logEndOffset, 0])
     restart(-nightMs)
     expect(await streams.stateOf('a')).to.include({ life: 'live', position: 2 })
   })
@@ -39,7 +39,7 @@ describe('a stream that is due while expiry is on hold', () => {
     await streams.sweep()
     streams.mayExpire = true
     await streams.sweep()
-    expect(streams.machine.census.total).to.equal(0)
+    expect(streams.machine.streamCounts.total).to.equal(0)
   })
 
   it('stays missing under the next leader', async () => {
@@ -60,7 +60,7 @@ describe('a stream that is due while expiry is on hold', () => {
     restart(nightMs)
     await streams.sweep()
     expect(await streams.create('a', ttl)).to.equal('created')
-    expect([(await streams.stateOf('a')).position, streams.machine.census.total]).to.deep.equal([0, 1])
+    expect([(await streams.stateOf('a')).position, streams.machine.streamCounts.total]).to.deep.equal([0, 1])
   })
 
   it('is not replaced by a fork whose source is missing, and cannot be forked', async () => {

@@ -7,7 +7,7 @@ import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { ForkSteps } from '#core/frontend/streams/fork-steps.js'
 import { lookUpStream } from '#core/frontend/streams/look-up-stream.js'
 import { pack, unpack } from '#core/coordinators/streams/packing.js'
-import { PartitionSweep } from '#core/frontend/streams/partition-sweep.js'
+import { StreamExpirySweep } from '#core/frontend/streams/partition-sweep.js'
 import { StreamCache } from '#core/coordinators/streams/stream-cache.js'
 import type * as commands from '#core/coordinators/streams/stream-commands.js'
 import { StreamLoader } from '#core/frontend/streams/stream-loader.js'
@@ -111,6 +111,6 @@ export class MachineFixture {
   sweep(): Promise<void> {
     const { loader, steps, index } = this
     const rest = { fetch: (offset: number) => index.fetch(0, offset), timeMs: () => this.nowMs, rest: async () => {} }
-    return new PartitionSweep({ partitionId: 0, loader, steps, index, ...rest }).run()
+    return new StreamExpirySweep({ partitionId: 0, loader, steps, index, ...rest }).run()
   }
 }

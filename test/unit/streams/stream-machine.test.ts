@@ -186,11 +186,11 @@ describe('the machine of streams', () => {
     await streams.create('kept')
     await streams.delete('a')
     await streams.sweep()
-    expect(streams.machine.census).to.include({ deadBelow: 1, total: 51, dueMs: streams.nowMs + 1100 })
+    expect(streams.machine.streamCounts).to.include({ deadBelow: 1, total: 51, dueMs: streams.nowMs + 1100 })
     expect(streams.machine.step({ key: '', command: { kind: 'beginSweep' } }).outcome.kind).to.equal('ok')
     streams.nowMs += 1100
     await streams.sweep()
-    expect(streams.machine.census).to.include({ deadBelow: 51, total: 1 })
+    expect(streams.machine.streamCounts).to.include({ deadBelow: 51, total: 1 })
   })
 
   it("deletes nothing of a stream whose first batch is damaged in the leader's copy", async () => {
@@ -201,7 +201,7 @@ describe('the machine of streams', () => {
       streams.index.fetch = async (_, offset) =>
         offset > 0 ? new Uint8Array(0) : sound.map((byte, at) => (at === position ? byte ^ 2 : byte))
       await streams.sweep().catch(() => undefined)
-      expect(streams.machine.census.deadBelow, `byte ${position}`).to.equal(0)
+      expect(streams.machine.streamCounts.deadBelow, `byte ${position}`).to.equal(0)
     }
   })
 
@@ -209,6 +209,6 @@ describe('the machine of streams', () => {
     streams.changeLeader()
     streams.index.latest = async () => ({ record: undefined, endOffset: 1, logStartOffset: 0 })
     await streams.sweep()
-    expect(streams.machine.census.deadBelow).to.equal(0)
+    expect(streams.machine.streamCounts.deadBelow).to.equal(0)
   })
 })

@@ -6,7 +6,7 @@ import { rejects } from 'node:assert/strict'
 import { createHash, createPrivateKey, sign } from 'node:crypto'
 import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { Admissions } from '#core/frontend/connections/admissions.js'
+import { ConnectionLimits } from '#core/frontend/connections/admissions.js'
 import { Authenticator } from '#core/frontend/auth/authenticator.js'
 import { authorizeByRole } from '#core/frontend/auth/authorize.js'
 import { WriteBudget } from '#core/frontend/streams/write-budget.js'
@@ -142,13 +142,14 @@ describe('tickets', () => {
   it("limit the connections of one user, and count towards their signer's", async () => {
     const most = fixedLimits.connectionsPerTicketUser
     const limits = { maxConnections: 1000, maxConnectionsPerPrincipal: most + 1, maxConnectionsPerAddress: 0 }
-    const admissions = new Admissions<number>(limits)
-    const admit = async (id: number, user: string) => admissions.admit(id, await holderOf({ user }), '::1')?.message
+    const connectionLimits = new ConnectionLimits<number>(limits)
+    const admit = async (id: number, user: string) =>
+      connectionLimits.admit(id, await holderOf({ user }), '::1')?.message
     for (let id = 0; id < most; id++) expect(await admit(id, 'ada')).to.equal(undefined)
     expect(await admit(-1, 'ada')).to.contain('the tickets of ada have 100 open connections')
     expect(await admit(-2, 'bob')).to.equal(undefined)
     expect(await admit(-3, 'eve')).to.contain('maxConnectionsPerPrincipal')
-    admissions.delete(0)
+    connectionLimits.delete(0)
     expect(await admit(-4, 'ada')).to.equal(undefined)
   })
 

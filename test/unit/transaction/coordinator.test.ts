@@ -30,7 +30,7 @@ class Fixture {
   private readonly config: BrokerConfig
   private readonly log = new RecordBatchBuilder(1024)
   private readonly replies = new Map<number, MachineReply>()
-  private lastTicket = 0
+  private lastCallId = 0
   private lastProducerId = 0
 
   constructor(roomBytes = 1 << 24, config: Partial<BrokerConfig> = {}) {
@@ -43,15 +43,15 @@ class Fixture {
   /** Returns what gets the answer: undefined while there is none. */
   send<Name extends MessageName>(name: Name, asked: Asked<Name>): () => Answered<Name> | undefined {
     const { api, request, response } = transactionMessages[name]
-    const [ticket, { principal, nowMs }] = [++this.lastTicket, this]
+    const [callId, { principal, nowMs }] = [++this.lastCallId, this]
     this.machine.step(
-      { ticket, api, body: encode(request, asked), principal, address: '', owner: 0, readable: ['*'] },
+      { callId, api, body: encode(request, asked), principal, address: '', owner: 0, readable: ['*'] },
       nowMs,
       nowMs,
     )
     this.takeEffects()
     return () => {
-      const reply = this.replies.get(ticket)
+      const reply = this.replies.get(callId)
       if (reply !== undefined && reply.code !== 0) throw StreamBusError.fromCode(reply.code, reply.message)
       return reply && decode(response, reply.body)
     }
@@ -60,7 +60,8 @@ class Fixture {
   /** Writes the markers that the answer waits for. */
   ask<Name extends MessageName>(name: Name, asked: Asked<Name>): Answered<Name> {
     const answer = this.send(name, asked)
-    if (answer() === undefined) for (const errand of this.send('takeErrands', {})()!) this.send('marked', errand)
+    if (answer() === undefined)
+      for (const pendingMarkers of this.send('takePendingMarkers', {})()!) this.send('marked', pendingMarkers)
     return answer()!
   }
 
@@ -110,7 +111,7 @@ class Fixture {
     const { records, replies, notes = [] } = this.machine.takeEffects()
     this.notes.push(...notes)
     for (const { key, value } of records) this.log.append(key, value, this.nowMs)
-    for (const reply of replies) this.replies.set(reply.ticket, reply)
+    for (const reply of replies) this.replies.set(reply.callId, reply)
   }
 }
 
@@ -143,9 +144,9 @@ describe('the coordinator of transactions', () => {
     const ending = one.send('end', { id: 'a', ...producer, isCommit: true, raisesEpoch: true, spareProducerId: 1e6 })
     one.restart()
     expect(ending()).to.equal(undefined)
-    const [errand] = one.send('takeErrands', {})()!
-    expect(errand).to.include({ producerId: producer.producerId, epoch: lastEpoch, isCommit: true })
-    one.send('marked', errand!)
+    const [pendingMarkers] = one.send('takePendingMarkers', {})()!
+    expect(pendingMarkers).to.include({ producerId: producer.producerId, epoch: lastEpoch, isCommit: true })
+    one.send('marked', pendingMarkers!)
     const next = one.end('a', producer)
     expect(next).to.deep.equal({ producerId: 1e6, epoch: 0 })
     expect([producer, next].map((asker) => refusalOf(() => one.join(asker)))).to.deep.equal([
@@ -173,7 +174,7 @@ describe('the coordinator of transactions', () => {
     one.pass(600)
     one.restart()
     one.pass(450)
-    expect(one.send('takeErrands', {})()).to.have.lengthOf(1)
+    expect(one.send('takePendingMarkers', {})()).to.have.lengthOf(1)
     expect(refusalOf(() => one.end('a', producer))).to.equal('TRANSACTION_ABORTABLE')
   })
 

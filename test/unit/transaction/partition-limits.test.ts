@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { SharedRoom } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-room.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { PendingOffsets } from '#core/coordinators/group/pending-offsets.js'
 import { ProducerState } from '#core/storage/log/producer-state.js'
@@ -37,7 +37,7 @@ describe('transactions in one place', () => {
   })
 
   it('may have only so many bytes of offsets pending', () => {
-    const pending = new PendingOffsets(new RecordJournal(), new SharedRoom(1 << 30))
+    const pending = new PendingOffsets(new RecordJournal(), new SharedBudget(1 << 30))
     const add = (partition: number) => () => {
       const offsets = [
         {
@@ -50,7 +50,7 @@ describe('transactions in one place', () => {
           replacedOffset: -1,
         },
       ]
-      pending.add({ producerId: 1, serial: 1 }, offsets, 'ann', { nowMs: 0, mostBytes: 1500 })
+      pending.add({ producerId: 1, serial: 1 }, offsets, 'ann', { nowMs: 0, maxBytes: 1500 })
     }
     add(0)()
     add(0)()

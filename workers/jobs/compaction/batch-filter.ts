@@ -35,14 +35,14 @@ export class BatchFilter {
   /** Of the last batch, unpacked. */
   handledBytes = 0
   private readonly dead: EntryCursor
-  private readonly mostBytes: number
+  private readonly maxBytes: number
   private readonly records = new RecordSlices()
   private nextDead = -1
   private scratch = Buffer.alloc(0)
 
   constructor(dead: EntryCursor, maxMessageBytes: number) {
     this.dead = dead
-    this.mostBytes = Math.min(maxMessageBytes, safeBatchBytes)
+    this.maxBytes = Math.min(maxMessageBytes, safeBatchBytes)
     this.advance()
   }
 
@@ -62,7 +62,7 @@ export class BatchFilter {
       this.removedRecords += batch.recordCount
       return undefined
     }
-    const packed = pack(bytes, batch.codec, Math.max(batch.sizeBytes, this.mostBytes) - batchHeaderBytes)
+    const packed = pack(bytes, batch.codec, Math.max(batch.sizeBytes, this.maxBytes) - batchHeaderBytes)
     if (packed === undefined) {
       this.stuckOffset = Math.min(this.stuckOffset, firstDead)
       return ordinary(batch)

@@ -20,7 +20,7 @@ import type { Disk } from '../../shared/disk.js'
 import { BatchFilter, emptied } from './batch-filter.js'
 import { findDeadRecords } from './dead-records.js'
 import { groupsOf } from './groups.js'
-import { Outcomes } from './outcomes.js'
+import { AbortedBatches } from './outcomes.js'
 import { SegmentStage } from './segment-stage.js'
 import { type Work, Workspace } from './workspace.js'
 
@@ -35,7 +35,7 @@ export function* compact(disk: Disk, plan: CompactionPlan, memoryBytes = sortMem
   try {
     const { segments, offsets, tombstoneOffset } = yield* findDeadRecords(space)
     const filter = new BatchFilter(offsets, plan.config.maxMessageBytes)
-    const outcomes = new Outcomes(disk, plan)
+    const outcomes = new AbortedBatches(disk, plan)
     for (const group of groupsOf(segments, plan.config)) {
       const staged = yield* rewrite(space, group, filter, outcomes)
       if (!(yield staged)) throw new Error('the shard has cancelled the pass')
@@ -59,7 +59,7 @@ function* rewrite(
   space: Workspace,
   group: readonly SourceSegment[],
   filter: BatchFilter,
-  outcomes: Outcomes,
+  outcomes: AbortedBatches,
 ): Work<StagedSegment> {
   const { endOffset } = group.at(-1)!
   const writeMs = Math.max(...group.map(({ untimedWriteMs }) => untimedWriteMs))

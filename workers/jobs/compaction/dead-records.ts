@@ -23,7 +23,7 @@ import {
 } from '../../shared/key-runs/entry.js'
 import type { MergedEntries } from '../../shared/key-runs/merge.js'
 import { unpack } from '../../shared/unpack.js'
-import { Outcomes } from './outcomes.js'
+import { AbortedBatches } from './outcomes.js'
 import { entriesPerStep, KeySorter, OffsetSorter, stepBytes } from './sorters.js'
 import type { Work, Workspace } from './workspace.js'
 
@@ -45,7 +45,7 @@ export interface DeadRecords {
 export function* findDeadRecords(space: Workspace): Work<DeadRecords> {
   const search = new Search(space)
   for (const segment of search.segments) yield* search.read(segment)
-  return yield* search.judge()
+  return yield* search.findDead()
 }
 
 class Search {
@@ -53,7 +53,7 @@ class Search {
   private readonly space: Workspace
   private readonly records = new RecordReader()
   private readonly keys: KeySorter
-  private readonly outcomes: Outcomes
+  private readonly outcomes: AbortedBatches
   private markerOffset = -1
   /** Of streams only: the offsets below which their keys' records are dead. */
   private readonly cuts: KeySorter | undefined
@@ -62,7 +62,7 @@ class Search {
     const { plan, memoryBytes } = space
     this.space = space
     this.segments = plan.segments.map((segment) => ({ ...segment, recordCount: 0, deadCount: 0, hasLeftovers: false }))
-    this.outcomes = new Outcomes(space.disk, plan)
+    this.outcomes = new AbortedBatches(space.disk, plan)
     this.keys = new KeySorter(space, memoryBytes)
     this.cuts = plan.config.kind === 'streams' ? new KeySorter(space, memoryBytes / 4) : undefined
   }
@@ -105,7 +105,7 @@ class Search {
     yield batch.codec === 0 ? batch.sizeBytes : bytes.length
   }
 
-  *judge(): Work<DeadRecords> {
+  *findDead(): Work<DeadRecords> {
     const { segments, space } = this
     const dead = new OffsetSorter(space, space.memoryBytes / 2)
     const entries = this.keys.sorted()

@@ -6,10 +6,10 @@ import type { TopicConfig } from '#core/base/config/topic-config.js'
 import type { CountedSegment } from './dead-records.js'
 
 /** Each is open until its swap, and the shard removes their files within one turn. */
-const mostSegments = 32
+const maxSegments = 32
 /** What is left of them is only an estimate, and a segment can't pass 2 GiB. */
-const mostSourceBytes = 2 ** 30
-const mostOffsets = 2 ** 31
+const maxSourceBytes = 2 ** 30
+const maxOffsets = 2 ** 31
 
 const isChanged = ({ deadCount, hasLeftovers }: CountedSegment): boolean => deadCount > 0 || hasLeftovers
 
@@ -30,8 +30,8 @@ export function groupsOf(segments: readonly CountedSegment[], config: TopicConfi
 function canMerge(group: readonly CountedSegment[], config: TopicConfig): boolean {
   const sum = (of: (segment: CountedSegment) => number) => group.reduce((total, segment) => total + of(segment), 0)
   const [first, last] = [group[0]!, group.at(-1)!]
-  if (group.length > mostSegments || last.endOffset - first.baseOffset > mostOffsets) return false
-  if (sum(liveBytesOf) > config.segmentBytes || sum(({ sizeBytes }) => sizeBytes) > mostSourceBytes) return false
+  if (group.length > maxSegments || last.endOffset - first.baseOffset > maxOffsets) return false
+  if (sum(liveBytesOf) > config.segmentBytes || sum(({ sizeBytes }) => sizeBytes) > maxSourceBytes) return false
   const isWorthIt = group.every((segment) => isChanged(segment) || segment.sizeBytes <= config.segmentBytes / 4)
   const areAlike = config.retentionMs < 0 || first.untimedWriteMs < 0 === last.untimedWriteMs < 0
   return isWorthIt && areAlike && periodOf(first, config) === periodOf(last, config)

@@ -11,9 +11,9 @@ import type { Disk } from '../../shared/disk.js'
 import { AbortedIndex } from '../../shared/segmented-log/aborted-index.js'
 
 /** Well above what can be open at one offset. */
-const mostInWindow = 5 * fixedLimits.transactionsPerPartition
+const maxInWindow = 5 * fixedLimits.transactionsPerPartition
 
-export class Outcomes {
+export class AbortedBatches {
   private readonly disk: Disk
   private readonly plan: CompactionPlan
   private byProducer = new Map<number, AbortedRange[]>()
@@ -37,7 +37,7 @@ export class Outcomes {
   private readWindow(offset: number): void {
     const { folder, abortedCount, segments } = this.plan
     const index = new AbortedIndex(this.disk, folder).find(this.disk.list(folder))
-    const window = abortedWindow(index.from(offset, abortedCount), segments.at(-1)!.endOffset, mostInWindow)
+    const window = abortedWindow(index.from(offset, abortedCount), segments.at(-1)!.endOffset, maxInWindow)
     assert(window.endOffset > offset, 'more transactions were open than a partition allows')
     this.endOffset = window.endOffset
     this.byProducer = new Map()

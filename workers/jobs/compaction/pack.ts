@@ -41,15 +41,15 @@ const loaders: Readonly<Record<CodecName, () => Pack>> = {
 
 /**
  * The producer may have compressed harder than this does. Then gzip gets a try, which every client reads.
- * Undefined: the records don't fit into `mostBytes`.
+ * Undefined: the records don't fit into `maxBytes`.
  */
-export function pack(records: Buffer, codec: number, mostBytes: number): Packed | undefined {
+export function pack(records: Buffer, codec: number, maxBytes: number): Packed | undefined {
   let packed = { codec, bytes: (loaded[codec] ??= loaders[codecNames[codec]!]())(records) }
-  if (packed.bytes.length > mostBytes) {
+  if (packed.bytes.length > maxBytes) {
     packed = { codec: codecNames.indexOf('gzip'), bytes: zlib.gzipSync(records, { level: 9 }) }
   }
   const { bytes } = packed
-  if (bytes.length > mostBytes) return undefined
+  if (bytes.length > maxBytes) return undefined
   if (packed.codec === 0) return packed
   // The original is about to be deleted.
   const readBack = unpack(packed.codec, bytes, 0, bytes.length, defaultMaxDecompressedBytes)

@@ -12,7 +12,7 @@ import type { Workspace } from './workspace.js'
 
 /** Each write is synced at once: the journal's commits would have to wait behind a large backlog. */
 const writeBytes = 256 * 1024
-const mostSegmentBytes = 2 ** 31 - 1
+const maxSegmentBytes = 2 ** 31 - 1
 
 export class SegmentStage {
   /** Of the batches so far; -1: none. */
@@ -66,13 +66,13 @@ export class SegmentStage {
 
   private write(batches: Uint8Array): void {
     const { segment, space } = this
-    if (segment.sizeBytes + batches.length > mostSegmentBytes) {
+    if (segment.sizeBytes + batches.length > maxSegmentBytes) {
       throw new StreamBusError(
         'MESSAGE_TOO_LARGE',
         `the segment at offset ${segment.baseOffset} would grow beyond 2 GiB`,
       )
     }
-    space.requireRoom()
+    space.requireFreeSpace()
     segment.write([batches])
     space.disk.sync(segment.openFile())
     forEachBatch(batches, 0, batches.length, ({ lastOffset, sizeBytes, maxTimestamp }) =>

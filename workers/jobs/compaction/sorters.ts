@@ -56,7 +56,7 @@ class RunStack {
       for (let count = 0; entries.next(); count++) {
         if (count % entriesPerStep === 0) {
           yield stepBytes
-          space.requireRoom()
+          space.requireFreeSpace()
         }
         writer.add(entries.name, entries.mark)
       }
@@ -69,19 +69,19 @@ class RunStack {
 }
 
 export class KeySorter {
-  private readonly mostBytes: number
+  private readonly maxBytes: number
   private readonly stack: RunStack
   private memory = new MemoryRun('all')
 
-  constructor(space: Workspace, mostBytes: number) {
-    this.mostBytes = mostBytes
+  constructor(space: Workspace, maxBytes: number) {
+    this.maxBytes = maxBytes
     this.stack = new RunStack(space, (cursors) => new MergedEntries(cursors))
   }
 
   /** Marks must ascend. True: call `spill` now. */
   add(name: string, mark: number): boolean {
     this.memory.add(name, mark)
-    return this.memory.sizeBytes >= this.mostBytes
+    return this.memory.sizeBytes >= this.maxBytes
   }
 
   *spill(): Work {
@@ -104,8 +104,8 @@ export class OffsetSorter {
   private readonly offsets: Float64Array
   private count = 0
 
-  constructor(space: Workspace, mostBytes: number) {
-    this.offsets = new Float64Array(Math.ceil(mostBytes / Float64Array.BYTES_PER_ELEMENT))
+  constructor(space: Workspace, maxBytes: number) {
+    this.offsets = new Float64Array(Math.ceil(maxBytes / Float64Array.BYTES_PER_ELEMENT))
     this.stack = new RunStack(space, mergeByMark)
   }
 

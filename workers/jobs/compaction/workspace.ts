@@ -78,7 +78,7 @@ export class Workspace {
   }
 
   /** Call it before every few MiB that are written. */
-  requireRoom(): void {
+  requireFreeSpace(): void {
     const freeBytes = this.disk.freeBytes(this.plan.folder)
     const neededBytes = Math.ceil(this.plan.reserveBytes + marginBytes)
     if (freeBytes >= neededBytes) return

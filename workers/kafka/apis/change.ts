@@ -25,7 +25,7 @@ export interface TopicChange {
 export async function changeTopic({ broker, caller }: ListenerCall, change: TopicChange): Promise<void> {
   const { operation, command, details } = change
   checkTopicName(command.name)
-  broker.guard.requireRight(caller, rowOf(operation), command.name)
+  broker.services.requireRight(caller, rowOf(operation), command.name)
   if (change.validateOnly) {
     rehearse(broker.image(), command)
     return checkBatchLimit(
@@ -33,7 +33,7 @@ export async function changeTopic({ broker, caller }: ListenerCall, change: Topi
       command,
     )
   }
-  await broker.guard.administer(caller, operation, command.name, details, () => broker.cluster.change(command))
+  await broker.services.administer(caller, operation, command.name, details, () => broker.cluster.change(command))
 }
 
 /** Runs the command on a copy of the metadata. */

@@ -16,7 +16,7 @@ import { listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { brokerSettings, checkBrokerEdits, groupSettings } from './broker-settings.js'
 import { changeTopic, outcomeOf } from './change.js'
-import { distinct, mapInTurns } from './lookup.js'
+import { distinct, mapWithYields } from './lookup.js'
 
 type Described = kafka.DescribeConfigsResponseDescribeConfigsResourceResult
 
@@ -61,7 +61,7 @@ function topicOf({ broker, caller }: ListenerCall, { resourceType, resourceName 
     throw new StreamBusError('INVALID_REQUEST', `Kafka's tools can configure only topics here. ${how}`)
   }
   checkTopicName(resourceName)
-  return broker.guard.topicNamed(caller, resourceName)
+  return broker.services.topicNamed(caller, resourceName)
 }
 
 function configOf(call: ListenerCall, resource: Resource): Described[] {
@@ -70,7 +70,7 @@ function configOf(call: ListenerCall, resource: Resource): Described[] {
   }
   if (resource.resourceType !== ResourceType.broker) return describedConfig(call, topicOf(call, resource).configs)
   const { broker, caller } = call
-  broker.guard.requireRight(caller, rowOf('DescribeBrokerConfig'))
+  broker.services.requireRight(caller, rowOf('DescribeBrokerConfig'))
   // The empty name asks for what was set for all brokers at once.
   if (resource.resourceName === '') return []
   const id = String(broker.config.brokerId)
@@ -82,7 +82,7 @@ export const describeConfigs = listenerApi(kafka.describeConfigsMessage, {
   note: "All of Kafka's topic settings, and the broker settings that tools look for.",
   async handle({ resources, includeDocumentation, includeSynonyms }, call) {
     const asked = distinct(resources, ({ resourceType, resourceName }) => `${resourceType} ${resourceName}`)
-    const results = await mapInTurns(call, asked, (resource) => {
+    const results = await mapWithYields(call, asked, (resource) => {
       try {
         const keys = new Set(resource.configurationKeys)
         const configs = configOf(call, resource).filter(({ name }) => keys.size === 0 || keys.has(name))
@@ -109,7 +109,7 @@ async function alter<Asked extends Resource & { configs: { name: string }[] }>(
   const alterOne = async (asked: Asked): Promise<void> => {
     if (asked.resourceType === ResourceType.broker) return checkBrokerEdits(call, asked.configs)
     const topic = topicOf(call, asked)
-    call.broker.guard.requireRight(call.caller, rowOf(operation), topic.name)
+    call.broker.services.requireRight(call.caller, rowOf(operation), topic.name)
     if (distinct(asked.configs, ({ name }) => name).length < asked.configs.length) {
       throw new StreamBusError('INVALID_REQUEST', `the request names a setting of ${topic.name} twice; name each once`)
     }
@@ -118,7 +118,10 @@ async function alter<Asked extends Resource & { configs: { name: string }[] }>(
     const command = { type: 'alterTopicConfig', version: 1, name: topic.name, configs } as const
     await changeTopic(call, { operation, command, details: { configs: shownConfigs(entries) }, validateOnly })
   }
-  const responses = await mapInTurns(call, resources, async (one) => ({ ...one, ...(await outcomeOf(alterOne(one))) }))
+  const responses = await mapWithYields(call, resources, async (one) => ({
+    ...one,
+    ...(await outcomeOf(alterOne(one))),
+  }))
   return { throttleTimeMs: 0, responses }
 }
 

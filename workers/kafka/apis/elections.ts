@@ -56,7 +56,7 @@ export const electLeaders = listenerApi(kafka.electLeadersMessage, {
         topics: asked.slice(0, 20).map(({ topic }) => topic.slice(0, 249)),
       }
       const what = { operation: 'ManageCluster', resource: 'cluster', resourceName: '', details } as const
-      await audited(call.broker.guard.context.audit, call.caller, what, () =>
+      await audited(call.broker.services.context.audit, call.caller, what, () =>
         elect(call, byTopic.flat(), electionType, timeoutMs),
       )
     }

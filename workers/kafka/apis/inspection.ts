@@ -39,7 +39,7 @@ export const describeLogDirs = listenerApi(kafka.describeLogDirsMessage, {
   async handle(request, call) {
     const refusal = clusterRefusal(call, rowOf('ClusterStatus'))
     if (refusal !== undefined) return { throttleTimeMs: 0, ...refusal, results: [] }
-    const { guard, settings } = call.broker
+    const { services, settings } = call.broker
     const asked = selectedTopics(
       call,
       request.topics?.map(({ topic, partitions }) => [topic, partitions]),
@@ -47,7 +47,7 @@ export const describeLogDirs = listenerApi(kafka.describeLogDirsMessage, {
     for (const { partitions } of asked) call.caller.hold(partitions.length * partitionBytes)
     const sizes = await mapPartitions(call, asked, async (_topic, { partition, partitionId }) => {
       // It fails if this broker has no copy.
-      const state = await guard.questions.describe(partitionId).catch(() => undefined)
+      const state = await services.questions.describe(partitionId).catch(() => undefined)
       return state
         ? [{ partitionIndex: partition, partitionSize: state.sizeBytes, offsetLag: 0, isFutureKey: false }]
         : []

@@ -18,14 +18,14 @@ export const unknownTopic = errorTable.UNKNOWN_TOPIC_OR_PARTITION.code
 const refusedCalls = new WeakSet<KafkaCall>()
 const itemsAtOnce = 64
 
-export function may({ caller }: KafkaCall, row: MessageRow, name = ''): boolean {
+export function isAuthorized({ caller }: KafkaCall, row: MessageRow, name = ''): boolean {
   return authorizeByRole(caller.principal, row.operation, row.resource, name)
 }
 
 /** Undefined: the caller has that right to the cluster. A refusal goes to the audit log. */
 export function clusterRefusal(call: KafkaCall, row: MessageRow): KafkaOutcome | undefined {
-  if (may(call, row)) return undefined
-  call.broker.guard.logRefusal(call.caller, row, '')
+  if (isAuthorized(call, row)) return undefined
+  call.broker.services.logRefusal(call.caller, row, '')
   const errorMessage = `the token lacks the right to ${row.operation} the cluster`
   return { errorCode: errorTable.CLUSTER_AUTHORIZATION_FAILED.code, errorMessage }
 }
@@ -43,14 +43,14 @@ export function findTopic(call: KafkaCall, row: MessageRow, name: string, topicI
   if (topic === undefined && topicId !== zeroUuid) return errorTable.UNKNOWN_TOPIC_ID.code
   // Principals remember the names that they were asked about. No topic has a longer one.
   const checked = topic?.name ?? (name.length > 249 ? '' : name)
-  if (may(call, row, checked)) return topic ?? unknownTopic
-  if (!refusedCalls.has(call)) broker.guard.logRefusal(caller, row, checked)
+  if (isAuthorized(call, row, checked)) return topic ?? unknownTopic
+  if (!refusedCalls.has(call)) broker.services.logRefusal(caller, row, checked)
   refusedCalls.add(call)
   return errorTable.TOPIC_AUTHORIZATION_FAILED.code
 }
 
 /** `map` with a few items in progress at a time. It gives way to other clients, and ends with the connection. */
-export async function mapInTurns<Item, Result>(
+export async function mapWithYields<Item, Result>(
   { broker, caller }: ListenerCall,
   items: readonly Item[],
   map: (item: Item) => Result | Promise<Result>,
@@ -75,7 +75,7 @@ export async function mapPartitions<Topic extends { readonly partitions: readonl
   map: (topic: Topic, partition: Topic['partitions'][number]) => Promise<Result>,
 ): Promise<(Omit<Topic, 'partitions'> & { partitions: Result[] })[]> {
   const pairs = topics.flatMap((topic) => topic.partitions.map((partition) => ({ topic, partition })))
-  const results = await mapInTurns(call, pairs, ({ topic, partition }) => map(topic, partition))
+  const results = await mapWithYields(call, pairs, ({ topic, partition }) => map(topic, partition))
   let end = 0
   return topics.map((topic) => ({ ...topic, partitions: results.slice(end, (end += topic.partitions.length)) }))
 }

@@ -16,13 +16,13 @@ import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { isTopicName } from '#core/cluster/metadata/topic-name.js'
 import { type KafkaNode, listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, kafkaOnly, success } from '../kafka-errors.js'
-import { distinct, findTopic, mapInTurns, may, unknownTopic } from './lookup.js'
+import { distinct, findTopic, mapWithYields, isAuthorized, unknownTopic } from './lookup.js'
 import { replicasOf } from './replicas.js'
 import { createTopic } from './topics.js'
 
 const row = rowOf('Metadata')
 /** As in Kafka. */
-const mostPartitionsInPage = 2000
+const maxPartitionsInPage = 2000
 const { read, write, create, alter, describe } = rightBits
 /** By Kafka's number of each operation. The last two describe and alter a configuration. */
 const rightOfOperation = [0, 0, 0, read, write, create, rightBits.delete, alter, describe, 0, describe, alter]
@@ -38,7 +38,7 @@ function operationsOf(rights: number): number {
 
 /** Each broker has its own records in a local topic, which Kafka's clients couldn't make sense of. */
 export function visibleTopics(call: ListenerCall): TopicImage[] {
-  return call.broker.image().topics.filter((topic) => !isLocalTopic(topic) && may(call, row, topic.name))
+  return call.broker.image().topics.filter((topic) => !isLocalTopic(topic) && isAuthorized(call, row, topic.name))
 }
 
 /** Any broker takes administrative requests, so each names itself as the controller. Kafka names a random broker. */
@@ -59,7 +59,9 @@ export const metadata = listenerApi(kafka.metadataMessage, {
     const asksForAll = request.topics === null || (call.version === 0 && request.topics.length === 0)
     const asked = distinct(request.topics ?? [], ({ name, topicId }) => name || topicId)
     const mayCreate = request.allowAutoTopicCreation && call.broker.config.kafkaAutoCreateTopics
-    const found = asksForAll ? visibleTopics(call) : await mapInTurns(call, asked, (one) => find(call, one, mayCreate))
+    const found = asksForAll
+      ? visibleTopics(call)
+      : await mapWithYields(call, asked, (one) => find(call, one, mayCreate))
     // Brokers and leaders are those of one moment.
     const describeTopic = describer(call)
     const topics = found.map((topic, index) =>
@@ -88,7 +90,7 @@ async function find(
   if (!name) return findTopic(call, row, '', topicId)
   const found = findTopic(call, row, name)
   if (found !== unknownTopic || !mayCreate) return found
-  if (isReservedTopicName(name) || !may(call, rowOf('CreateTopic'))) return found
+  if (isReservedTopicName(name) || !isAuthorized(call, rowOf('CreateTopic'))) return found
   try {
     await createTopic(call, { name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] })
   } catch (thrown) {
@@ -143,7 +145,7 @@ export const describeTopicPartitions = listenerApi(kafka.describeTopicPartitions
     const names = new Set((asked.length > 0 ? asked : visibleTopics(call)).map(({ name }) => name))
     const response = kafka.defaultDescribeTopicPartitionsResponse()
     const describeTopic = describer(call)
-    let left = Math.max(1, Math.min(responsePartitionLimit, mostPartitionsInPage))
+    let left = Math.max(1, Math.min(responsePartitionLimit, maxPartitionsInPage))
     for (const name of [...names].filter((one) => one >= (cursor?.topicName ?? '')).sort()) {
       if (left === 0) return { ...response, nextCursor: { topicName: name, partitionIndex: 0 } }
       const topic = findTopic(call, row, name)

@@ -58,7 +58,7 @@ export const readCommitted = 1
 
 async function offsetFor(call: ListenerCall, partitionId: number, timestamp: number, isolationLevel: number) {
   if (isolationLevel !== readCommitted || timestamp === earliest) return offsetAt(call, partitionId, timestamp)
-  const stableOffset = await call.broker.guard.questions.stableEnd(partitionId)
+  const stableOffset = await call.broker.services.questions.stableEnd(partitionId)
   if (timestamp === latest) return { offset: stableOffset, timestampMs: -1 }
   const found = await offsetAt(call, partitionId, timestamp)
   return found.offset < stableOffset ? found : { offset: -1 }
@@ -69,14 +69,14 @@ async function offsetAt(
   partitionId: number,
   timestamp: number,
 ): Promise<{ offset: number; timestamp?: number }> {
-  const { questions } = call.broker.guard
+  const { questions } = call.broker.services
   // Only the leader answers this. A follower that lags would miss records and deletions.
   const end = await questions.offsetAt(partitionId, latest)
   if (timestamp === latest) return end
   if (timestamp === earliest) return questions.offsetAt(partitionId, earliest)
   // The lower ones ask about tiered storage.
   if (timestamp < earliestLocal) return { offset: -1 }
-  const { offset, timestampMs } = await offsetForTime(call.broker.guard, call.caller, partitionId, timestamp)
+  const { offset, timestampMs } = await offsetForTime(call.broker.services, call.caller, partitionId, timestamp)
   return { offset, timestamp: timestampMs }
 }
 
@@ -106,7 +106,7 @@ export const deleteRecords = listenerApi(kafka.deleteRecordsMessage, {
       const target = { name, index: partitionIndex, right: 'DeleteRecords', area: 'produce' } as const
       const result = await forPartition(call, target, async (partitionId) => {
         if (isOnlyCompacted(call, name)) return { errorCode: kafkaOnly.POLICY_VIOLATION }
-        const done = await deleteRecordsOf(call.broker.guard, call.caller, { partitionId, beforeOffset: offset })
+        const done = await deleteRecordsOf(call.broker.services, call.caller, { partitionId, beforeOffset: offset })
         return { lowWatermark: done.logStartOffset }
       })
       return { partitionIndex, lowWatermark: -1, ...result }

@@ -33,7 +33,7 @@ interface Refusal {
 }
 
 const row = rowOf('Produce')
-const mostExplained = 16
+const maxExplained = 16
 const oldFormat: Refusal = {
   code: errorTable.UNSUPPORTED_FOR_MESSAGE_FORMAT.code,
   explain: () => 'message formats 0 and 1 are not supported. Use a client for Kafka 0.11 or later',
@@ -96,7 +96,7 @@ class Production {
     if (closed !== undefined) return closed
     if (isFarTooLarge(topic, batch.length)) {
       const { code } = errorTable.MESSAGE_TOO_LARGE
-      return { code, explain: () => this.broker.guard.errorOf(code, partition.partitionId).message }
+      return { code, explain: () => this.broker.services.errorOf(code, partition.partitionId).message }
     }
     clearUnusedSequence(batch)
     this.openCount++
@@ -115,7 +115,7 @@ class Production {
 
   private refusalOf(outcome: ProduceOutcome): Refusal {
     const { code, partitionId, baseOffset } = outcome
-    const explain = (): string => this.broker.guard.refusalOf(code, partitionId, baseOffset).message
+    const explain = (): string => this.broker.services.refusalOf(code, partitionId, baseOffset).message
     // Clients take that code for success, but a producer that began in the middle may never have stored the batch.
     if (code === errorTable.DUPLICATE_SEQUENCE_NUMBER.code)
       return { code: errorTable.OUT_OF_ORDER_SEQUENCE_NUMBER.code, explain }
@@ -125,7 +125,7 @@ class Production {
   private refuse(answer: Answer, refusal: Refusal, ownCode = refusal.code): void {
     answer.errorCode = refusal.code
     answer.baseOffset = -1
-    if (this.refused.push(answer) <= mostExplained) answer.errorMessage = refusal.explain?.() ?? null
+    if (this.refused.push(answer) <= maxExplained) answer.errorMessage = refusal.explain?.() ?? null
     this.broker.metrics.refusedBatch(ownCode)
   }
 
@@ -149,7 +149,7 @@ export const initProducerId = listenerApi(kafka.initProducerIdMessage, {
     const none = { ...kafka.defaultInitProducerIdResponse(), producerEpoch: -1 }
     if (request.transactionalId !== null) return { ...none, ...(await initTransactions(request, call)) }
     try {
-      broker.guard.requireRight(caller, rowOf('InitProducerId'))
+      broker.services.requireRight(caller, rowOf('InitProducerId'))
       return { ...none, producerId: await broker.cluster.nextProducerId(), producerEpoch: 0 }
     } catch (error) {
       // Clients give up on most other codes.

@@ -13,7 +13,7 @@ import { listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, kafkaOnly, type KafkaOutcome, success } from '../kafka-errors.js'
 import { outcomeOf } from './change.js'
 import { nonEmpty, selectedTopics } from './inspection.js'
-import { clusterRefusal, distinct, mapInTurns, noSuchPartition } from './lookup.js'
+import { clusterRefusal, distinct, mapWithYields, noSuchPartition } from './lookup.js'
 import { copyCountOf, replicasOf } from './replicas.js'
 
 type AskedPartition = kafka.AlterPartitionReassignmentsRequestReassignablePartition
@@ -34,7 +34,7 @@ export const alterPartitionReassignments = listenerApi(kafka.alterPartitionReass
     const responses: kafka.AlterPartitionReassignmentsResponseReassignableTopicResponse[] = []
     // One command at a time, so that the limits count what the earlier ones have assigned.
     for (const { name, partitions: asked } of topics) {
-      const outcomes = await mapInTurns(call, asked, (one) =>
+      const outcomes = await mapWithYields(call, asked, (one) =>
         refusalOf(call.broker.image(), name, one, allowReplicationFactorChange),
       )
       const accepted = asked.flatMap((_, index) => (outcomes[index] === undefined ? [index] : []))
@@ -107,10 +107,10 @@ function whyNotCancelled(image: MetadataImage, partition: PartitionImage): Kafka
 
 async function reassign({ broker, caller }: ListenerCall, name: string, asked: AskedPartition[]): Promise<void> {
   const replicas = Object.fromEntries(asked.map((one) => [one.partitionIndex, one.replicas]))
-  await broker.guard.administer(caller, 'ManageCluster', name, { action: 'reassign', replicas }, async () => {
+  await broker.services.administer(caller, 'ManageCluster', name, { action: 'reassign', replicas }, async () => {
     // On a broker of its own, the one valid assignment is in force already.
     if (broker.image().cluster === undefined) return
-    const { partitions } = broker.guard.topicNamed(caller, name)
+    const { partitions } = broker.services.topicNamed(caller, name)
     const assignments = distinct(asked, (one) => one.partitionIndex).map((one) => ({
       partitionId: partitions[one.partitionIndex]!.partitionId,
       brokerIds: one.replicas ?? [],

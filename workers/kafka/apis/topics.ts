@@ -15,7 +15,7 @@ import { listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, type KafkaOutcome, success } from '../kafka-errors.js'
 import { changeTopic, outcomeOf } from './change.js'
 import { describedConfig } from './configs.js'
-import { distinct, findTopic, mapInTurns, may, unknownTopic } from './lookup.js'
+import { distinct, findTopic, mapWithYields, isAuthorized, unknownTopic } from './lookup.js'
 import { invalidAssignment } from './reassignments.js'
 import { copyCountOf } from './replicas.js'
 
@@ -63,7 +63,7 @@ function whyNotValues({ configs }: kafka.CreateTopicsRequestCreatableTopic): Kaf
 /** A missing right and a taken name come first, and `changeTopic` reports those. */
 function whyNotCreated(call: ListenerCall, asked: kafka.CreateTopicsRequestCreatableTopic): KafkaOutcome | undefined {
   const { name, assignments } = asked
-  if (assignments.length === 0 || !may(call, rowOf('CreateTopic'), name.slice(0, 249))) return undefined
+  if (assignments.length === 0 || !isAuthorized(call, rowOf('CreateTopic'), name.slice(0, 249))) return undefined
   if (call.broker.image().topicByName(name) !== undefined) return undefined
   if (asked.numPartitions !== -1 || asked.replicationFactor !== -1) {
     const errorMessage = 'with an assignment, the numbers of partitions and copies must be -1'
@@ -79,7 +79,7 @@ function whyNotAdded(call: ListenerCall, name: string, count: number, lists: Lis
   const image = call.broker.image()
   const { partitions = [] } = image.topicByName(name) ?? {}
   const added = count - partitions.length
-  if (lists.length === 0 || partitions.length === 0 || added <= 0 || !may(call, rowOf('AddPartitions'), name))
+  if (lists.length === 0 || partitions.length === 0 || added <= 0 || !isAuthorized(call, rowOf('AddPartitions'), name))
     return undefined
   if (lists.length !== added)
     return invalidAssignment(`the assignment has ${lists.length} partitions; give the ${added} new ones`)
@@ -113,7 +113,7 @@ export async function createTopic(
 export const createTopics = listenerApi(kafka.createTopicsMessage, {
   async handle(request, call) {
     const repeated = repeatedNames(request.topics)
-    const topics = await mapInTurns(
+    const topics = await mapWithYields(
       call,
       distinct(request.topics, ({ name }) => name),
       (asked) => {
@@ -135,7 +135,7 @@ export const deleteTopics = listenerApi(kafka.deleteTopicsMessage, {
     const all = [...topics, ...topicNames.map((name) => ({ name, topicId: zeroUuid }))]
     const keyOf = ({ name, topicId }: (typeof all)[number]): string => `${topicId} ${name}`
     const repeated = repeatedNames(all.map((asked) => ({ name: keyOf(asked) })))
-    const responses = await mapInTurns(call, distinct(all, keyOf), async (asked) => {
+    const responses = await mapWithYields(call, distinct(all, keyOf), async (asked) => {
       if ((asked.name === null) === (asked.topicId === zeroUuid)) return { ...asked, ...nameOrId }
       if (repeated.has(keyOf(asked))) return { ...asked, ...namedTwice }
       const topic = findTopic(call, rowOf('DeleteTopic'), asked.name ?? '', asked.topicId)
@@ -153,7 +153,7 @@ export const createPartitions = listenerApi(kafka.createPartitionsMessage, {
   async handle({ topics, validateOnly }, call) {
     const repeated = repeatedNames(topics)
     const asked = distinct(topics, ({ name }) => name)
-    const results = await mapInTurns(call, asked, async ({ name, count: partitions, assignments }) => {
+    const results = await mapWithYields(call, asked, async ({ name, count: partitions, assignments }) => {
       if (!isTopicName(name)) return { name, errorCode: unknownTopic, errorMessage: 'no topic can have this name' }
       const lists = (assignments ?? []).map(({ brokerIds }) => brokerIds)
       const refusal = repeated.has(name) ? namedTwice : whyNotAdded(call, name, partitions, lists)

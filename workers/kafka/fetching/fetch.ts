@@ -8,15 +8,15 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
-import { findTopic, mapInTurns, may, unknownTopic } from '../apis/lookup.js'
+import { findTopic, mapWithYields, isAuthorized, unknownTopic } from '../apis/lookup.js'
 import { latest } from '../apis/offsets.js'
 import { kafkaOnly } from '../kafka-errors.js'
-import { Gathering } from './gathering.js'
-import { answerOf, Wanted } from './wanted.js'
+import { FetchReader } from './gathering.js'
+import { answerOf, FetchPartitionState } from './wanted.js'
 
 const row = rowOf('Fetch')
 /** This many partitions are read right after they changed. For more, it pays to ask for their sizes first. */
-const mostUnsurveyed = 4
+const maxUnsurveyed = 4
 /** Before an answer that has found batches and carries no record, because clients ask again at once. */
 const noRecordsPauseMs = 50
 
@@ -30,12 +30,12 @@ export const fetch = listenerApi(kafka.fetchMessage, {
 
 class Poll {
   private readonly call: ListenerCall
-  private readonly wanted: Wanted[] = []
+  private readonly wanted: FetchPartitionState[] = []
   /** Since their last survey. */
-  private readonly changed = new Set<Wanted>()
+  private readonly changed = new Set<FetchPartitionState>()
   private isOver = false
   private wake: (() => void) | undefined
-  private readonly onChange = (wanted: Wanted): void => {
+  private readonly onChange = (wanted: FetchPartitionState): void => {
     this.changed.add(wanted)
     this.wake?.()
   }
@@ -63,7 +63,7 @@ class Poll {
         if (caller.principal !== principal) this.refuseForbidden()
         const ready = this.wanted.filter(({ hasRecords }) => hasRecords)
         if (ready.length === 0 || caller.isClosed) break
-        const gathering = new Gathering(this.call, ready, request.maxBytes)
+        const gathering = new FetchReader(this.call, ready, request.maxBytes)
         await gathering.run()
         mayPause = !gathering.hasRecords && (gathering.hasEmptyBatches || gathering.isFull)
         // An empty batch at the end of a log is no reason to answer early: kafka-go would go back to offset 1.
@@ -86,7 +86,7 @@ class Poll {
     try {
       await watch.survey(this.wanted)
       const beyond = this.wanted.filter(({ isBeyondEnd }) => isBeyondEnd)
-      if (beyond.length > 0) await mapInTurns(this.call, beyond, (one) => this.confirmEnd(one))
+      if (beyond.length > 0) await mapWithYields(this.call, beyond, (one) => this.confirmEnd(one))
       await this.waitFor(minBytes)
     } finally {
       for (const one of this.wanted) watch.delete(one)
@@ -104,7 +104,7 @@ class Poll {
         this.isOver = true
         return answerOf(one.partition, partition)
       }
-      const wanted = new Wanted(partition.partitionId, one, isolationLevel, this.onChange)
+      const wanted = new FetchPartitionState(partition.partitionId, one, isolationLevel, this.onChange)
       this.wanted.push(wanted)
       return wanted.answer
     })
@@ -116,7 +116,8 @@ class Poll {
     for (const wanted of this.wanted) {
       const topic = this.call.broker.image().partitionById(wanted.partitionId)?.topic
       if (topic === undefined) wanted.note(unknownTopic, -1, -1)
-      else if (!may(this.call, row, topic.name)) wanted.note(errorTable.TOPIC_AUTHORIZATION_FAILED.code, -1, -1)
+      else if (!isAuthorized(this.call, row, topic.name))
+        wanted.note(errorTable.TOPIC_AUTHORIZATION_FAILED.code, -1, -1)
     }
   }
 
@@ -124,9 +125,9 @@ class Poll {
    * OFFSET_OUT_OF_RANGE makes a consumer give up its position. A leader that was replaced without knowing it lacks the
    * newest records, so it has to ask the majority first.
    */
-  private async confirmEnd(wanted: Wanted): Promise<void> {
+  private async confirmEnd(wanted: FetchPartitionState): Promise<void> {
     try {
-      const { offset } = await this.call.broker.guard.questions.offsetAt(wanted.partitionId, latest)
+      const { offset } = await this.call.broker.services.questions.offsetAt(wanted.partitionId, latest)
       if (wanted.offset <= offset) return
       wanted.note(errorTable.OFFSET_OUT_OF_RANGE.code, offset, wanted.answer.logStartOffset)
     } catch (error) {
@@ -140,7 +141,7 @@ class Poll {
     const { changed } = this
     while (!this.isOver) {
       const isExact = changed.size === 0
-      if ((isExact || (minBytes <= 1 && changed.size <= mostUnsurveyed)) && this.has(minBytes)) return
+      if ((isExact || (minBytes <= 1 && changed.size <= maxUnsurveyed)) && this.has(minBytes)) return
       if (isExact) await new Promise<void>((resolve) => (this.wake = resolve))
       else {
         const surveyed = this.call.broker.watch.survey(changed)

@@ -10,18 +10,18 @@ import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 import type { ListenerCall } from '../api.js'
 import { abortedIn, dropEmptyBatches, endOffsetOf } from './served-batches.js'
 import { usualReadBytes } from '../room.js'
-import type { Wanted } from './wanted.js'
+import type { FetchPartitionState } from './wanted.js'
 
 /** Each reserves 8 KiB of a reply ring. */
 const readsAtOnce = 128
 
-export class Gathering {
+export class FetchReader {
   /** Empty batches don't count. */
   hasRecords = false
   hasEmptyBatches = false
   isFull = false
   private readonly call: ListenerCall
-  private readonly ready: readonly Wanted[]
+  private readonly ready: readonly FetchPartitionState[]
   private readonly askedBytes: number
   /** What was read, and what the reads in progress may bring. */
   private plannedBytes = 0
@@ -29,7 +29,7 @@ export class Gathering {
   private runningCount = 0
   private onDone: (() => void) | undefined
 
-  constructor(call: ListenerCall, ready: readonly Wanted[], maxBytes: number) {
+  constructor(call: ListenerCall, ready: readonly FetchPartitionState[], maxBytes: number) {
     this.call = call
     this.ready = ready
     this.askedBytes = Math.max(1, maxBytes)
@@ -37,7 +37,7 @@ export class Gathering {
 
   /** It shrinks while other responses take memory. */
   private get maxBytes(): number {
-    return Math.min(this.askedBytes, this.call.broker.room.fetchBytes)
+    return Math.min(this.askedBytes, this.call.broker.bufferBudget.fetchBytes)
   }
 
   run(): Promise<void> {
@@ -60,7 +60,7 @@ export class Gathering {
     if (this.runningCount === 0) this.onDone?.()
   }
 
-  private read(wanted: Wanted, maxBytes: number): void {
+  private read(wanted: FetchPartitionState, maxBytes: number): void {
     const { broker, caller } = this.call
     const isFirst = this.startedCount++ === 0
     const finish = (sizeBytes: number): void => {
@@ -75,8 +75,8 @@ export class Gathering {
     }
     const sink: FetchSink = {
       canTake: (sizeBytes) => {
-        if (caller.isClosed || !broker.room.fits(sizeBytes)) return false
-        return isFirst || this.hasRoomFor(sizeBytes, this.plannedBytes - maxBytes, wanted)
+        if (caller.isClosed || !broker.bufferBudget.fits(sizeBytes)) return false
+        return isFirst || this.hasSpaceFor(sizeBytes, this.plannedBytes - maxBytes, wanted)
       },
       keepBack: giveUp,
       onBatches: (block, highWatermark, logStartOffset, aborted = []) => {
@@ -118,13 +118,13 @@ export class Gathering {
   }
 
   /** One large batch may exceed maxFetchBytes. Otherwise busy partitions before it would keep it out for good. */
-  private hasRoomFor(sizeBytes: number, otherBytes: number, wanted: Wanted): boolean {
+  private hasSpaceFor(sizeBytes: number, otherBytes: number, wanted: FetchPartitionState): boolean {
     if (otherBytes + sizeBytes <= this.maxBytes) return true
     const isAskedFor = sizeBytes <= wanted.maxBytes && otherBytes + sizeBytes <= this.askedBytes
     return isAskedFor && sizeBytes > usualReadBytes && otherBytes < this.maxBytes
   }
 
-  private take(wanted: Wanted, block: Block, aborted: readonly AbortedRange[]): number {
+  private take(wanted: FetchPartitionState, block: Block, aborted: readonly AbortedRange[]): number {
     const { broker, blocks } = this.call
     const { partitionId, answer } = wanted
     dropEmptyBatches(block)

@@ -8,7 +8,7 @@ import type { Router } from '#core/frontend/shards/router.js'
 import type { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import {
   EndsReply,
-  mostSurveyed,
+  maxSurveyed,
   type PartitionEnd,
   RequestType,
   UnreadRequest,
@@ -59,8 +59,8 @@ export class PartitionWatch {
     for (const watcher of watchers) byShard[router.shardNumberOf(watcher.partitionId)]!.push(watcher)
     const answers: Promise<void>[] = []
     for (const [shard, all] of byShard.entries()) {
-      for (let first = 0; first < all.length; first += mostSurveyed) {
-        answers.push(ask(router.proxies[shard]!, all.slice(first, first + mostSurveyed)))
+      for (let first = 0; first < all.length; first += maxSurveyed) {
+        answers.push(ask(router.proxies[shard]!, all.slice(first, first + maxSurveyed)))
       }
     }
     router.flushShards()
@@ -72,7 +72,7 @@ export class PartitionWatch {
       for (const end of endsIn(replies)) for (const one of this.watchers.get(end.partitionId) ?? []) one.changed(end)
       this.awaitChanges(proxy)
     }
-    proxy.request(RequestType.awaitChanges, 0, 8, replyBytesFor(mostSurveyed), { onReply }, true, () => undefined)
+    proxy.request(RequestType.awaitChanges, 0, 8, replyBytesFor(maxSurveyed), { onReply }, true, () => undefined)
   }
 }
 

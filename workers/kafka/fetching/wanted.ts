@@ -17,7 +17,7 @@ export function answerOf(partitionIndex: number, errorCode: number): kafka.Fetch
   return { ...blank, partitionIndex, errorCode }
 }
 
-export class Wanted implements Watcher {
+export class FetchPartitionState implements Watcher {
   readonly partitionId: number
   /** It moves past an empty batch at the end of the log, which the answer holds then. */
   offset: number
@@ -28,13 +28,13 @@ export class Wanted implements Watcher {
   availableBytes = 0
   /** As of the last survey: a change doesn't say how much it brought. */
   surveyedBytes = 0
-  private readonly onChange: (wanted: Wanted) => void
+  private readonly onChange: (wanted: FetchPartitionState) => void
 
   constructor(
     partitionId: number,
     asked: kafka.FetchRequestFetchPartition,
     isolationLevel: number,
-    onChange: (wanted: Wanted) => void,
+    onChange: (wanted: FetchPartitionState) => void,
   ) {
     this.readsUncommitted = isolationLevel !== readCommitted
     this.partitionId = partitionId

@@ -41,17 +41,17 @@ const rights: Readonly<Record<KafkaMessageName, ApiName>> = {
   fetchOffsets: 'FetchOffsets',
 }
 
-export function may(
+export function isAuthorized(
   { broker, caller }: KafkaCall,
   operation: Operation,
   resource: 'topic' | 'group',
   name?: string,
 ): boolean {
-  return broker.guard.context.authorize(caller.principal, operation, resource, name)
+  return broker.services.context.authorize(caller.principal, operation, resource, name)
 }
 
 /** Asks about one group. */
-export class Coordinator {
+export class CoordinatorClient {
   private readonly call: KafkaCall
   private readonly group: string
   /** The size of all answers so far. */
@@ -72,23 +72,23 @@ export class Coordinator {
     request: Request,
   ): Promise<Response> {
     const { caller, broker } = this.call
-    const { guard } = broker
-    guard.requireRight(caller, rowOf(right), this.group)
-    guard.refuseWhenStopping()
+    const { services } = broker
+    services.requireRight(caller, rowOf(right), this.group)
+    services.refuseWhenStopping()
     const writer = new ByteWriter()
     message.request.write(writer, request)
-    const mostBytes = Math.min(fixedLimits.classicGroupBytes, guard.context.config.requestRingBytes / 4)
-    if (writer.position > mostBytes) {
+    const maxBytes = Math.min(fixedLimits.classicGroupBytes, services.context.config.requestRingBytes / 4)
+    if (writer.position > maxBytes) {
       throw new StreamBusError(
         'GROUP_MAX_SIZE_REACHED',
-        `the request has ${writer.position} bytes; at most ${mostBytes}`,
+        `the request has ${writer.position} bytes; at most ${maxBytes}`,
       )
     }
-    const asking = guard.groups.ask(caller, message.api, this.group, writer.written())
-    guard.context.router.flushShards()
+    const asking = services.groups.ask(caller, message.api, this.group, writer.written())
+    services.context.router.flushShards()
     const answer = await asking.catch(async (error: unknown) => {
       if (StreamBusError.is(error) && error.name === 'NOT_COORDINATOR') {
-        const { partitions } = await guard.groups.stateTopic()
+        const { partitions } = await services.groups.stateTopic()
         caller.notLeaderOf(partitions[groupPartitionOf(this.group, partitions.length)]!.partitionId)
       }
       throw error
@@ -105,12 +105,12 @@ export class Coordinator {
   ): Promise<Response> {
     const { caller, broker } = this.call
     const what = { operation, resource: 'group', resourceName: this.group.slice(0, 300), details: {} } as const
-    return audited(broker.guard.context.audit, caller, what, () => this.send(operation, message, request))
+    return audited(broker.services.context.audit, caller, what, () => this.send(operation, message, request))
   }
 }
 
 /** Repeats a request until the coordinator has an answer. Throws NETWORK_EXCEPTION once the client is gone. */
-export async function untilAnswered<Answer>(
+export async function retryUntilAnswered<Answer>(
   { caller }: KafkaCall,
   ask: (isRepeat: boolean) => Promise<Answer | null>,
 ): Promise<Answer> {
@@ -140,7 +140,7 @@ export async function untilAnswered<Answer>(
 export async function forEachGroup<Result>(
   call: KafkaCall,
   groups: Iterable<string>,
-  serve: (group: string, coordinator: Coordinator) => Promise<Result>,
+  serve: (group: string, coordinator: CoordinatorClient) => Promise<Result>,
   failed: (group: string, error: unknown) => Result,
 ): Promise<Result[]> {
   const results: Result[] = []
@@ -153,7 +153,7 @@ export async function forEachGroup<Result>(
       results.push(failed(group, full))
       continue
     }
-    const coordinator = new Coordinator(call, group)
+    const coordinator = new CoordinatorClient(call, group)
     results.push(await serve(group, coordinator).catch((error: unknown) => failed(group, error)))
     sizeBytes += coordinator.answeredBytes
     await pauseAfter(results.length)

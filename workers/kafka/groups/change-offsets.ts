@@ -11,7 +11,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import type { OffsetToCommit, PartitionProblem } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf } from '../kafka-errors.js'
-import { Coordinator } from './ask.js'
+import { CoordinatorClient } from './ask.js'
 import { memberCodeOf } from './membership.js'
 import { type TopicName, topicOrCode } from './named-topic.js'
 
@@ -84,7 +84,7 @@ export function plan<Partition extends AskedPartition>(
   const refused = topics.find(
     ({ partitions }) => partitions[0]?.errorCode === errorTable.TOPIC_AUTHORIZATION_FAILED.code,
   )
-  if (refused !== undefined) call.broker.guard.logRefusal(call.caller, rowOf('Subscribe'), refused.name)
+  if (refused !== undefined) call.broker.services.logRefusal(call.caller, rowOf('Subscribe'), refused.name)
   return { topics, slices }
 }
 
@@ -123,7 +123,7 @@ export const offsetCommit: KafkaApi<messages.OffsetCommitRequest, messages.Offse
     const { groupId: group, memberId, generationIdOrMemberEpoch: memberEpoch } = request
     const instanceId = request.groupInstanceId ?? ''
     const retentionMs = Math.min(request.retentionTimeMs, longestRetentionMs)
-    const coordinator = new Coordinator(call, group)
+    const coordinator = new CoordinatorClient(call, group)
     call.caller.commitsAs(group, memberId)
     const { topics, slices } = plan(call, group, request.topics, commitSliceBytes)
     for (let slice = slices.shift(); slice !== undefined; slice = slices.shift()) {
@@ -148,7 +148,7 @@ export const offsetCommit: KafkaApi<messages.OffsetCommitRequest, messages.Offse
 export const offsetDelete: KafkaApi<messages.OffsetDeleteRequest, messages.OffsetDeleteResponse> = {
   message: messages.offsetDeleteMessage,
   async handle({ groupId: group, topics: asked }, call) {
-    const coordinator = new Coordinator(call, group)
+    const coordinator = new CoordinatorClient(call, group)
     const { topics, slices } = plan(call, group, asked)
     for (const partitions of slices) {
       try {

@@ -19,7 +19,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import { Api, codecs } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
-import { type Coordinator, forEachGroup, may } from './ask.js'
+import { type CoordinatorClient, forEachGroup, isAuthorized } from './ask.js'
 import { classicStateOf, typesOf } from './group-types.js'
 
 /** docs/reference/protocol.md describes all of it. */
@@ -45,7 +45,11 @@ interface MemberDocument {
   readonly waitingFor: readonly NamedPartitions[]
 }
 
-async function documentOf({ caller }: KafkaCall, coordinator: Coordinator, group: string): Promise<GroupDocument> {
+async function documentOf(
+  { caller }: KafkaCall,
+  coordinator: CoordinatorClient,
+  group: string,
+): Promise<GroupDocument> {
   const { isAdmin, topics: prefixes } = caller.principal
   const whole = { ...codecs.DescribeGroup, api: Api.DescribeGroup }
   const partial = { ...whole, api: partialDescriptionApi, request: partialDescriptionRequest }
@@ -68,7 +72,10 @@ const operationBits = [
 ] as const
 
 function operationsOf(call: KafkaCall, group: string): number {
-  return operationBits.reduce((bits, [name, bit]) => (may(call, name, 'group', group) ? bits | (1 << bit) : bits), 0)
+  return operationBits.reduce(
+    (bits, [name, bit]) => (isAuthorized(call, name, 'group', group) ? bits | (1 << bit) : bits),
+    0,
+  )
 }
 
 const clientOf = ({ memberId, clientName, address }: MemberDocument) => ({
@@ -81,7 +88,7 @@ export const describeGroups: KafkaApi<messages.DescribeGroupsRequest, messages.D
   message: messages.describeGroupsMessage,
   note: "Also describes groups of KIP-848 and of StreamBus's own client, so that older tools show them.",
   async handle({ groups: named, includeAuthorizedOperations }, call) {
-    const describe = async (groupId: string, coordinator: Coordinator) => {
+    const describe = async (groupId: string, coordinator: CoordinatorClient) => {
       const document = await documentOf(call, coordinator, groupId)
       const { protocolType, groupType } = typesOf(document.kind)
       const opaque = groupType === 'classic' ? await coordinator.ask('classicMembers', { group: groupId }) : []
@@ -125,7 +132,7 @@ function isVisible(
   if (call.caller.principal.isAdmin) return true
   const { topics = [], owned = [] } = readSubscription(member.metadata) ?? {}
   const rows = [...owned, ...(readAssignment(member.assignment)?.assigned ?? [])]
-  return [...topics, ...rows.map(({ topic }) => topic)].every((topic) => may(call, 'describe', 'topic', topic))
+  return [...topics, ...rows.map(({ topic }) => topic)].every((topic) => isAuthorized(call, 'describe', 'topic', topic))
 }
 
 export const consumerGroupDescribe: KafkaApi<
@@ -136,7 +143,7 @@ export const consumerGroupDescribe: KafkaApi<
   async handle({ groupIds, includeAuthorizedOperations }, call) {
     const describe = async (
       groupId: string,
-      coordinator: Coordinator,
+      coordinator: CoordinatorClient,
     ): Promise<messages.ConsumerGroupDescribeResponseDescribedGroup> => {
       checkGroupName(groupId)
       const { kind, state, epoch, targetEpoch, assignor, members } = await documentOf(call, coordinator, groupId)

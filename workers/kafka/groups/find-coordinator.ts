@@ -24,8 +24,8 @@ export const findCoordinator: KafkaApi<messages.FindCoordinatorRequest, messages
       if (!isGroup && keyType !== keyTypes.transaction) {
         throw new StreamBusError('INVALID_REQUEST', `the key type is ${keyType}; use 0 or 1`)
       }
-      broker.guard.requireRight(caller, rowOf(isGroup ? 'DescribeGroup' : 'ListTransactions'), key)
-      const topic = await (stateTopic ??= broker.guard[isGroup ? 'groups' : 'transactions'].stateTopic())
+      broker.services.requireRight(caller, rowOf(isGroup ? 'DescribeGroup' : 'ListTransactions'), key)
+      const topic = await (stateTopic ??= broker.services[isGroup ? 'groups' : 'transactions'].stateTopic())
       const partition = topic.partitions[groupPartitionOf(key, topic.partitions.length)]!
       const node = broker.leaderOf({ topic, partition }, caller)
       if (node !== undefined) return { key, ...node, ...success }

@@ -8,7 +8,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import { Api, codecs } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf } from '../kafka-errors.js'
-import { forEachGroup, may } from './ask.js'
+import { forEachGroup, isAuthorized } from './ask.js'
 import { classicStateOf, typesOf } from './group-types.js'
 
 export const listGroups: KafkaApi<messages.ListGroupsRequest, messages.ListGroupsResponse> = {
@@ -16,7 +16,7 @@ export const listGroups: KafkaApi<messages.ListGroupsRequest, messages.ListGroup
   async handle({ statesFilter, typesFilter }, call) {
     const [hasState, hasType] = [filterOf(statesFilter), filterOf(typesFilter)]
     try {
-      const groups = may(call, 'describe', 'group') ? await groupsHere(call) : []
+      const groups = isAuthorized(call, 'describe', 'group') ? await groupsHere(call) : []
       return {
         throttleTimeMs: 0,
         errorCode: 0,
@@ -51,7 +51,7 @@ async function groupsHere(call: KafkaCall): Promise<messages.ListGroupsResponseL
 
 /** Kafka's clients ask every broker, and add up the answers. */
 function coordinatorsHere({ broker }: KafkaCall): GroupSource {
-  const { groups, context } = broker.guard
+  const { groups, context } = broker.services
   const skipIfElsewhere = (error: unknown): undefined => {
     if (StreamBusError.from(error).name !== 'NOT_COORDINATOR') throw error
   }

@@ -9,7 +9,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import { requireLevel2 } from '#core/cluster/metadata/feature-level.js'
 import type { KafkaApi } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
-import { Coordinator, may, untilAnswered } from './ask.js'
+import { CoordinatorClient, isAuthorized, retryUntilAnswered } from './ask.js'
 
 type Named = Pick<messages.HeartbeatRequest, 'groupId' | 'memberId' | 'groupInstanceId'>
 
@@ -33,7 +33,7 @@ export const joinGroup: KafkaApi<messages.JoinGroupRequest, messages.JoinGroupRe
   note: 'A new member gets its id without a second request, and a new group starts without a delay.',
   async handle(request, call) {
     const { sessionTimeoutMs, protocolType, protocols } = request
-    const coordinator = new Coordinator(call, request.groupId)
+    const coordinator = new CoordinatorClient(call, request.groupId)
     const isNew = request.memberId === ''
     const memberId = request.memberId || newMemberId(request.groupInstanceId ?? call.clientId)
     const name = { ...nameOf(request), memberId }
@@ -49,7 +49,7 @@ export const joinGroup: KafkaApi<messages.JoinGroupRequest, messages.JoinGroupRe
     try {
       // A broker of 0.7 that became the coordinator could not load the record, and would serve none of its groups.
       requireLevel2(call.broker.image(), 'a classic group')
-      const { generation, protocol, leader, isAssigned, members } = await untilAnswered(call, (isRepeat) =>
+      const { generation, protocol, leader, isAssigned, members } = await retryUntilAnswered(call, (isRepeat) =>
         coordinator.ask('classicJoin', { ...join, isNew: isNew && !isRepeat, isRepeat }),
       )
       const skipAssignment = isAssigned && leader === memberId
@@ -68,7 +68,7 @@ export const joinGroup: KafkaApi<messages.JoinGroupRequest, messages.JoinGroupRe
       }
     } catch (error) {
       // The client will never learn this id, so the group must not wait for it.
-      if (isNew && name.instanceId === '' && may(call, 'read', 'group', name.group)) {
+      if (isNew && name.instanceId === '' && isAuthorized(call, 'read', 'group', name.group)) {
         await coordinator.ask('removeMember', { ...name, mayRemoveOthers: false }).catch(() => undefined)
       }
       const refused = { ...messages.defaultJoinGroupResponse(), protocolName: call.version < 7 ? '' : null }
@@ -80,10 +80,10 @@ export const joinGroup: KafkaApi<messages.JoinGroupRequest, messages.JoinGroupRe
 export const syncGroup: KafkaApi<messages.SyncGroupRequest, messages.SyncGroupResponse> = {
   message: messages.syncGroupMessage,
   async handle(request, call) {
-    const coordinator = new Coordinator(call, request.groupId)
+    const coordinator = new CoordinatorClient(call, request.groupId)
     const sync = { ...request, ...nameOf(request), generation: request.generationId, protocol: request.protocolName }
     try {
-      const answer = await untilAnswered(call, (isRepeat) => coordinator.ask('classicSync', { ...sync, isRepeat }))
+      const answer = await retryUntilAnswered(call, (isRepeat) => coordinator.ask('classicSync', { ...sync, isRepeat }))
       return { throttleTimeMs: 0, errorCode: 0, ...answer, protocolName: answer.protocol }
     } catch (error) {
       return {
@@ -100,7 +100,7 @@ export const syncGroup: KafkaApi<messages.SyncGroupRequest, messages.SyncGroupRe
 export const heartbeat: KafkaApi<messages.HeartbeatRequest, messages.HeartbeatResponse> = {
   message: messages.heartbeatMessage,
   async handle(request, call) {
-    const errorCode = await new Coordinator(call, request.groupId)
+    const errorCode = await new CoordinatorClient(call, request.groupId)
       .ask('classicHeartbeat', { ...nameOf(request), generation: request.generationId })
       .then(({ mustRejoin }) => (mustRejoin ? errorTable.REBALANCE_IN_PROGRESS.code : 0), memberCodeOf)
     return { throttleTimeMs: 0, errorCode }
@@ -114,7 +114,7 @@ export const leaveGroup: KafkaApi<messages.LeaveGroupRequest, messages.LeaveGrou
   message: messages.leaveGroupMessage,
   note: "Only an admin may remove another principal's members.",
   async handle({ groupId, memberId, members: named }, call) {
-    const coordinator = new Coordinator(call, groupId)
+    const coordinator = new CoordinatorClient(call, groupId)
     const isBatch = call.version >= 3
     const members: messages.LeaveGroupResponseMemberResponse[] = []
     for (const member of isBatch ? named : [{ memberId, groupInstanceId: null }]) {
@@ -138,7 +138,7 @@ export const consumerGroupHeartbeat: KafkaApi<
     // In version 0, the broker chooses the id.
     const memberId = request.memberId || randomUUID()
     try {
-      const { memberEpoch, heartbeatMs, assigned } = await new Coordinator(call, request.groupId).ask(
+      const { memberEpoch, heartbeatMs, assigned } = await new CoordinatorClient(call, request.groupId).ask(
         'consumerHeartbeat',
         {
           group: request.groupId,

@@ -5,7 +5,7 @@
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { KafkaCall } from '../api.js'
-import { may } from './ask.js'
+import { isAuthorized } from './ask.js'
 
 export interface TopicName {
   readonly name: string
@@ -24,8 +24,10 @@ export function topicOrCode(
   const image = call.broker.image()
   if (call.version >= firstVersionWithIds) {
     const topic = image.topicById(topicId)
-    return topic !== undefined && may(call, right, 'topic', topic.name) ? topic : errorTable.UNKNOWN_TOPIC_ID.code
+    return topic !== undefined && isAuthorized(call, right, 'topic', topic.name)
+      ? topic
+      : errorTable.UNKNOWN_TOPIC_ID.code
   }
-  if (!may(call, right, 'topic', name)) return errorTable.TOPIC_AUTHORIZATION_FAILED.code
+  if (!isAuthorized(call, right, 'topic', name)) return errorTable.TOPIC_AUTHORIZATION_FAILED.code
   return image.topicByName(name) ?? errorTable.UNKNOWN_TOPIC_OR_PARTITION.code
 }

@@ -11,7 +11,7 @@ import { transactionMessages } from '#core/coordinators/transaction/messages.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { distinct } from '../apis/lookup.js'
 import { failureOf, kafkaOnly } from '../kafka-errors.js'
-import { type Coordinator, forEachGroup, may } from './ask.js'
+import { type CoordinatorClient, forEachGroup, isAuthorized } from './ask.js'
 import { topicOrCode } from './named-topic.js'
 
 type AskedTopic = messages.OffsetFetchRequestTopics
@@ -48,7 +48,7 @@ export const offsetFetch: KafkaApi<messages.OffsetFetchRequest, messages.OffsetF
 /** A consumer that asks for stable offsets has to try again while a transaction may replace one. */
 async function offsetsOf(
   { broker }: KafkaCall,
-  coordinator: Coordinator,
+  coordinator: CoordinatorClient,
   asked: FetchOffsetsRequest,
   { requireStable }: messages.OffsetFetchRequest,
 ): Promise<readonly Offset[]> {
@@ -66,7 +66,7 @@ async function allOffsets(call: KafkaCall, ask: AskOffsets): Promise<Topic[]> {
   for (const offset of offsets) {
     const { topicId } = offset
     const name = call.broker.image().topicById(topicId)?.name
-    if (name === undefined || !may(call, 'describe', 'topic', name)) continue
+    if (name === undefined || !isAuthorized(call, 'describe', 'topic', name)) continue
     if (!topics.has(topicId)) topics.set(topicId, { name, topicId, partitions: [] })
     topics.get(topicId)!.partitions.push(rowOf(offset.partition, offset))
   }

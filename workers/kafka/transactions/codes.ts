@@ -9,12 +9,12 @@ import { kafkaCodeOf } from '../kafka-errors.js'
 const { INVALID_PRODUCER_EPOCH, NOT_ENOUGH_REPLICAS, COORDINATOR_NOT_AVAILABLE, ILLEGAL_GENERATION } = errorTable
 
 /** The first versions of an API that have these two codes. */
-export interface Since {
+export interface FirstVersions {
   readonly fenced: number
   readonly abortable: number
 }
 
-export function transactionCodeOf(error: unknown, version: number, since: Since): number {
+export function transactionCodeOf(error: unknown, version: number, since: FirstVersions): number {
   const { name, code, retriable } = StreamBusError.from(error)
   const fenced = version < since.fenced ? INVALID_PRODUCER_EPOCH : errorTable.PRODUCER_FENCED
   if (name === 'PRODUCER_FENCED' || (name === 'TRANSACTION_ABORTABLE' && version < since.abortable)) return fenced.code

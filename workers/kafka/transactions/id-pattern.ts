@@ -6,8 +6,8 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { PatternCost } from '../../shared/pattern-cost.js'
 
 /** The instructions of the pattern times the length of an id. A match can't be interrupted. */
-const mostStepsPerId = 2_000_000
-const stepsPerTurn = 100_000
+const maxStepsPerId = 2_000_000
+const stepsPerSlice = 100_000
 
 const invalid = (reason: string): StreamBusError =>
   new StreamBusError('INVALID_REGULAR_EXPRESSION', `the pattern can't be used: ${reason}`)
@@ -22,10 +22,10 @@ export async function withMatchingId<Row extends { readonly id: string }>(
   const matching: Row[] = []
   let steps = 0
   for (const row of rows) {
-    if (instructions * row.id.length > mostStepsPerId) throw invalid('it is too large for the longest id')
+    if (instructions * row.id.length > maxStepsPerId) throw invalid('it is too large for the longest id')
     if (regex.testExact(row.id)) matching.push(row)
     steps += instructions * row.id.length
-    if (steps < stepsPerTurn) continue
+    if (steps < stepsPerSlice) continue
     steps = 0
     await new Promise((resolve) => setImmediate(resolve))
   }

@@ -12,7 +12,7 @@ import type { TransactionDescription, TransactionState } from '#core/coordinator
 import { checkTransactionalId, refusals } from '#core/coordinators/transaction/refusals.js'
 import { eventLoop } from '../../shared/event-loop.js'
 import { listenerApi, type ListenerCall } from '../api.js'
-import { distinct, findTopic, mapInTurns, may, unknownTopic } from '../apis/lookup.js'
+import { distinct, findTopic, mapWithYields, isAuthorized, unknownTopic } from '../apis/lookup.js'
 import { latest } from '../apis/offsets.js'
 import { forEachGroup } from '../groups/ask.js'
 import { failureOf, success } from '../kafka-errors.js'
@@ -63,10 +63,10 @@ export const listTransactions = listenerApi(kafka.listTransactionsMessage, {
 /** Kafka's clients ask every broker. */
 async function coordinatedHere(call: ListenerCall, onlyUnfinished: boolean, producerId: number) {
   const { broker, caller } = call
-  const { transactions } = broker.guard
+  const { transactions } = broker.services
   const { topic } = transactions
   const found: TransactionDescription[] = []
-  if (topic === undefined || !may(call, row)) return found
+  if (topic === undefined || !isAuthorized(call, row)) return found
   const asked = { producerId, prefixes: caller.principal.groupPrefixes, onlyUnfinished }
   for (const partition of topic.partitions) {
     if (broker.leaderOf({ topic, partition }, caller)?.nodeId !== broker.cluster.brokerId) continue
@@ -106,9 +106,9 @@ export const describeTransactions = listenerApi(kafka.describeTransactionsMessag
   },
 })
 
-async function describe({ broker: { guard }, caller }: ListenerCall, id: string): Promise<TransactionDescription> {
-  const { transactions } = guard
-  guard.requireRight(caller, row, id)
+async function describe({ broker: { services }, caller }: ListenerCall, id: string): Promise<TransactionDescription> {
+  const { transactions } = services
+  services.requireRight(caller, row, id)
   checkTransactionalId(id)
   const { topic } = transactions
   const asked = { id, producerId: -1, prefixes: ['*'], onlyUnfinished: false }
@@ -120,7 +120,7 @@ async function describe({ broker: { guard }, caller }: ListenerCall, id: string)
 function topicsOf(call: ListenerCall, partitionIds: readonly number[]): kafka.DescribeTransactionsResponseTopicData[] {
   const byName = new Map<string, number[]>()
   for (const { topic, partition } of partitionIds.flatMap((id) => call.broker.image().partitionById(id) ?? [])) {
-    if (!may(call, rowOf('DescribeTopic'), topic.name)) continue
+    if (!isAuthorized(call, rowOf('DescribeTopic'), topic.name)) continue
     if (!byName.has(topic.name)) byName.set(topic.name, [])
     byName.get(topic.name)!.push(partition.partition)
   }
@@ -132,12 +132,12 @@ async function ledPartition(call: ListenerCall, name: string, index: number): Pr
   const topic = findTopic(call, rowOf('Fetch'), name)
   const partition = typeof topic === 'number' ? topic : (topic.partitions[index] ?? unknownTopic)
   if (typeof partition === 'number') throw StreamBusError.fromCode(partition, '')
-  await call.broker.guard.questions.offsetAt(partition.partitionId, latest)
+  await call.broker.services.questions.offsetAt(partition.partitionId, latest)
   return partition.partitionId
 }
 
 /** Of one answer. The rest of the partitions list only open transactions. */
-const mostProducers = 20_000
+const maxProducers = 20_000
 
 export const describeProducers = listenerApi(kafka.describeProducersMessage, {
   note: 'Up to 160 for each partition, those in a transaction first.',
@@ -145,10 +145,10 @@ export const describeProducers = listenerApi(kafka.describeProducersMessage, {
     const topics: kafka.DescribeProducersResponseTopicResponse[] = []
     let count = 0
     for (const { name, partitionIndexes } of distinct(request.topics, (topic) => topic.name)) {
-      const partitions = await mapInTurns(call, [...new Set(partitionIndexes)], async (partitionIndex) => {
+      const partitions = await mapWithYields(call, [...new Set(partitionIndexes)], async (partitionIndex) => {
         try {
-          const all = await producersOf(call.broker.guard, await ledPartition(call, name, partitionIndex))
-          const listed = count < mostProducers ? all : all.filter((one) => one.transactionFirstOffset >= 0).slice(0, 1)
+          const all = await producersOf(call.broker.services, await ledPartition(call, name, partitionIndex))
+          const listed = count < maxProducers ? all : all.filter((one) => one.transactionFirstOffset >= 0).slice(0, 1)
           count += listed.length
           const activeProducers = listed.map((one) => ({
             ...one,
@@ -170,11 +170,11 @@ export const describeProducers = listenerApi(kafka.describeProducersMessage, {
 export const writeTxnMarkers = listenerApi(kafka.writeTxnMarkersMessage, {
   note: 'Only to abort. If a coordinator knows the transaction, all of it is aborted.',
   async handle(request, call) {
-    const markers = await mapInTurns(call, request.markers, async (marker) => ({
+    const markers = await mapWithYields(call, request.markers, async (marker) => ({
       producerId: marker.producerId,
-      topics: await mapInTurns(call, marker.topics, async ({ name, partitionIndexes }) => ({
+      topics: await mapWithYields(call, marker.topics, async ({ name, partitionIndexes }) => ({
         name,
-        partitions: await mapInTurns(call, partitionIndexes, async (partitionIndex) => ({
+        partitions: await mapWithYields(call, partitionIndexes, async (partitionIndex) => ({
           partitionIndex,
           errorCode: await abortIn(call, marker, name, partitionIndex),
         })),
@@ -191,16 +191,16 @@ async function abortIn(
   index: number,
 ): Promise<number> {
   const { broker, caller } = call
-  const { guard } = broker
+  const { services } = broker
   const abortRow = rowOf('AbortTransaction')
-  if (!may(call, abortRow)) return errorTable.CLUSTER_AUTHORIZATION_FAILED.code
+  if (!isAuthorized(call, abortRow)) return errorTable.CLUSTER_AUTHORIZATION_FAILED.code
   if (isCommit) return errorTable.INVALID_REQUEST.code
   const details = { producerId, producerEpoch }
   const what = { operation: 'AbortTransaction', resource: 'cluster', resourceName: '', details } as const
   try {
     const partitionId = await ledPartition(call, name, index)
-    const abort = () => abortTransaction(guard, caller, { producerId, epoch: producerEpoch }, [partitionId])
-    await audited(guard.context.audit, caller, what, abort)
+    const abort = () => abortTransaction(services, caller, { producerId, epoch: producerEpoch }, [partitionId])
+    await audited(services.context.audit, caller, what, abort)
     return 0
   } catch (error) {
     return failureOf(error, 'produce').errorCode

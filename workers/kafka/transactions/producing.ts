@@ -17,9 +17,9 @@ import { transactionCodeOf } from './codes.js'
 const nobody = { producerId: -1, producerEpoch: -1 }
 const throttleTimeMs = 0
 
-function admit({ broker: { guard }, caller }: KafkaCall, id: string): void {
-  guard.requireRight(caller, rowOf('EndTransaction'), id)
-  guard.refuseWhenStopping()
+function admit({ broker: { services }, caller }: KafkaCall, id: string): void {
+  services.requireRight(caller, rowOf('EndTransaction'), id)
+  services.refuseWhenStopping()
 }
 
 export async function initTransactions(request: kafka.InitProducerIdRequest, call: ListenerCall) {
@@ -27,7 +27,7 @@ export async function initTransactions(request: kafka.InitProducerIdRequest, cal
   const id = request.transactionalId ?? ''
   try {
     admit(call, id)
-    const next = await call.broker.guard.transactions.init(call.caller, { id, producerId, epoch, timeoutMs })
+    const next = await call.broker.services.transactions.init(call.caller, { id, producerId, epoch, timeoutMs })
     return { producerId: next.producerId, producerEpoch: next.epoch }
   } catch (error) {
     // The answer has no room for a message, and Kafka's clients name Kafka's setting.
@@ -73,7 +73,7 @@ async function addPartitions(
   const { v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: epoch } = request
   try {
     admit(call, request.v3AndBelowTransactionalId)
-    await call.broker.guard.transactions.join(call.caller, {
+    await call.broker.services.transactions.join(call.caller, {
       producerId,
       epoch,
       partitionIds: [...new Set(ids)],
@@ -87,11 +87,11 @@ async function addPartitions(
 
 export const addOffsetsToTxn = listenerApi(kafka.addOffsetsToTxnMessage, {
   async handle({ transactionalId, producerId, producerEpoch: epoch, groupId }, call) {
-    const { guard } = call.broker
+    const { services } = call.broker
     try {
       admit(call, transactionalId)
-      guard.requireRight(call.caller, rowOf('CommitInTransaction'), groupId)
-      await guard.transactions.joinGroup(call.caller, { producerId, epoch }, groupId, true)
+      services.requireRight(call.caller, rowOf('CommitInTransaction'), groupId)
+      await services.transactions.joinGroup(call.caller, { producerId, epoch }, groupId, true)
       return { throttleTimeMs, errorCode: 0 }
     } catch (error) {
       return { throttleTimeMs, errorCode: transactionCodeOf(error, call.version, { fenced: 2, abortable: 4 }) }
@@ -103,13 +103,13 @@ export const txnOffsetCommit = listenerApi(kafka.txnOffsetCommitMessage, {
   async handle(request, call) {
     const { groupId: group, producerId, producerEpoch: epoch, memberId, generationId: memberEpoch } = request
     const { caller, broker, version } = call
-    const { transactions } = broker.guard
+    const { transactions } = broker.services
     const { topics, slices } = plan(call, group, request.topics)
     const since = { fenced: Number.POSITIVE_INFINITY, abortable: 4 }
     let doneCount = 0
     try {
       admit(call, request.transactionalId)
-      broker.guard.requireRight(caller, rowOf('CommitInTransaction'), group)
+      broker.services.requireRight(caller, rowOf('CommitInTransaction'), group)
       checkGroupName(group)
       const { partitionId, serial } = await transactions.joinGroup(caller, { producerId, epoch }, group, version >= 5)
       for (const slice of slices) {
@@ -139,7 +139,7 @@ export const endTxn = listenerApi(kafka.endTxnMessage, {
     try {
       admit(call, id)
       const asked = { id, producerId, epoch, isCommit, raisesEpoch: call.version >= 5 }
-      const next = await call.broker.guard.transactions.end(call.caller, asked)
+      const next = await call.broker.services.transactions.end(call.caller, asked)
       return { throttleTimeMs, errorCode: 0, producerId: next.producerId, producerEpoch: next.epoch }
     } catch (error) {
       return {

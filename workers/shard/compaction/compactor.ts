@@ -7,7 +7,7 @@ import { expiredOffset, withMilestone } from '../../shared/segmented-log/compact
 import type { Partition } from '../partition.js'
 import type { Shard } from '../shard.js'
 import { backlogOf, isCompactable, needsSealing, needsSettling } from './due.js'
-import { Pass, type PassOutcome } from './pass.js'
+import { CompactionPass, type PassOutcome } from './pass.js'
 
 export interface CompactorPort {
   say(message: ToCompaction | { kind: 'log'; level: 'debug' | 'warn'; message: string }): void
@@ -16,18 +16,18 @@ export interface CompactorPort {
 /** After a failed pass, its partition sits out this many checks. */
 const pausedChecks = 20
 /** Of one check. Each change creates a file, and nobody is answered meanwhile. */
-const mostChanges = 32
+const maxChanges = 32
 
 export class Compactor {
   private readonly shard: Shard
   private readonly port: CompactorPort
-  private pass: Pass | undefined
+  private pass: CompactionPass | undefined
   /** The next one last. It is refilled only when it is empty, so that a busy partition can't starve the others. */
   private queue: Partition[] = []
   private readonly pausedUntil = new WeakMap<Partition, number>()
   private checkCount = 0
   private checkedMs = Number.NEGATIVE_INFINITY
-  private nextUpkeep = 0
+  private nextMaintenanceIndex = 0
 
   constructor(shard: Shard, port: CompactorPort) {
     this.shard = shard
@@ -54,8 +54,8 @@ export class Compactor {
   private keepUp(partitions: readonly Partition[]): void {
     const { settler, journal, gate } = this.shard
     if (gate.reserve.isReached) return
-    for (let left = partitions.length, changes = 0; left > 0 && changes < mostChanges; left--) {
-      const partition = partitions[this.nextUpkeep++ % partitions.length]!
+    for (let left = partitions.length, changes = 0; left > 0 && changes < maxChanges; left--) {
+      const partition = partitions[this.nextMaintenanceIndex++ % partitions.length]!
       const { log, config } = partition
       const checkpoint = withMilestone(log.compaction.checkpoint, config.deleteRetentionMs, this.checkedMs)
       const hasMilestone = checkpoint !== log.compaction.checkpoint
@@ -113,10 +113,10 @@ export class Compactor {
     if (partitions.get(partition.identity.partitionId) !== partition || !isCompactable(partition.config)) return
     if (this.isPaused(partition)) return
     const backlog = this.backlogOf(partition)
-    if (backlog.isDue) this.pass = new Pass(this.shard, backlog, (message) => this.port.say(message))
+    if (backlog.isDue) this.pass = new CompactionPass(this.shard, backlog, (message) => this.port.say(message))
   }
 
-  private end(pass: Pass, outcome: PassOutcome): void {
+  private end(pass: CompactionPass, outcome: PassOutcome): void {
     const { partition } = pass.goal
     this.pass = undefined
     // Retention had to wait.
@@ -129,7 +129,7 @@ export class Compactor {
     this.port.say({ kind: 'log', level: 'warn', message })
   }
 
-  private record({ goal, freedBytes }: Pass, { removedRecords, ...offsets }: CompactionResult): void {
+  private record({ goal, freedBytes }: CompactionPass, { removedRecords, ...offsets }: CompactionResult): void {
     const { partition, endOffset } = goal
     const { compaction } = partition.log
     compaction.store({ ...compaction.checkpoint, ...offsets, cleanOffset: endOffset })

@@ -24,7 +24,7 @@ export interface PassGoal {
   readonly tombstoneLimit: number
 }
 
-export class Pass {
+export class CompactionPass {
   readonly goal: PassGoal
   freedBytes = 0
   private readonly shard: Shard
@@ -86,7 +86,7 @@ export class Pass {
     assert(isSealedAt(log.durablePoint, endOffset), 'segments are compacted before they are synced')
     assert(partition.isAgreed(endOffset), 'records are compacted before they are agreed')
     // Recovery falls back on the older superblock if the newer one is damaged.
-    if (journal.forgottenPosition < this.position) journal.repeatHead()
+    if (journal.reclaimedPosition < this.position) journal.repeatHead()
     // The journal's memory would go on serving what the segments lose.
     partition.extents.trimBelowOffset(endOffset)
     this.say({ kind: 'compact', plan: this.plan() })

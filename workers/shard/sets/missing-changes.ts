@@ -23,16 +23,16 @@ export function isAt(partition: Partition | undefined, { logStartOffset, highWat
   return partition?.logStartOffset === logStartOffset && partition.highWatermark === highWatermark
 }
 
-export class PullAnswers {
+export class PullResponder {
   largestBatchBytes: number
   private readonly writer = new BodyWriter()
-  private readonly mostBytes: number
+  private readonly maxBytes: number
   private readonly logError: (message: string) => void
   private readonly logged = new WeakSet<Partition>()
 
-  constructor(mostBytes: number, largestBatchBytes: number, logError: (message: string) => void) {
+  constructor(maxBytes: number, largestBatchBytes: number, logError: (message: string) => void) {
     this.largestBatchBytes = largestBatchBytes
-    this.mostBytes = mostBytes
+    this.maxBytes = maxBytes
     this.logError = logError
   }
 
@@ -42,7 +42,7 @@ export class PullAnswers {
     partitionOf: (partitionId: number) => Partition | undefined,
     completeIndex: number,
   ): PullAnswer | undefined {
-    const missing = new MissingChanges(this.writer, this.mostBytes, this.largestBatchBytes)
+    const missing = new MissingChanges(this.writer, this.maxBytes, this.largestBatchBytes)
     const hasAll = bounds.every((theirs) => {
       const partition = partitionOf(theirs.partitionId)
       return partition === undefined || isAt(partition, theirs) || this.add(missing, partition, theirs)
@@ -70,26 +70,26 @@ export class PullAnswers {
 
 class MissingChanges {
   private readonly body: BodyWriter
-  private readonly mostBytes: number
+  private readonly maxBytes: number
   private readonly largestBatchBytes: number
   private isFull = false
   /** Where the other copy of the present partition will end. */
   private endOffset = 0
 
-  constructor(body: BodyWriter, mostBytes: number, largestBatchBytes: number) {
+  constructor(body: BodyWriter, maxBytes: number, largestBatchBytes: number) {
     this.largestBatchBytes = largestBatchBytes
     this.body = body
-    this.mostBytes = mostBytes
+    this.maxBytes = maxBytes
   }
 
   /** False: the body is full, and something may be left. Throws SEGMENT_DAMAGED or MESSAGE_TOO_LARGE. */
   add(partition: Partition, theirs: PartitionBounds): boolean {
-    if (this.body.sizeBytes >= this.mostBytes) return false
+    if (this.body.sizeBytes >= this.maxBytes) return false
     const { logStartOffset, highWatermark } = partition
     this.endOffset = theirs.highWatermark
     const replay = new LogReplay(partition, Math.max(this.endOffset, logStartOffset), highWatermark)
     for (let hasMore = true; hasMore && !this.isFull; ) {
-      hasMore = replay.step(this.mostBytes - this.body.sizeBytes, (batch) => {
+      hasMore = replay.step(this.maxBytes - this.body.sizeBytes, (batch) => {
         const { baseOffset, bytes, position, sizeBytes } = batch
         // It only fills a gap, and their copy may end in the middle of it.
         if (batch.recordCount === 0 && batch.producerId < 0) return
@@ -124,7 +124,7 @@ class MissingChanges {
   private append({ identity }: Partition, batches: readonly Uint8Array[]): boolean {
     const { body } = this
     const sizeBytes = batches.reduce((sum, { length }) => sum + length, body.sizeBytes)
-    this.isFull ||= body.sizeBytes > 0 && sizeBytes > this.mostBytes
+    this.isFull ||= body.sizeBytes > 0 && sizeBytes > this.maxBytes
     if (this.isFull) return false
     for (const batch of batches) body.append(identity.partitionId, batch)
     this.endOffset = endOffsetOf(batches.at(-1)!)

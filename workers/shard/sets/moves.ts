@@ -10,7 +10,7 @@ import { brokerOfCopy, type PartitionMove } from '#core/cluster/placement/cluste
 import type { MoveReport } from '#core/cluster/reports/shard-report.js'
 import { readChanges } from '#core/cluster/replica-set/entry-body.js'
 import { noSet, type PeerMessage, type PullAnswer, type PullRequest } from '#core/cluster/replica-set/peer-message.js'
-import { Pulling } from '#core/cluster/replica-set/pulling.js'
+import { RecordPuller } from '#core/cluster/replica-set/pulling.js'
 import { IncomingBatch } from '../incoming-batch.js'
 import { Origin, type Partition } from '../partition.js'
 import { boundsOf, isAt } from './missing-changes.js'
@@ -28,10 +28,10 @@ interface Moving {
   settledAt: number | undefined
 }
 
-export class Moves {
+export class PartitionMoves {
   private readonly context: SetContext
   private readonly moving = new Map<number, Moving>()
-  private readonly pullings = new Map<string, Pulling>()
+  private readonly pullings = new Map<string, RecordPuller>()
   private readonly batch = new IncomingBatch()
 
   constructor(context: SetContext) {
@@ -142,7 +142,7 @@ export class Moves {
     const { budget, image, network, holder, shard } = this.context
     // Producers wait for a partition that is closing.
     if (shard.gate.reserve.isReached || (move.phase === 'copying' && !budget.mayPull(nowMs))) return
-    if (!this.pullings.has(groupKey)) this.pullings.set(groupKey, new Pulling())
+    if (!this.pullings.has(groupKey)) this.pullings.set(groupKey, new RecordPuller())
     const to = this.pullings.get(groupKey)!.takeRequest(sources, nowMs)
     if (to === undefined) return
     const group = [...this.moving.values()].filter((one) => one.groupKey === groupKey && one.partition.isIncoming)

@@ -4,20 +4,20 @@
  * Runs on: shard worker. Touches: the open commit, the raft module. A broker on its own has none of this.
  */
 import type { SetImage } from '#core/cluster/placement/cluster-image.js'
-import { type Holder, holdingOf, memberOf } from '#core/cluster/placement/holding.js'
+import { type Holder, replicaRoleOf, memberOf } from '#core/cluster/placement/holding.js'
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { ShardSettings } from '#core/threads/mailbox/control.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { SetLimits } from '#core/cluster/replica-set/leadership.js'
 import { noSet, type PeerContent, type PeerMessage } from '#core/cluster/replica-set/peer-message.js'
-import { ReplicaSet, type SetSurroundings } from '#core/cluster/replica-set/replica-set.js'
+import { ReplicaSet, type ReplicaSetHost } from '#core/cluster/replica-set/replica-set.js'
 import { SetLog } from '#core/cluster/replica-set/set-log.js'
 import { firstPoint, type SetPoint } from '#core/cluster/replica-set/set-point.js'
 import { nextTickAfter } from '#core/cluster/replica-set/set-ticker.js'
 import type { Partition } from '../partition.js'
-import { PullAnswers } from './missing-changes.js'
-import { Moves } from './moves.js'
+import { PullResponder } from './missing-changes.js'
+import { PartitionMoves } from './moves.js'
 import { PullBudget } from './pull-budget.js'
 import type { PeerNetwork, PeerReceiver, Replication, SetContext, SetHost } from './set-context.js'
 import { batchOverheadBytes, SetPartitions } from './set-partitions.js'
@@ -34,15 +34,15 @@ export interface ReplicaSetsOptions {
 
 const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
 
-export class ReplicaSets implements SetContext, SetSurroundings, PeerReceiver {
+export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
   readonly byId = new Map<number, ReplicaSet>()
   readonly shard: SetHost
   readonly holder: Holder
   readonly network: PeerNetwork
   readonly limits: SetLimits
   readonly budget: PullBudget
-  readonly pullAnswers: PullAnswers
-  readonly moves = new Moves(this)
+  readonly pullAnswers: PullResponder
+  readonly moves = new PartitionMoves(this)
   readonly tombstones = new TombstoneLimits(this)
   image: MetadataImage
   openedVersion = 0
@@ -71,7 +71,7 @@ export class ReplicaSets implements SetContext, SetSurroundings, PeerReceiver {
     this.limits = { entryBytes, unagreedBytes, bodyBytes: unagreedBytes / 4 }
     this.budget = new PullBudget(shard, config.catchUpBytesPerSecond / shardCount)
     shard.gate.largestBatchBytes = entryBytes - batchOverheadBytes
-    this.pullAnswers = new PullAnswers(entryBytes / 4, shard.gate.largestBatchBytes, options.logError)
+    this.pullAnswers = new PullResponder(entryBytes / 4, shard.gate.largestBatchBytes, options.logError)
   }
 
   // ---- metadata
@@ -119,7 +119,7 @@ export class ReplicaSets implements SetContext, SetSurroundings, PeerReceiver {
       log: kept?.log ?? this.openLog(setId, raftId),
       send: (to: number, content: PeerContent) => this.network.send({ slot, setId, from: raftId, to, content }),
       limits: this.limits,
-      around: this,
+      host: this,
       plan,
       partitions,
     })
@@ -138,7 +138,7 @@ export class ReplicaSets implements SetContext, SetSurroundings, PeerReceiver {
   /** Gives an open partition the part that the image has for it. */
   place(partition: Partition): void {
     const place = this.image.partitionById(partition.identity.partitionId)
-    const holding = place === undefined ? 'none' : holdingOf(this.image, place, this.holder)
+    const holding = place === undefined ? 'none' : replicaRoleOf(this.image, place, this.holder)
     if (place === undefined || holding === 'none' || this.isClosed) return this.remove(partition)
     const { setId, leaderEpoch, move } = place.partition
     const set = holding === 'member' ? this.partitions.get(setId!) : undefined

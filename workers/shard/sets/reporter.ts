@@ -4,7 +4,7 @@
  */
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
 import { nextTickAfter } from '#core/cluster/replica-set/set-ticker.js'
-import { Clearing } from '../clearing.js'
+import { PurgeTracker } from '../clearing.js'
 import type { Placement } from '../placement.js'
 import type { Shard } from '../shard.js'
 
@@ -16,21 +16,21 @@ export class Reporter {
   private readonly number: number
   private readonly shard: Shard
   private readonly placement: Placement
-  private readonly clearing: Clearing
+  private readonly purgeTracker: PurgeTracker
   /** Copies that were given up until this version are gone from the journal and from the recovery points. */
   private clearedVersion = 0
   /** The same for their folders. An earlier run may have left some. */
   private freedVersion = -1
   private followedVersion = -1
   private reportedMs = Number.NEGATIVE_INFINITY
-  private lastNews = -1
+  private lastChangeCount = -1
   private caughtUpBytes = 0
 
   constructor(number: number, shard: Shard, placement: Placement) {
     this.number = number
     this.shard = shard
     this.placement = placement
-    this.clearing = new Clearing(shard, 0)
+    this.purgeTracker = new PurgeTracker(shard, 0)
   }
 
   /** When to call `step` though the shard has nothing else to do. */
@@ -47,8 +47,8 @@ export class Reporter {
     this.follow(nowMs)
     let news = this.followedVersion + moves.readyCount + (failure !== undefined || gate.reserve.isReached ? 1 : 0)
     for (const set of byId.values()) news += set.changeCount
-    if (news === this.lastNews && nowMs < this.nextMs) return undefined
-    this.lastNews = news
+    if (news === this.lastChangeCount && nowMs < this.nextMs) return undefined
+    this.lastChangeCount = news
     this.reportedMs = nowMs
     for (const set of byId.values()) this.caughtUpBytes += set.takeCaughtUpBytes()
     return {
@@ -65,8 +65,8 @@ export class Reporter {
     const { openedVersion, image, placementVersion } = this.shard.sets!
     if (this.followedVersion === placementVersion || openedVersion < image.version || this.shard.failure) return
     const { givenUpVersion, hasDeletedFolders } = this.placement
-    if (givenUpVersion > this.clearedVersion) this.clearing.want(givenUpVersion)
-    this.clearedVersion = this.clearing.step(nowMs) ?? this.clearedVersion
+    if (givenUpVersion > this.clearedVersion) this.purgeTracker.want(givenUpVersion)
+    this.clearedVersion = this.purgeTracker.step(nowMs) ?? this.clearedVersion
     if (!hasDeletedFolders) this.freedVersion = this.clearedVersion
     if (this.freedVersion >= givenUpVersion) this.followedVersion = placementVersion
   }

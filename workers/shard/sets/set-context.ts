@@ -13,7 +13,7 @@ import type { Partition } from '../partition.js'
 import type { Settler } from '../settler.js'
 import type { UnopenedPartitions } from '../unopened-partitions.js'
 import type { WriteGate } from '../write-gate.js'
-import type { PullAnswers } from './missing-changes.js'
+import type { PullResponder } from './missing-changes.js'
 import type { PullBudget } from './pull-budget.js'
 
 /** What a shard needs to be part of a cluster. */
@@ -62,7 +62,7 @@ export interface SetContext {
   readonly network: PeerNetwork
   readonly limits: SetLimits
   readonly budget: PullBudget
-  readonly pullAnswers: PullAnswers
+  readonly pullAnswers: PullResponder
   /** The newest. Open partitions are in the sets that it names, but opening and deleting many takes several turns. */
   readonly image: MetadataImage
   /** Of the newest image all of whose partitions are open. */

@@ -11,11 +11,11 @@ import type { ReplicatedPartitions } from '#core/cluster/replica-set/replica-set
 import type { PlacedEntry } from '#core/cluster/replica-set/set-log.js'
 import { setRecordHeaderBytes } from '#core/cluster/replica-set/set-record.js'
 import { IncomingBatch } from '../incoming-batch.js'
-import { noRoom, type Partition, type PartitionSet } from '../partition.js'
+import { noJournalSpace, type Partition, type PartitionSet } from '../partition.js'
 import { boundsOf, isAt } from './missing-changes.js'
 import type { SetContext } from './set-context.js'
 
-const roomCodes = { now: 0, soon: noRoom, stalled: errorTable.NOT_ENOUGH_REPLICAS.code }
+const spaceCodes = { now: 0, soon: noJournalSpace, stalled: errorTable.NOT_ENOUGH_REPLICAS.code }
 /** A pulled body may hold the largest batch and a log start. */
 export const batchOverheadBytes = entryBytes(setRecordHeaderBytes + 2 * changeHeaderBytes + 8)
 
@@ -56,7 +56,7 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
 
   refusalOf(payloadBytes: number): number {
     if (this.leadership === undefined) return errorTable.NOT_LEADER_OR_FOLLOWER.code
-    return roomCodes[this.leadership.roomFor(payloadBytes, this.context.shard.commit.steadyMs)]
+    return spaceCodes[this.leadership.capacityFor(payloadBytes, this.context.shard.commit.steadyMs)]
   }
 
   lead(leadership: Leadership): void {

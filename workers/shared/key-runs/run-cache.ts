@@ -5,24 +5,24 @@
 import type { Disk, FileHandle } from '../disk.js'
 import { blockBytes, type RunBlock } from './run-format.js'
 
-export const mostOpenRuns = 64
+export const maxOpenRuns = 64
 
 /** Two generations: what isn't used while the newer one fills up is forgotten. */
 class RecentBlocks {
-  private readonly mostBytes: number
+  private readonly maxBytes: number
   private newer = new Map<number, RunBlock>()
   private older = new Map<number, RunBlock>()
   private newerBytes = 0
 
-  constructor(mostBytes: number) {
-    this.mostBytes = mostBytes
+  constructor(maxBytes: number) {
+    this.maxBytes = maxBytes
   }
 
   get(id: number, read: () => RunBlock): RunBlock {
     const known = this.newer.get(id)
     if (known !== undefined) return known
     const block = this.older.get(id) ?? read()
-    if (this.newerBytes > this.mostBytes / 2) {
+    if (this.newerBytes > this.maxBytes / 2) {
       this.older = this.newer
       this.newer = new Map()
       this.newerBytes = 0
@@ -67,7 +67,7 @@ export class RunCache {
   }
 
   private open(path: string): FileHandle {
-    if (this.files.size === mostOpenRuns) this.close(this.files.keys().next().value!)
+    if (this.files.size === maxOpenRuns) this.close(this.files.keys().next().value!)
     return this.disk.open(path, 'read')
   }
 }

@@ -100,11 +100,11 @@ export class Run implements SortedEntries {
     return this.cache.firstEntries.get(this.firstId + number, () => this.read(number, 1))
   }
 
-  private read(number: number, mostEntries = blockBytes): RunBlock {
+  private read(number: number, maxEntries = blockBytes): RunBlock {
     try {
       const block = this.cache.read(this.path, number)
       if (!isSealed(block, this.salt, number)) throw new Error(`block ${number} fails its check`)
-      return readEntries(block, mostEntries)
+      return readEntries(block, maxEntries)
     } catch (error) {
       throw this.failure(error)
     }

@@ -47,7 +47,7 @@ export class OpenFiles {
   }
 
   /** Whoever has the logs synced before more than these are unsynced never waits for a sync in `used`. */
-  get mostUnsyncedLogs(): number {
+  get maxUnsyncedLogs(): number {
     return Math.ceil(0.75 * this.most)
   }
 

@@ -12,8 +12,8 @@ import {
   offsetEntryBytes,
   positionAt,
   relativeOffsetAt,
-  soundOffsetEntries,
-  soundTimeEntries,
+  validOffsetEntries,
+  validTimeEntries,
   timeEntryBytes,
   timeRelativeOffsetAt,
   timestampAt,
@@ -133,8 +133,8 @@ export class SegmentIndex {
 
   /** From the files, as far as their entries ascend. */
   load(): this {
-    this.offsets.load(this.disk, soundOffsetEntries)
-    this.times.load(this.disk, soundTimeEntries)
+    this.offsets.load(this.disk, validOffsetEntries)
+    this.times.load(this.disk, validTimeEntries)
     return this
   }
 

@@ -242,7 +242,7 @@ export class SegmentedLog {
   // ---- producers
 
   /** The most producers that are read from disk; to be set before `producers` is used. */
-  set mostProducers(most: number) {
+  set maxProducers(most: number) {
     this.logProducers.most = most
   }
 

@@ -117,7 +117,7 @@ export class RaftWriter {
   private at = 0
 
   /** Call before `bytes` and `view` are used: it may replace both. */
-  private room(lengthBytes: number): number {
+  private reserve(lengthBytes: number): number {
     const start = this.at
     if (start + lengthBytes > this.bytes.length) {
       const larger = new Uint8Array(Math.max(this.bytes.length * 2, start + lengthBytes))
@@ -130,20 +130,20 @@ export class RaftWriter {
   }
 
   u32(value: number): this {
-    const at = this.room(4)
+    const at = this.reserve(4)
     this.view.setUint32(at, value, true)
     return this
   }
 
   u64(value: number): this {
-    const at = this.room(8)
+    const at = this.reserve(8)
     writeUint64LE(this.view, at, value)
     return this
   }
 
   blob(value: Uint8Array): this {
     this.u32(value.length)
-    const at = this.room(value.length)
+    const at = this.reserve(value.length)
     this.bytes.set(value, at)
     return this
   }

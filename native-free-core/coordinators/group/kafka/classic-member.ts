@@ -29,7 +29,7 @@ export class ClassicMember {
   // The rest is not in the log. See Member.
   owner = 0
   lastSeenMs = 0
-  hasNews = false
+  hasAssignmentChange = false
 
   constructor(id: string, facts: ClassicFacts) {
     this.id = id

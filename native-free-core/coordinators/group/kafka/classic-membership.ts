@@ -12,7 +12,7 @@
 import { excessBytes } from '../../common/names.js'
 import { assert } from '#core/base/errors/assert.js'
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'
-import type { Surroundings } from '../epoch-membership.js'
+import type { GroupHost } from '../epoch-membership.js'
 import type { GroupRecord, RecordValue } from '../group-records.js'
 import { never } from '../member.js'
 import { type ClassicFacts, ClassicMember } from './classic-member.js'
@@ -25,7 +25,7 @@ export class ClassicMembership {
   readonly votes = new ProtocolVotes()
   /** Its next entry among the coordinator's deadlines. */
   wakeAtMs = never
-  private readonly surroundings: Surroundings
+  private readonly host: GroupHost
   private readonly current: ClassicState
   private readonly instances = new Map<string, ClassicMember>()
   /** The members that the rebalance still waits for. */
@@ -39,9 +39,9 @@ export class ClassicMembership {
   private mustSave = false
 
   /** Every member gets a whole session, and a rebalance gets its whole time. */
-  constructor(groupId: string, surroundings: Surroundings, { state, members }: LoadedClassic) {
+  constructor(groupId: string, host: GroupHost, { state, members }: LoadedClassic) {
     this.groupId = groupId
-    this.surroundings = surroundings
+    this.host = host
     this.current = { ...state }
     this.isGenerationAssigned = state.phase === 'stable'
     for (const member of members) this.add(member)
@@ -134,7 +134,7 @@ export class ClassicMembership {
 
   /** Removes the members whose time is up. */
   expire(): void {
-    const { steadyMs } = this.surroundings.clock
+    const { steadyMs } = this.host.clock
     for (const member of this.members.values()) if (member.sessionEndMs <= steadyMs) this.remove(member)
     if (this.phaseEndMs > steadyMs) return
     if (this.current.phase === 'syncing') return this.remove(this.members.get(this.current.leader)!)
@@ -171,7 +171,7 @@ export class ClassicMembership {
 
   private enter(phase: ClassicState['phase']): void {
     this.current.phase = phase
-    this.current.sinceMs = this.surroundings.clock.nowMs
+    this.current.sinceMs = this.host.clock.nowMs
     this.mustSave = true
     this.startWaiting()
   }
@@ -184,16 +184,16 @@ export class ClassicMembership {
       timeoutMs = Math.max(timeoutMs, member.facts.rebalanceTimeoutMs)
       if (phase === 'joining') this.awaited.add(member)
     }
-    this.phaseEndMs = phase === 'stable' ? never : this.surroundings.clock.steadyMs + timeoutMs
-    this.surroundings.watchClassic(this, this.phaseEndMs)
+    this.phaseEndMs = phase === 'stable' ? never : this.host.clock.steadyMs + timeoutMs
+    this.host.watchClassic(this, this.phaseEndMs)
   }
 
   private notifyAll(): void {
-    for (const member of this.members.values()) this.surroundings.notify(member)
+    for (const member of this.members.values()) this.host.notify(member)
   }
 
   private add(member: ClassicMember): void {
-    member.lastSeenMs = this.surroundings.clock.steadyMs
+    member.lastSeenMs = this.host.clock.steadyMs
     this.members.set(member.id, member)
     if (member.facts.instanceId !== '') this.instances.set(member.facts.instanceId, member)
     this.count(member)
@@ -204,13 +204,13 @@ export class ClassicMembership {
     this.instances.delete(member.facts.instanceId)
     this.awaited.delete(member)
     this.uncount(member)
-    this.surroundings.notify(member)
+    this.host.notify(member)
   }
 
   private count(member: ClassicMember): void {
     this.membersBytes += member.sizeBytes
     this.votes.add(member.facts.protocols)
-    this.surroundings.watchClassic(this, member.sessionEndMs)
+    this.host.watchClassic(this, member.sessionEndMs)
   }
 
   private uncount(member: ClassicMember): void {
@@ -230,7 +230,7 @@ export class ClassicMembership {
     this.saved = classicValueOf(this.current, known)
     this.savedBytes = this.membersBytes
     this.mustSave = false
-    this.surroundings.journal.put(this.record)
+    this.host.journal.put(this.record)
   }
 
   /** The group is deleted, or has another kind of membership from now on. */
@@ -238,6 +238,6 @@ export class ClassicMembership {
     for (const member of this.members.values()) this.drop(member)
     this.saved = classicValueOf(this.current, [])
     this.wakeAtMs = never
-    this.surroundings.journal.put({ kind: 'classic', key: { group: this.groupId }, value: null })
+    this.host.journal.put({ kind: 'classic', key: { group: this.groupId }, value: null })
   }
 }

@@ -68,14 +68,14 @@ export class ClassicRequests {
     const sizeBytes = factBytesOf(memberId, facts)
     const moreBytes = sizeBytes - (earlier === undefined ? 0 : factBytesOf(earlier.id, earlier.facts))
     this.checkSize(group, (classic?.sizeBytes ?? 0) + moreBytes)
-    const needsRoom = earlier === undefined || (moreBytes > 0 && sizeBytes > freeBytes)
-    if (needsRoom) this.parts.store.refuseWhenFull(group, facts.principal)
+    const needsSpace = earlier === undefined || (moreBytes > 0 && sizeBytes > freeBytes)
+    if (needsSpace) this.parts.store.refuseWhenFull(group, facts.principal)
   }
 
   private checkSize(group: string, sizeBytes: number): void {
-    const mostBytes = this.parts.mostClassicBytes()
-    if (sizeBytes <= mostBytes) return
-    throw refusals.tooMany(`bytes of metadata and assignments in group ${shown(group)}: ${sizeBytes}`, mostBytes)
+    const maxBytes = this.parts.maxClassicBytes()
+    if (sizeBytes <= maxBytes) return
+    throw refusals.tooMany(`bytes of metadata and assignments in group ${shown(group)}: ${sizeBytes}`, maxBytes)
   }
 
   sync(classic: ClassicMembership, sync: Asked<'classicSync'>, request: MachineRequest): Answered<'classicSync'> {
@@ -151,7 +151,7 @@ function areSame(some: readonly ClassicProtocol[], others: readonly ClassicProto
 /** The connection gets an event when it is worth asking again. */
 function wait(member: ClassicMember, { owner }: MachineRequest): null {
   member.owner = owner
-  member.hasNews = false
+  member.hasAssignmentChange = false
   return null
 }
 

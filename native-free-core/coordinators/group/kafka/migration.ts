@@ -40,10 +40,10 @@ export function upgrade(group: Group, parts: CoordinatorParts): void {
   const partitionCount = settleOwners(classic, members, parts)
   const keyBytes = members.reduce((sum, { id }) => sum + keyBytesOf(group.id, id), 0)
   const rowCount = members.reduce((sum, one) => sum + one.assigned.topicCount + one.revoking.topicCount, 0)
-  if (2 * classic.sizeBytes + keyBytes + 12 * partitionCount + 40 * rowCount > parts.mostClassicBytes()) {
+  if (2 * classic.sizeBytes + keyBytes + 12 * partitionCount + 40 * rowCount > parts.maxClassicBytes()) {
     throw refusals.tooMany(
       `bytes to convert the classic group ${shown(group.id)} while it runs`,
-      parts.mostClassicBytes(),
+      parts.maxClassicBytes(),
     )
   }
   group.becomeEpoch(members)
@@ -94,10 +94,10 @@ function settleOwners(classic: ClassicMembership, members: readonly Member[], { 
 }
 
 /** Hands the assignment back to the clients if they are all classic. A group that is too large stays as it is. */
-export function downgradeIfDue(group: Group, { topics, store, mostClassicBytes }: CoordinatorParts): void {
+export function downgradeIfDue(group: Group, { topics, store, maxClassicBytes }: CoordinatorParts): void {
   const { members, votes, heapBytes, neverExpires } = group.membership
   if (members.size === 0 || votes.size < members.size || neverExpires) return
-  if (heapBytes + members.size * keyBytesOf(group.id, '') > mostClassicBytes()) return
+  if (heapBytes + members.size * keyBytesOf(group.id, '') > maxClassicBytes()) return
   const classicMembers = Array.from(members.values(), ({ id, facts, epoch, assigned }) => {
     const member = new ClassicMember(id, facts)
     member.generation = epoch

@@ -42,8 +42,8 @@ export class MixedRequests {
       ? membership.withInstance(join.instanceId)
       : namedMember(membership, join, said.principal)
     if (!membership.votes.accepts(said.protocols, earlier?.facts.protocols)) throw refusals.noCommonProtocol(group.id)
-    const mostBytes = this.parts.mostClassicBytes() >> 2
-    if (protocolBytesOf(said.protocols) > mostBytes) throw refusals.tooMany('bytes of a subscription', mostBytes)
+    const maxBytes = this.parts.maxClassicBytes() >> 2
+    if (protocolBytesOf(said.protocols) > maxBytes) throw refusals.tooMany('bytes of a subscription', maxBytes)
     const facts = epochFactsOf(said, subscription.topics)
     checkKafkaFacts(join.memberId, facts)
     const { member } = this.members.admit(join, facts)

@@ -46,7 +46,7 @@ export class KeyListing {
   constructor(call: Call, fields: ListFields) {
     this.call = call
     this.fields = fields
-    this.topic = call.guard.topicNamed(call, call.params['topic']!)
+    this.topic = call.services.topicNamed(call, call.params['topic']!)
     this.partitions = partitionsOf(call, this.topic, fields.partition)
     this.hasStreams = this.topic.configs['kind'] === 'streams'
   }
@@ -121,14 +121,14 @@ export class KeyListing {
     const prefix = encodeUtf8(this.fields.prefix ?? '')
     const options = { ...page, coverOffset: this.endOffsets.get(partition) ?? -1, omitsValues: this.hasStreams }
     if (call.isClosed) throw requestEnded()
-    const list = () => call.guard.keys.list(partitionId, prefix, options)
-    const found = await withKeys(call.guard, call, 'ListKeys', partitionId, list)
+    const list = () => call.services.keys.list(partitionId, prefix, options)
+    const found = await withKeys(call.services, call, 'ListKeys', partitionId, list)
     this.endOffsets.set(partition, found.endOffset)
     return found
   }
 
   private streamTextsOf(items: readonly ListedKey[]): string[] {
-    const nowMs = this.call.guard.context.loop.timeMs()
+    const nowMs = this.call.services.context.loop.timeMs()
     return items.flatMap(({ record }) => {
       const state = liveStreamOf(record, nowMs)
       if (state === undefined) return []

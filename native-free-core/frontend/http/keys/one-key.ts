@@ -33,12 +33,12 @@ export class OneKey {
     if (bytes === undefined) throw invalid(`the key is ${shown(key)}; expected pairs of hexadecimal digits`)
     this.call = call
     this.bytes = bytes
-    this.topic = call.guard.topicNamed(call, name)
+    this.topic = call.services.topicNamed(call, name)
     if (this.topic.configs['kind'] === 'streams') {
       throw invalid(`the keys of ${name} are streams; use /v1/topics/${name}/stream/PATH`)
     }
     this.partition = partition ?? partitionForKey(bytes, this.topic.partitions.length)
-    this.partitionId = call.guard.partitionNamed(call, name, this.partition).partitionId
+    this.partitionId = call.services.partitionNamed(call, name, this.partition).partitionId
     call.onClose(() => this.interrupt())
   }
 
@@ -63,7 +63,7 @@ export class OneKey {
   private ask<Result>(query: (keys: KeyIndex) => Promise<Result>): Promise<Result> {
     const { call } = this
     if (call.isClosed) throw requestEnded()
-    return withKeys(call.guard, call, 'GetKey', this.partitionId, () => query(call.guard.keys))
+    return withKeys(call.services, call, 'GetKey', this.partitionId, () => query(call.services.keys))
   }
 }
 

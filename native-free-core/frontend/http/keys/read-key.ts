@@ -23,7 +23,7 @@ export interface ReadKeyFields extends KeyFields {
 }
 
 /** Larger values aren't looked at to choose their type. */
-const mostSniffedBytes = 64 * 1024
+const maxSniffedBytes = 64 * 1024
 
 export async function readKey(call: Call, fields: ReadKeyFields): Promise<void> {
   const { live, history } = fields
@@ -111,7 +111,7 @@ async function textOf({ call, partition }: OneKey, record: KeyRecord, { encoding
 
 /** Never a type that a browser would run. */
 function typeOf(value: Uint8Array): string {
-  if (value.length > mostSniffedBytes || !isUtf8(value, 0, value.length)) return 'application/octet-stream'
+  if (value.length > maxSniffedBytes || !isUtf8(value, 0, value.length)) return 'application/octet-stream'
   try {
     JSON.parse(decodeUtf8(value))
     return 'application/json'

@@ -15,11 +15,11 @@ import { type KeyFields, offsetOfTag, OneKey } from './one-key.js'
 export async function writeKey(call: Call, fields: KeyFields): Promise<void> {
   const { bytes, partition, partitionId } = new OneKey(call, fields)
   const expectedOffset = expectationOf(call.header('if-match'), call.header('if-none-match'))
-  const topic = call.guard.topicNamed(call, call.params['topic']!)
+  const topic = call.services.topicNamed(call, call.params['topic']!)
   const maxBytes = Math.max(fixedLimits.keyRequestBytes, maxMessageBytesOf(topic))
   const value = call.method === 'DELETE' ? null : await call.body(maxBytes)
   const builder = new RecordBatchBuilder(256)
-  builder.append(bytes, value, call.guard.context.loop.timeMs())
+  builder.append(bytes, value, call.services.context.loop.timeMs())
   const { offset } = await run(call, putKey, { partitionId, expectedOffset, batch: builder.finish() })
   call.json(200, { partition, offset }, value === null ? {} : { etag: `"${offset}"` })
 }

@@ -32,7 +32,7 @@ export function partitionsOf(call: Call, topic: TopicImage, text: string | undef
   for (const range of text.split(',')) {
     const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? []
     if (!(Number(first) <= Number(last))) throw invalid(`partition is ${shown(text)}; expected a list such as 0,4-7`)
-    call.guard.partitionNamed(call, topic.name, Number(last))
+    call.services.partitionNamed(call, topic.name, Number(last))
     isChosen.fill(1, Number(first), Number(last) + 1)
   }
   return all.filter((partition) => isChosen[partition] === 1)
@@ -42,7 +42,7 @@ export function partitionsOf(call: Call, topic: TopicImage, text: string | undef
 export function readStart(call: Call, topic: TopicImage, name: string, text: string): WrittenStart {
   if (isResumeToken(text)) return { offsets: offsetsOfToken(text, topic.topicId) }
   const zoned = text.replace(/^\d{4}-\d\d-\d\d$/, '$&T00:00').replace(/^\d{4}-\d\d-\d\d[T ][\d:.]+$/, '$&Z')
-  const start = startOfText(zoned, call.guard.context.loop.timeMs())
+  const start = startOfText(zoned, call.services.context.loop.timeMs())
   if (start !== undefined) return start
   throw invalid(`${name} is ${shown(text)}; expected a resume token, ${startsInWords}`)
 }
@@ -56,9 +56,9 @@ export async function placesOf(
 ): Promise<Place[]> {
   const lookUp = async (partition: number, timestampMs: number) => {
     if (call.isClosed) throw requestEnded()
-    const { questions } = call.guard
+    const { questions } = call.services
     const { partitionId } = topic.partitions[partition]!
-    if (timestampMs !== specialTimestamps.latest) return offsetForTime(call.guard, call, partitionId, timestampMs)
+    if (timestampMs !== specialTimestamps.latest) return offsetForTime(call.services, call, partitionId, timestampMs)
     return { offset: await questions.stableEnd(partitionId), timestampMs: -1 }
   }
   const last =

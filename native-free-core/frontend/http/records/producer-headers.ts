@@ -22,7 +22,7 @@ export const lastProducerSeq = 32_767
 
 /** With a checksum: an invented id, or one from another cluster, would be some other program's. */
 export function producerName(call: Call, producerId: number): string {
-  const { clusterId } = call.guard.context.cluster.image()
+  const { clusterId } = call.services.context.cluster.image()
   return `${producerId}-${crc32cOf(encodeUtf8(`${clusterId} ${producerId}`), 0).toString(36)}`
 }
 

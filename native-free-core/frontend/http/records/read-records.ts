@@ -38,7 +38,7 @@ interface Found {
 
 export async function readRecords(call: Call, fields: ReadFields): Promise<void> {
   const { live, filter, limit, waitMs, encoding } = { ...readDefaults, ...fields }
-  const topic = call.guard.topicNamed(call, call.params['topic']!)
+  const topic = call.services.topicNamed(call, call.params['topic']!)
   const direction = fields.before === undefined ? 'forward' : 'backward'
   const request = { topic, direction, limit, filter: filter || undefined, encoding } as const
   const places = await placesOf(call, topic, partitionsOf(call, topic, fields.partition), startOf(call, topic, fields))

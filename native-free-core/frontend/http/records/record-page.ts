@@ -37,7 +37,7 @@ const firstWindow = 32
 const largestWindow = 128 * 1024
 
 export async function readPage(call: Call, request: PageRequest, places: readonly Place[]): Promise<Page> {
-  const { loop } = call.guard.context
+  const { loop } = call.services.context
   const isForward = request.direction === 'forward'
   const dueMs = loop.nowMs() + fixedLimits.httpPageMs
   const isLate = (): boolean => loop.nowMs() >= dueMs
@@ -128,6 +128,6 @@ function isFull(records: readonly RecordText[], limit: number): boolean {
 
 /** Filtered records were counted by their subscription. */
 function countAsRead(call: Call, { partitions }: TopicImage, records: readonly RecordText[]): void {
-  const { metrics } = call.guard.context
+  const { metrics } = call.services.context
   for (const { partition, text } of records) metrics.fetched(partitions[partition]!.partitionId, 1, text.length)
 }

@@ -40,7 +40,7 @@ export class RecordWriter {
     this.topic = topic
     this.producer = producer
     this.namedPartition =
-      partition === undefined ? undefined : call.guard.partitionNamed(call, topic.name, partition).partition
+      partition === undefined ? undefined : call.services.partitionNamed(call, topic.name, partition).partition
     const turn = producer === undefined ? keylessTurn++ : producer.producerId + producer.producerEpoch
     this.keylessPartition = turn % topic.partitions.length
     this.maxBatchBytes = maxMessageBytesOf(topic)

@@ -71,12 +71,12 @@ async function* fetched(call: Call, range: Range): AsyncGenerator<Step> {
 
 function fetchTexts(call: Call, { topic, partition, encoding }: Range, offset: number): Promise<RecordTexts> {
   if (call.isClosed) throw requestEnded()
-  const { guard } = call
-  const { router } = guard.context
+  const { services } = call
+  const { router } = services.context
   const { partitionId } = topic.partitions[partition]!
   const request = { partitionId, offset, maxBytes: fetchBytes, minBytes: 1, maxWaitMs: catchUpMs }
   return new Promise((resolve, reject) => {
-    fetch.start(guard, call, request, {
+    fetch.start(services, call, request, {
       canTake: () => true,
       keepBack: () => undefined,
       onBatches(block) {
@@ -87,7 +87,7 @@ function fetchTexts(call: Call, { topic, partition, encoding }: Range, offset: n
         router.blocks.release(block)
       },
       onFetchError: (code, endOffset, startOffset) =>
-        reject(fetch.errorOf(guard, request, code, endOffset, startOffset)),
+        reject(fetch.errorOf(services, request, code, endOffset, startOffset)),
     })
     router.flushShards()
   })

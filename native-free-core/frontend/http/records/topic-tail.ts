@@ -55,13 +55,13 @@ export class TopicTail {
     const partitions = Object.keys(offsets).map(Number)
     this.refuseTooMany(partitions.length)
     await eachOf(partitions, (partition) => this.follow(partition, offsets[partition]!))
-    this.call.guard.context.router.flushShards()
+    this.call.services.context.router.flushShards()
     return this
   }
 
   /** For a tail of all partitions: the topic as it is now, if it has more than the tail follows. */
   get grownTopic(): TopicImage | undefined {
-    const topic = this.call.guard.context.cluster.image().topicByName(this.topic.name)
+    const topic = this.call.services.context.cluster.image().topicByName(this.topic.name)
     return topic?.topicId === this.topic.topicId && topic.partitions.length > this.ends.size ? topic : undefined
   }
 
@@ -73,11 +73,11 @@ export class TopicTail {
     this.topic = topic
     const added = topic.partitions.filter(({ partition }) => !this.ends.has(partition))
     await eachOf(added, ({ partition }) => this.follow(partition, earliestOffset).catch(unlessRetriable))
-    this.call.guard.context.router.flushShards()
+    this.call.services.context.router.flushShards()
   }
 
   private refuseTooMany(count: number): void {
-    const most = this.call.guard.context.config.maxSubscriptionsPerConnection
+    const most = this.call.services.context.config.maxSubscriptionsPerConnection
     if (count <= most) return
     const remedy = 'Read some with each request, as in partition=0-199, or raise maxSubscriptionsPerConnection.'
     throw new StreamBusError('INVALID_REQUEST', `a live read follows at most ${most} partitions, not ${count}`, {
@@ -92,16 +92,16 @@ export class TopicTail {
       subscriptionId: call.newSubscriptionId(),
       partitionId: topic.partitions[partition]!.partitionId,
       offset,
-      creditBytes: Math.min(queueBytes, call.guard.context.config.maxCreditBytes),
+      creditBytes: Math.min(queueBytes, call.services.context.config.maxCreditBytes),
       isAutomatic: true,
       label: { topic: topic.name, partition, encoding },
     }
     const subscribed = await (filter === undefined
-      ? subscribe.run(call.guard, call, request)
-      : subscribeFiltered.run(call.guard, call, { ...request, filter }))
+      ? subscribe.run(call.services, call, request)
+      : subscribeFiltered.run(call.services, call, { ...request, filter }))
     this.offsets[partition] = subscribed.offset
     this.ends.set(partition, subscribed.highWatermark)
-    subscribe.answered!(call.guard, subscribed)
+    subscribe.answered!(call.services, subscribed)
   }
 
   get isUpToDate(): boolean {
@@ -169,7 +169,7 @@ export class TopicTail {
   }
 
   endSubscription({ partitionId }: Subscription, code: number): void {
-    this.failure ??= this.call.guard.errorOf(code, partitionId)
+    this.failure ??= this.call.services.errorOf(code, partitionId)
     this.call.closeSubscriptions()
     this.interrupt()
   }

@@ -27,7 +27,7 @@ const chunkBytes = 128 * 1024
 
 export async function writeRecords(call: Call, { key, raw, partition }: WriteFields): Promise<void> {
   const producer = producerOf(call)
-  const writer = new RecordWriter(call, call.guard.topicNamed(call, call.params['topic']!), partition, producer)
+  const writer = new RecordWriter(call, call.services.topicNamed(call, call.params['topic']!), partition, producer)
   const kind = raw === true || key !== undefined ? 'other' : bodyKindOf(call)
   if (kind === 'json') await addJson(call, writer)
   else if (kind === 'lines') await (producer === undefined ? storeLines : addLines)(call, writer)
@@ -144,5 +144,5 @@ async function* linesOf(call: Call, maxBytes: number, keptBytes = () => 0): Asyn
 }
 
 function timeMs(call: Call): number {
-  return trueTimeOr(call.guard.context.loop.timeMs())
+  return trueTimeOr(call.services.context.loop.timeMs())
 }

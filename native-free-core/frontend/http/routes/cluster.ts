@@ -71,8 +71,8 @@ export const clusterRoutes: readonly Route[] = [
   },
 ]
 
-function requireThisBroker({ guard, params }: Call): void {
-  const { brokerId } = guard.context.cluster
+function requireThisBroker({ services, params }: Call): void {
+  const { brokerId } = services.context.cluster
   if (params['broker'] === 'self' || params['broker'] === String(brokerId)) return
   const remedy = 'Send the request to that broker. GET /v1/cluster has its address.'
   throw new StreamBusError('INVALID_REQUEST', `this is broker ${brokerId}, not ${shown(params['broker'])}`, { remedy })

@@ -71,7 +71,7 @@ export const groupRoutes: readonly Route[] = [
     },
     errors: ['COORDINATOR_NOT_AVAILABLE'],
     async handle(call) {
-      const asked = listGroups.json!.read(call.query, call.guard, call)
+      const asked = listGroups.json!.read(call.query, call.services, call)
       const { groups, next } = await run(call, listGroups, { ...asked, after: await cursorOf(call, asked.after) })
       const odd = groups.map(({ group }) => [aliasOf(group), group]).filter(([alias, group]) => alias !== group)
       const named = odd.length === 0 ? {} : { aliases: Object.fromEntries(odd) }
@@ -146,7 +146,7 @@ export const groupRoutes: readonly Route[] = [
 ]
 
 function resolved(call: Call, name: string): Promise<string> {
-  return resolveAlias(name, (prefix) => groupNames(call.guard.groups, call, prefix))
+  return resolveAlias(name, (prefix) => groupNames(call.services.groups, call, prefix))
 }
 
 function groupOf(call: Call): Promise<string> {
@@ -159,14 +159,15 @@ async function cursorOf(call: Call, after: string): Promise<string> {
   if (!mayBeAlias(after)) return after
   const prefix = prefixOfAlias(after)
   return (
-    (await groupNames(call.guard.groups, call, prefix)).find((name) => aliasOf(name) === after) ?? prefix.slice(0, -1)
+    (await groupNames(call.services.groups, call, prefix)).find((name) => aliasOf(name) === after) ??
+    prefix.slice(0, -1)
   )
 }
 
 async function setOffsets(call: Call): Promise<void> {
   const body = await readJson<{ topic: string; to: string; partition?: string }>(call, reset)
-  const topic = call.guard.topicNamed(call, body.topic)
-  call.guard.requireRight(call, rowOf('Subscribe'), topic.name)
+  const topic = call.services.topicNamed(call, body.topic)
+  call.services.requireRight(call, rowOf('Subscribe'), topic.name)
   const start = readStart(call, topic, 'to', body.to)
   // Offsets for some partitions say nothing about the others.
   const isMeant = (partition: number): boolean =>

@@ -245,7 +245,7 @@ export const recordRoutes: readonly Route[] = [
 ]
 
 async function placesAt(call: Call, field: string) {
-  const topic = call.guard.topicNamed(call, call.params['topic']!)
+  const topic = call.services.topicNamed(call, call.params['topic']!)
   if (call.query[field] === undefined) throw invalid(`${field} is missing in the query`)
   const start = readStart(call, topic, field, String(call.query[field]))
   return {

@@ -12,7 +12,7 @@ import { appendToStream, createStream, deleteStream } from '../streams/write-str
 function rightTo(right: StreamRight): OwnRight {
   return {
     text: `${right === 'read' ? 'read' : 'write'} the topic, or a ticket that has "${right}" for the stream`,
-    check: (call) => streamsOf(call.guard).requireRight(call, nameOf(call), right),
+    check: (call) => streamsOf(call.services).requireRight(call, nameOf(call), right),
   }
 }
 

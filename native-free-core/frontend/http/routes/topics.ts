@@ -211,7 +211,7 @@ async function sendList(call: Call): Promise<void> {
 }
 
 function sendTopic(call: Call): void {
-  const topic = call.guard.topicNamed(call, call.params['topic']!)
+  const topic = call.services.topicNamed(call, call.params['topic']!)
   const configs = effectiveTopicConfig(topic.configs)
   call.json(200, { name: topic.name, topicId: topic.topicId, partitions: topic.partitions.length, configs })
 }

@@ -7,7 +7,7 @@ import { textOfUtf8 } from '#core/base/bytes/utf8.js'
 import { bodyOf, isEnd, isUpToDate, joined, linesOf } from '../../streams/stream-body.js'
 import { offsetOf } from '../../streams/stream-offset.js'
 import type { StreamChunk } from '../../streams/stream-types.js'
-import { essenceOf, isJsonType } from '#core/coordinators/streams/stream-state.js'
+import { mediaTypeOf, isJsonType } from '#core/coordinators/streams/stream-state.js'
 import type { Call } from '../call.js'
 import { beginSse, sseEvent } from '../sse.js'
 import { cursorOf } from './stream-headers.js'
@@ -51,7 +51,7 @@ export function eventWriter(call: Call): ChunkWriter {
 
 /** Returns whether the data is sent as text. */
 function beginEvents(call: Call, contentType: string): boolean {
-  const isTextType = isJsonType(contentType) || essenceOf(contentType).startsWith('text/')
+  const isTextType = isJsonType(contentType) || mediaTypeOf(contentType).startsWith('text/')
   const isText = isTextType && call.query['encoding'] !== 'base64'
   beginSse(call, { 'stream-content-type': contentType, ...(!isText && { 'stream-sse-data-encoding': 'base64' }) })
   return isText

@@ -15,7 +15,7 @@ import { cursorOf, nameOf, positionHeaders } from './stream-headers.js'
 const longPollMs = 20_000
 
 export async function describeStream(call: Call): Promise<void> {
-  const state = await streamsOf(call.guard).head(call, nameOf(call))
+  const state = await streamsOf(call.services).head(call, nameOf(call))
   const headers = positionHeaders(state)
   if (state.ttlSeconds !== undefined) headers['stream-ttl'] = String(state.ttlSeconds)
   if (state.expiresAtMs !== undefined) headers['stream-expires-at'] = new Date(state.expiresAtMs).toISOString()
@@ -32,12 +32,12 @@ export async function readStream(call: Call): Promise<void> {
   if (live === 'sse') return follow(call, call.header('last-event-id') || offset, eventWriter(call))
   if (live === 'body') return follow(call, offset, bodyWriter(call))
   if (live === 'long-poll') return follow(call, offset, (chunk) => answerOrWait(call, chunk))
-  answer(call, await streamsOf(call.guard).read(call, nameOf(call), offset))
+  answer(call, await streamsOf(call.services).read(call, nameOf(call), offset))
 }
 
 async function isOpen(call: Call): Promise<boolean> {
   try {
-    return !(await streamsOf(call.guard).head(call, nameOf(call))).isClosed
+    return !(await streamsOf(call.services).head(call, nameOf(call))).isClosed
   } catch (error) {
     const { name } = StreamBusError.from(error)
     if (name === 'STREAM_NOT_FOUND' || name === 'STREAM_GONE') return false
@@ -46,7 +46,7 @@ async function isOpen(call: Call): Promise<boolean> {
 }
 
 function follow(call: Call, offset: string, write: (chunk: StreamChunk) => void): void {
-  const following = streamsOf(call.guard).follow(call, nameOf(call), offset, {
+  const following = streamsOf(call.services).follow(call, nameOf(call), offset, {
     onChunk(chunk) {
       write(chunk)
       if (call.isClosed || call.hasRoom()) return true
@@ -61,7 +61,7 @@ function follow(call: Call, offset: string, write: (chunk: StreamChunk) => void)
 
 function answerOrWait(call: Call, chunk: StreamChunk): void {
   if (chunk.to > chunk.from || isEnd(chunk)) answer(call, chunk)
-  else call.setDeadline(Math.min(longPollMs, call.guard.context.config.maxFetchWaitMs), () => answer(call, chunk))
+  else call.setDeadline(Math.min(longPollMs, call.services.context.config.maxFetchWaitMs), () => answer(call, chunk))
 }
 
 function answer(call: Call, chunk: StreamChunk): void {

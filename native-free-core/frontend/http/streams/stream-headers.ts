@@ -72,8 +72,8 @@ export function positionHeaders(state: StreamState, position = state.position): 
 }
 
 /** Always above the request's, so that the client's next URL is new to every cache. */
-export function cursorOf({ guard, query }: Call): string {
-  const current = Math.floor((guard.context.loop.timeMs() - cursorEpochMs) / cursorIntervalMs)
+export function cursorOf({ services, query }: Call): string {
+  const current = Math.floor((services.context.loop.timeMs() - cursorEpochMs) / cursorIntervalMs)
   const given = Number(query['cursor'])
   return String(Number.isSafeInteger(given) ? Math.max(current, given + 1) : current)
 }

@@ -13,7 +13,7 @@ import { closes, contentTypeOf, forkOf, lifetimeOf, nameOf, positionHeaders, pro
 const noBody = new Uint8Array(0)
 
 export async function createStream(call: Call): Promise<void> {
-  const streams = streamsOf(call.guard)
+  const streams = streamsOf(call.services)
   const name = nameOf(call)
   const settings = { contentType: contentTypeOf(call), ...lifetimeOf(call), fork: forkOf(call), closes: closes(call) }
   const body = await call.body(streams.largestAppendBytes(name))
@@ -24,7 +24,7 @@ export async function createStream(call: Call): Promise<void> {
 }
 
 export async function deleteStream(call: Call): Promise<void> {
-  await streamsOf(call.guard).delete(call, nameOf(call))
+  await streamsOf(call.services).delete(call, nameOf(call))
   call.answer(204)
 }
 
@@ -38,7 +38,7 @@ async function append(call: Call): Promise<void> {
   const seq = call.header('stream-seq')
   const mayBeSplit = call.header('content-length') === undefined && producer === undefined && seq === undefined
   if (mayBeSplit && contentType !== undefined && !isJsonType(contentType)) return appendAsItArrives(call, contentType)
-  const streams = streamsOf(call.guard)
+  const streams = streamsOf(call.services)
   const name = nameOf(call)
   const body = await call.body(streams.largestAppendBytes(name))
   const outcome = await streams.append(call, name, { contentType, body, closes: closes(call), seq, producer })
@@ -55,7 +55,7 @@ async function append(call: Call): Promise<void> {
  * in the stream, never a hole.
  */
 async function appendAsItArrives(call: Call, contentType: string): Promise<void> {
-  const streams = streamsOf(call.guard)
+  const streams = streamsOf(call.services)
   const name = nameOf(call)
   const maxBytes = Math.min(streamLimits.chunkBytes, streams.largestAppendBytes(name) >> 1)
   const watch = streams.watchEnd(call, name, (error) => refuse(call, error))
@@ -94,6 +94,6 @@ function locationOf(call: Call): string {
   const base = call.params['topic'] === undefined ? '/v1' : `/v1/topics/${topic}`
   const target = `${base}/stream/${encodeURIComponent(path).replaceAll('%2F', '/')}`
   const host = call.header('host') ?? ''
-  const isSecure = call.guard.context.config.tlsKeyFile !== '' || call.header('x-forwarded-proto') === 'https'
+  const isSecure = call.services.context.config.tlsKeyFile !== '' || call.header('x-forwarded-proto') === 'https'
   return /^[\w.:[\]-]+$/.test(host) ? `${isSecure ? 'https' : 'http'}://${host}${target}` : target
 }

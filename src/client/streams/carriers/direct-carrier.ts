@@ -14,7 +14,7 @@ interface Way {
 }
 
 /** Some proxies neither pass a WebSocket on nor refuse it. */
-const patienceMs = 4000
+const openTimeoutMs = 4000
 const probeIntervalMs = 60_000
 
 export class DirectCarrier implements Carrier {
@@ -64,7 +64,7 @@ export class DirectCarrier implements Carrier {
 
 function openedSoon({ opened }: Tunnel): Promise<Error | undefined> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(new Error('the WebSocket is still opening')), patienceMs)
+    const timer = setTimeout(() => resolve(new Error('the WebSocket is still opening')), openTimeoutMs)
     void opened.then(resolve).then(() => clearTimeout(timer))
   })
 }

@@ -45,7 +45,7 @@ export class Tunnel {
   private nextId = 1
   private silentSeconds = 0
   private idleSeconds = 0
-  private bytesSinceHeard = 0
+  private bytesSinceLastReceive = 0
 
   constructor(server: string, openSocket: OpenSocket) {
     this.opened = new Promise((resolve) => (this.settleOpened = resolve))
@@ -101,13 +101,13 @@ export class Tunnel {
   }
 
   private post(message: ClientMessage, body?: Uint8Array): void {
-    this.bytesSinceHeard += body?.length ?? 0
+    this.bytesSinceLastReceive += body?.length ?? 0
     this.socket?.send(tunnelFrame(message, body))
   }
 
   private received(frame: Uint8Array): void {
     this.silentSeconds = 0
-    this.bytesSinceHeard = 0
+    this.bytesSinceLastReceive = 0
     try {
       const { message, body } = readTunnelFrame(frame, frame.length)
       this.take(message as BrokerMessage, body)
@@ -152,7 +152,7 @@ export class Tunnel {
 
   private tick(): void {
     if (this.exchanges.size === 0 && ++this.idleSeconds > unusedSeconds) return this.close()
-    if (++this.silentSeconds > deadAfterSeconds + this.bytesSinceHeard / slowestBytesPerSecond) {
+    if (++this.silentSeconds > deadAfterSeconds + this.bytesSinceLastReceive / slowestBytesPerSecond) {
       return this.end(new Error(`the WebSocket was silent for ${this.silentSeconds} s`))
     }
     if (this.silentSeconds === pingAfterSeconds && this.maxBodyBytes !== undefined) this.post({ op: 'ping' })

@@ -5,7 +5,7 @@
  * The median of the runs is judged, but what must never happen (loss, duplicates, order, refusals) by the worst run,
  * void ones included. An objective whose figure nobody measured is not held: silence is no success.
  */
-import { judgeValues } from '../judge.js'
+import { checkValues } from '../judge.js'
 import type { RunResult } from '../run-result.js'
 import { median, spreadOf } from '../statistics.js'
 import { type Figure, figureOf, implied } from './figures.js'
@@ -19,7 +19,7 @@ export function slownessOf({ calibrationMs }: Pick<Profile, 'calibrationMs'>, ru
 }
 
 /** `runs`: those of this load. `failure`: what ended them. `isStopped`: fewer than planned is nobody's fault. */
-export function judge(
+export function checkObjectives(
   load: ProfileLoad,
   runs: readonly RunResult[],
   slowness: number,
@@ -46,8 +46,8 @@ export function judge(
     if (figure.judgedBy === 'median' && !isStopped && failure === undefined && usable.length < load.repeat) {
       return { ...fields, ...range(values), verdict: 'void', reason: voidReason(runs, usable.length, load.repeat) }
     }
-    const ruling = judgeValues(values, fields, figure.judgedBy)
-    if (ruling !== undefined) return { ...fields, ...ruling, ...range(values) }
+    const boundResult = checkValues(values, fields, figure.judgedBy)
+    if (boundResult !== undefined) return { ...fields, ...boundResult, ...range(values) }
     const reason = runs.length === 0 ? 'no run was done' : 'the runs do not have this figure'
     return { ...fields, verdict: 'not measured', reason }
   })

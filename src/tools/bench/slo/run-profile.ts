@@ -4,7 +4,7 @@
  */
 import { releaseVersion } from '#core/version.js'
 import type { RunResult } from '../run-result.js'
-import { judge, slownessOf } from './load-objectives.js'
+import { checkObjectives, slownessOf } from './load-objectives.js'
 import type { Profile, ProfileLoad } from './profile.js'
 import { type SloReport, sloReportVersion } from './slo-report.js'
 
@@ -81,7 +81,7 @@ export async function runProfile(profile: Profile, options: ProfileRunOptions): 
     runs,
     objectives: profile.loads.flatMap((load) => {
       const own = runs.filter((run) => run.name === load.name)
-      return judge(load, own, slowness, { failure: failures.get(load.name), isStopped })
+      return checkObjectives(load, own, slowness, { failure: failures.get(load.name), isStopped })
     }),
     failures: [...failures].map(([load, message]) => ({ load, message })),
     ...(isStopped ? { stopped: { runs: done, planned: plan.length } } : {}),

@@ -26,7 +26,7 @@ function answer(message: ThreadAnswer): void {
   parentPort!.postMessage(message)
 }
 
-function tellError(thrown: unknown): void {
+function reportError(thrown: unknown): void {
   const { name, message, remedy } = StreamBusError.from(thrown)
   answer({ type: 'error', error: { name, message, remedy } })
 }
@@ -42,8 +42,8 @@ function runLoad(data: LoadThreadData): void {
     answer({ type: 'finished', finished: await driver.finish() })
     parentPort!.close()
   }
-  parentPort!.on('message', (request: ThreadRequest) => void act(request).catch(tellError))
-  driver.prepare().then(() => answer({ type: 'ready', threadId: systemThreadId() }), tellError)
+  parentPort!.on('message', (request: ThreadRequest) => void act(request).catch(reportError))
+  driver.prepare().then(() => answer({ type: 'ready', threadId: systemThreadId() }), reportError)
 }
 
 /** As Linux counts threads; undefined elsewhere. */

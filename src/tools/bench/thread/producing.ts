@@ -134,9 +134,9 @@ export class ProducingConnection {
   /** Record after record to the next place, as many producers would; a promise: the producer has enough. */
   sendDue(count: number, dueMs: number): Promise<void> | undefined {
     this.isTimed = true
-    let isRoomy = true
-    for (let left = count; left > 0; left--) isRoomy = this.write(dueMs)
-    return isRoomy ? undefined : this.producer!.ready()
+    let hasBufferSpace = true
+    for (let left = count; left > 0; left--) hasBufferSpace = this.write(dueMs)
+    return hasBufferSpace ? undefined : this.producer!.ready()
   }
 
   private write(dueMs: number): boolean {

@@ -23,7 +23,7 @@ import type { Finished, Phase } from './thread-data.js'
 /** Different ones, so that no cache holds the only one. */
 const batchCount = 8
 /** Unanswered on one connection; the broker's own limit may be lower. */
-const mostUnanswered = 16
+const maxUnanswered = 16
 
 interface Batch {
   readonly bytes: Uint8Array
@@ -75,7 +75,7 @@ class ReplayingConnection {
 
   private sendSome(): void {
     const { connection, partitionIds, batches } = this
-    while (this.unanswered < mostUnanswered) {
+    while (this.unanswered < maxUnanswered) {
       const batch = batches[this.next % batches.length]!
       const handler = new ReplayAnswer(this, batch)
       if (!connection!.isReady) break

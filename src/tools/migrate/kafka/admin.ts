@@ -3,7 +3,7 @@
  * Runs on: main. Touches: a cluster's connections.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { expected, type Outcome, passing } from '../failure.js'
+import { expected, type Outcome, retriableFailure } from '../failure.js'
 import { slicesOf } from '../tasks.js'
 import type { KafkaCluster } from './cluster.js'
 import { placeText, timeoutMs } from './partitions.js'
@@ -42,7 +42,7 @@ export async function describeSettings(
       configurationKeys: null,
     }))
     const { results } = await cluster.askAny('DescribeConfigs', { resources })
-    for (const name of some) all.set(name, passing(`${cluster.name} left out its settings`))
+    for (const name of some) all.set(name, retriableFailure(`${cluster.name} left out its settings`))
     for (const { resourceName, errorCode, errorMessage, configs } of results) {
       const settings = configs.flatMap(({ name, value, configSource }) =>
         value === null ? [] : [{ name, value, origin: origins[configSource] ?? 'broker' }],
@@ -97,7 +97,7 @@ export async function createTopics(
       configs: Object.entries(settings).map(([key, value]) => ({ name: key, value })),
     }))
     const response = await cluster.ask(cluster.controllerId, 'CreateTopics', { topics, timeoutMs, validateOnly })
-    for (const { name } of some) all.set(name, passing(`${cluster.name} left out the topic`))
+    for (const { name } of some) all.set(name, retriableFailure(`${cluster.name} left out the topic`))
     for (const { name, errorCode, errorMessage, replicationFactor } of response.topics) {
       // Without the name, topics with the same problem share a line.
       const message = errorMessage?.replace(`topic ${name}: `, '')

@@ -6,8 +6,8 @@ import type { HostAndPort } from '#core/cluster/reports/broker-report.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { addressText } from '#core/frontend/workers/advertised.js'
 import type * as kafka from '#core/wire/kafka/messages.generated.js'
-import { expected, failure, passing } from '../failure.js'
-import { patiently } from '../tasks.js'
+import { expected, failure, retriableFailure } from '../failure.js'
+import { withRetries } from '../tasks.js'
 import type { ApiName, RequestOf, ResponseOf } from './apis.js'
 import { type Access, KafkaConnection } from './connection.js'
 
@@ -80,8 +80,8 @@ export class KafkaCluster {
   }
 
   /** Repeats `work` through a change of leaders. */
-  patiently<Result>(work: () => Promise<Result>): Promise<Result> {
-    return patiently(work, () => this.refreshElsewhere())
+  withRetries<Result>(work: () => Promise<Result>): Promise<Result> {
+    return withRetries(work, () => this.refreshElsewhere())
   }
 
   private async askAround(): Promise<void> {
@@ -102,7 +102,7 @@ export class KafkaCluster {
     if (this.clusterId !== '' && clusterId !== this.clusterId) {
       throw failure(`${peer} has the cluster id ${clusterId}; expected ${this.clusterId}`, 'Check the address.')
     }
-    if (brokers.length === 0) throw passing(`${peer} knows no brokers yet`)
+    if (brokers.length === 0) throw retriableFailure(`${peer} knows no brokers yet`)
     this.clusterId = clusterId ?? ''
     this.controllerId = controllerId
     this.brokers = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, addressOf(addressText({ host, port }))]))
@@ -122,8 +122,8 @@ export class KafkaCluster {
   /** Throws if the partition has no leader now. */
   leaderOf({ topic, partition }: Place): { readonly leaderId: number; readonly leaderEpoch: number } {
     const view = this.topics.get(topic)?.partitions[partition]
-    if (view === undefined) throw passing(`${this.name} doesn't know the partition`)
-    if (!this.brokers.has(view.leaderId)) throw passing(`${this.name} has no leader for the partition`)
+    if (view === undefined) throw retriableFailure(`${this.name} doesn't know the partition`)
+    if (!this.brokers.has(view.leaderId)) throw retriableFailure(`${this.name} has no leader for the partition`)
     return view
   }
 
@@ -135,7 +135,7 @@ export class KafkaCluster {
     channel = 'control',
   ): Promise<ResponseOf<Name>> {
     const address = this.brokers.get(brokerId)
-    if (address === undefined) throw passing(`broker ${brokerId} of ${this.name} is away`)
+    if (address === undefined) throw retriableFailure(`broker ${brokerId} of ${this.name} is away`)
     return this.askAt(address, name, fields, channel)
   }
 

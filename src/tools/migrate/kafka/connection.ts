@@ -8,7 +8,7 @@ import type { HostAndPort } from '#core/cluster/reports/broker-report.js'
 import { migrationLimits } from '#core/base/config/migration-limits.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { addressText } from '#core/frontend/workers/advertised.js'
-import { expected, failure, passing } from '../failure.js'
+import { expected, failure, retriableFailure } from '../failure.js'
 import {
   type ApiName,
   apis,
@@ -160,7 +160,7 @@ export class KafkaConnection {
   private silent(): StreamBusError {
     const isMute = this.answeredCount === 0 && !this.socket.connecting
     const mute = `It accepts connections, so it may hang. ${otherPort}`
-    return passing(`${this.peer} doesn't answer`, isMute ? mute : 'Check the address and the network.')
+    return retriableFailure(`${this.peer} doesn't answer`, isMute ? mute : 'Check the address and the network.')
   }
 
   private errorOf({ code = '', message }: NodeJS.ErrnoException): StreamBusError {
@@ -169,14 +169,17 @@ export class KafkaConnection {
     }
     if (code.startsWith('ERR_SSL')) return failure(`TLS with ${this.peer} failed: ${code}`, this.access.securityHint)
     if (code === 'ECONNRESET' || code === 'EPIPE') return this.ended()
-    return passing(`${this.peer} can't be reached: ${code || message}`, 'Check the address, and that the broker runs.')
+    return retriableFailure(
+      `${this.peer} can't be reached: ${code || message}`,
+      'Check the address, and that the broker runs.',
+    )
   }
 
   /** A broker that expects a login answers ApiVersions, and nothing after it. */
   private ended(): StreamBusError {
     const { securityHint } = this.access
     const remedy = [`${securityHint} ${otherPort}`, securityHint][this.answeredCount] ?? ''
-    return passing(`${this.peer} closed the connection`, remedy)
+    return retriableFailure(`${this.peer} closed the connection`, remedy)
   }
 
   private fail(error: StreamBusError): void {

@@ -14,7 +14,7 @@ import {
   RecordBatchView,
   RecordReader,
 } from '#core/storage/log/record-batch.js'
-import { expected, failure, type Outcome, passing } from '../failure.js'
+import { expected, failure, type Outcome, retriableFailure } from '../failure.js'
 import { groupedBy } from '../tasks.js'
 import type { KafkaCluster, Place } from './cluster.js'
 import { placeText } from './partitions.js'
@@ -116,7 +116,7 @@ function acrossEmptyEnd(
   const remedy =
     'Its tiered storage may be slow. If you are sure that compaction ' +
     'has removed them all, name the topic in --compacted-ends.'
-  throw passing(
+  throw retriableFailure(
     `${cluster.name} returns no records for offsets ${offset} to ${nextOffset - 1}`,
     isCompacted ? remedy : '',
   )

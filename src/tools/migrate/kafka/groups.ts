@@ -3,7 +3,7 @@
  * Runs on: main. Touches: a cluster's connections.
  */
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
-import { passing } from '../failure.js'
+import { retriableFailure } from '../failure.js'
 import { groupedBy, slicesOf } from '../tasks.js'
 import type { KafkaCluster, Place } from './cluster.js'
 import { refusal } from './refusal.js'
@@ -35,7 +35,7 @@ export class Groups {
     this.coordinators.clear()
     const { name, topics, brokers } = this.cluster
     if (topics.get('__consumer_offsets')?.partitions.some(({ leaderId }) => !brokers.has(leaderId)) === true) {
-      throw passing(`some groups of ${name} have no coordinator`)
+      throw retriableFailure(`some groups of ${name} have no coordinator`)
     }
     const lists = await Promise.all(Array.from(this.cluster.brokers.keys(), (id) => this.listAt(id)))
     return [...new Map(lists.flat().map((group) => [group.name, group])).values()]

@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
-import { expected, orThrow, type Outcome, passing } from '../failure.js'
+import { expected, orThrow, type Outcome, retriableFailure } from '../failure.js'
 import { groupedBy, slicesOf } from '../tasks.js'
 import type { KafkaCluster, Place } from './cluster.js'
 import { refusal } from './refusal.js'
@@ -53,7 +53,7 @@ async function askLeaders<Item extends Place, Value>(
       for (const item of items) {
         outcomes.set(
           item,
-          byPlace.get(placeText(item))?.pop()?.[2] ?? passing(`${cluster.name} left out the partition`),
+          byPlace.get(placeText(item))?.pop()?.[2] ?? retriableFailure(`${cluster.name} left out the partition`),
         )
       }
     } catch (error) {
@@ -77,7 +77,11 @@ function listOffsets(cluster: KafkaCluster, places: readonly Place[], timestamp:
     return response.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, errorCode, offset }) => {
         if (errorCode !== 0) return [name, partitionIndex, refusal(cluster.name, 'to list offsets', errorCode)] as const
-        return [name, partitionIndex, offset >= 0 ? offset : passing(`${cluster.name} named no offset`)] as const
+        return [
+          name,
+          partitionIndex,
+          offset >= 0 ? offset : retriableFailure(`${cluster.name} named no offset`),
+        ] as const
       }),
     )
   })
@@ -100,7 +104,7 @@ export async function boundsOf(cluster: KafkaCluster, places: readonly Place[]):
 
 /** Waits through changes of leaders, and throws if any partition stays unknown. */
 export function allBoundsOf(cluster: KafkaCluster, places: readonly Place[]): Promise<Bounds[]> {
-  return cluster.patiently(async () => (await boundsOf(cluster, places)).map(orThrow))
+  return cluster.withRetries(async () => (await boundsOf(cluster, places)).map(orThrow))
 }
 
 /** Returns the new log starts. */

@@ -19,7 +19,7 @@ export interface SaslOptions {
 type Exchange = (message: string) => Promise<string>
 
 /** Fewer would make the proof cheap to crack for a false broker; more would keep us busy. */
-const [leastIterations, mostIterations] = [4096, 1_000_000]
+const [minIterations, maxIterations] = [4096, 1_000_000]
 
 /** Returns for how many milliseconds the login is good; 0: for ever. */
 export async function logIn(connection: KafkaConnection, clusterName: string, sasl: SaslOptions): Promise<number> {
@@ -52,7 +52,7 @@ async function scram(exchange: Exchange, { hash, keyBytes }: ScramMechanism, sas
   const challenge = await exchange(`n,,${first}`)
   const [, nonce = '', salt = '', count] = /^r=([^,]+),s=([^,]+),i=(\d+)/.exec(challenge) ?? []
   const iterations = Number(count)
-  if (!nonce.startsWith(own) || !(iterations >= leastIterations && iterations <= mostIterations)) return false
+  if (!nonce.startsWith(own) || !(iterations >= minIterations && iterations <= maxIterations)) return false
   const salted = await promisify(pbkdf2)(sasl.password, Buffer.from(salt, 'base64'), iterations, keyBytes, hash)
   const sign = (key: Buffer, text: string): Buffer => createHmac(hash, key).update(text).digest()
   const unproven = `c=biws,r=${nonce}`

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { judge, slownessOf } from '#src/tools/bench/slo/load-objectives.js'
+import { checkObjectives, slownessOf } from '#src/tools/bench/slo/load-objectives.js'
 import type { ProfileLoad } from '#src/tools/bench/slo/profile.js'
 import { parseProfile } from '#src/tools/bench/slo/profile-file.js'
 import { type RunOnce, runProfile } from '#src/tools/bench/slo/run-profile.js'
@@ -30,23 +30,26 @@ describe('an objective', () => {
   const rate = [{ figure: 'recordsPerSecond', bound: 100 }]
 
   it('is held by the median, whatever the lowest', () => {
-    const [one] = judge(load(rate), runs(90, 101, 120), 1)
+    const [one] = checkObjectives(load(rate), runs(90, 101, 120), 1)
     expect(one).to.deep.include({ verdict: 'held', measured: 101, lowest: 90, highest: 120, runs: 3 })
     expect(one!.marginPercent).to.be.closeTo(1, 1e-9)
-    expect(judge(load(rate), runs(90, 99, 120), 1)[0]).to.deep.include({ verdict: 'missed', measured: 99 })
-    expect(judge(load(rate), runs(100, 100, 100), 1)[0]).to.deep.include({ verdict: 'held', marginPercent: 0 })
+    expect(checkObjectives(load(rate), runs(90, 99, 120), 1)[0]).to.deep.include({ verdict: 'missed', measured: 99 })
+    expect(checkObjectives(load(rate), runs(100, 100, 100), 1)[0]).to.deep.include({
+      verdict: 'held',
+      marginPercent: 0,
+    })
   })
 
   it('is missed by one run that lost a record, even when that run is void', () => {
     const lost = { ...base, void: 'late', records: { ...base.records, lost: 2 } }
-    const found = judge(load([]), [base, base, lost, base], 1)
+    const found = checkObjectives(load([]), [base, base, lost, base], 1)
     expect(stated(found, 'lost')).to.deep.include({ verdict: 'missed', measured: 2, bound: 0 })
     expect(stated(found, 'duplicated').verdict).to.equal('held')
   })
 
   it('is not held when its figure was not measured', () => {
     const { lost: _lost, ...unverified } = base.records
-    const found = judge(
+    const found = checkObjectives(
       load(
         [
           { figure: 'lost', bound: 0 },
@@ -62,7 +65,7 @@ describe('an objective', () => {
   })
 
   it('is void when a run stayed void, and says why', () => {
-    const [one] = judge(load(rate), [...runs(101, 101), { ...base, void: 'late by 9 ms' }], 1)
+    const [one] = checkObjectives(load(rate), [...runs(101, 101), { ...base, void: 'late by 9 ms' }], 1)
     expect(one).to.deep.include({ verdict: 'void', reason: '2 of 3 runs can be used: late by 9 ms' })
   })
 
@@ -72,11 +75,11 @@ describe('an objective', () => {
     expect(slownessOf({ calibrationMs: 40 }, slow)).to.equal(1)
     expect(slownessOf({}, slow)).to.equal(1)
     const bounds = [...rate, { figure: 'endToEnd.p50', bound: 1 }, { figure: 'brokerMemory', bound: 100 }]
-    const found = judge(load(bounds), slow, 2)
+    const found = checkObjectives(load(bounds), slow, 2)
     expect(stated(found, 'recordsPerSecond')).to.deep.include({ bound: 50, stated: 100, verdict: 'held' })
     expect(stated(found, 'endToEnd.p50')).to.deep.include({ bound: 2, stated: 1 })
     const paced = { ...load(rate), options: { kind: 'e2e', rate: 100 } } as const
-    expect(judge(paced, slow, 2)[0]).to.deep.include({ bound: 100, verdict: 'missed' })
+    expect(checkObjectives(paced, slow, 2)[0]).to.deep.include({ bound: 100, verdict: 'missed' })
     expect(stated(found, 'brokerMemory')).to.deep.include({ bound: 100 }).and.not.have.property('stated')
   })
 })

@@ -9,7 +9,7 @@ import type { GroupDescription, GroupMemberDescription, GroupPartitionDescriptio
 import { behindText, groupLines } from '#src/cli/groups/group-lines.js'
 import { widthOf } from '#src/terminal/text-width.js'
 
-const look = { colours: picocolors.createColors(false), columns: 80, mostRows: 5, typed: 'streambus' }
+const look = { colours: picocolors.createColors(false), columns: 80, maxRows: 5, typed: 'streambus' }
 
 function member(name: string, busyMs = 0): GroupMemberDescription {
   const of = { memberId: `${name}-id`, instanceId: name, clientName: 'node', address: '10.0.0.7', principal: 'shop' }

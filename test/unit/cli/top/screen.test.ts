@@ -128,7 +128,7 @@ describe('the screen of top', () => {
 
   it('tells of trouble until the next answer', () => {
     const screen = screenOf(viewOf(3))
-    screen.showTrouble(new StreamBusError('NETWORK_EXCEPTION', 'lost the connection \x1b[2J'))
+    screen.showError(new StreamBusError('NETWORK_EXCEPTION', 'lost the connection \x1b[2J'))
     expect(drawn(screen, 80, 24)).to.contain('lost the connection \ufffd[2J')
     screen.show(viewOf(3))
     expect(drawn(screen, 80, 24)).to.not.contain('lost')

@@ -25,7 +25,7 @@ function connectionWith(
     nextOffset: 1000,
     state: 'tail',
     creditBytes: 500,
-    mostCreditBytes: 1000,
+    maxCreditBytes: 1000,
     isAutomatic: false,
     blockedMs: 0,
     lateMs: -1,

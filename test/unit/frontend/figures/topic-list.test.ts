@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ReadTallies } from '#core/frontend/figures/read-tallies.js'
+import { ReadCounters } from '#core/frontend/figures/read-tallies.js'
 import { TopicFigures } from '#core/frontend/figures/topic-figures.js'
 import { TopicList } from '#core/frontend/figures/topic-list.js'
 import { everyTopic, Principal } from '#core/frontend/auth/principal.js'
@@ -23,7 +23,7 @@ function topicOf(name: string, partitionId: number, configs: Record<string, stri
 class Broker {
   nowMs = 1_000_000
   restCount = 0
-  readonly reads = new ReadTallies()
+  readonly reads = new ReadCounters()
   readonly image: MetadataImage
   readonly board: PartitionBoard
   readonly figures: TopicFigures

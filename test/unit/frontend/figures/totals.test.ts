@@ -6,15 +6,15 @@ import { expect } from 'chai'
 import { isNumber, listOf, isFlag } from '#core/base/text/json-shape.js'
 import { addSamples, type BrokerSample } from '#core/frontend/figures/add-samples.js'
 import { partOf } from '#core/frontend/figures/history.js'
-import { type BrokerQuestion, maxOpenQuestions, OtherBrokers } from '#core/frontend/figures/other-brokers.js'
+import { type BrokerQuery, maxOpenQueries, OtherBrokers } from '#core/frontend/figures/other-brokers.js'
 import { naming } from '#core/frontend/figures/shared-history.js'
-import type { Guard } from '#core/frontend/requests/guard.js'
+import type { FrontEndServices } from '#core/frontend/requests/guard.js'
 import { Principal, theBroker } from '#core/frontend/auth/principal.js'
 import { releaseVersion } from '#core/version.js'
 import type { Log } from '#src/broker/process/log-sink.js'
 import { PeerCalls } from '#src/broker/cluster/peer-calls.js'
 
-const mayDescribe: BrokerQuestion<number, boolean[]> = {
+const mayDescribe: BrokerQuery<number, boolean[]> = {
   subject: 'rights',
   isRequest: isNumber,
   isAnswer: listOf(isFlag),
@@ -31,13 +31,13 @@ function firstOfFive(): OtherBrokers {
   const [first] = [0, 1].map((brokerId) => {
     const cluster = { brokerId, image: () => ({ brokers: ids.map((id) => ({ brokerId: id })) }) }
     const others = new OtherBrokers()
-    const company = {
-      guard: { context: { cluster } } as unknown as Guard,
+    const clusterPeers = {
+      services: { context: { cluster } } as unknown as FrontEndServices,
       peers: calls[brokerId]!,
       isUp: (id: number) => id !== 3,
       reportOf: (id: number) => ({ release: id === 2 ? '0.9.0' : releaseVersion, uptimeMs: 0 }),
     }
-    others.join(company, [mayDescribe])
+    others.join(clusterPeers, [mayDescribe])
     return others
   })
   return first!
@@ -53,8 +53,8 @@ describe('OtherBrokers', () => {
 
   it('limits the open questions to a broker', async () => {
     const others = firstOfFive()
-    const asking = Array.from({ length: maxOpenQuestions + 1 }, () => others.ask(mayDescribe, theBroker, 0))
-    expect((await Promise.all(asking)).filter(({ answers }) => answers.has(1))).to.have.length(maxOpenQuestions)
+    const asking = Array.from({ length: maxOpenQueries + 1 }, () => others.ask(mayDescribe, theBroker, 0))
+    expect((await Promise.all(asking)).filter(({ answers }) => answers.has(1))).to.have.length(maxOpenQueries)
     expect((await others.ask(mayDescribe, theBroker, 0)).answers.size).to.equal(1)
   })
 })

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { partOf } from '#core/frontend/figures/history.js'
-import { Troubles } from '#core/frontend/figures/troubles.js'
+import { ProblemDetector } from '#core/frontend/figures/troubles.js'
 
 const sampleAt = (minute: number, rest = {}) => ({
   ...partOf(minute * 60_000, 20_000, 0, 0),
@@ -13,11 +13,11 @@ const sampleAt = (minute: number, rest = {}) => ({
   ...rest,
 })
 
-describe('troubles', () => {
+describe('ProblemDetector', () => {
   it('tell a slow synced write once in five minutes', () => {
-    const troubles = new Troubles()
+    const detector = new ProblemDetector()
     const texts = [200, 200, 90, 200].map((slowestMs, index) =>
-      troubles.find(sampleAt(index * 2), slowestMs, undefined).map(({ text }) => text),
+      detector.find(sampleAt(index * 2), slowestMs, undefined).map(({ text }) => text),
     )
     expect(texts).to.deep.equal([
       ['Synced writes took up to 200 ms (usual: 0.7 ms)'],
@@ -26,7 +26,7 @@ describe('troubles', () => {
       ['Synced writes took up to 200 ms (usual: 0.7 ms)'],
     ])
     // A slow disk is not slower than usual.
-    expect(new Troubles().find(sampleAt(0, { commitP50Ms: 30 }), 200, undefined)).to.deep.equal([])
+    expect(new ProblemDetector().find(sampleAt(0, { commitP50Ms: 30 }), 200, undefined)).to.deep.equal([])
   })
 
   it('tell refused writes, and why most of them were', () => {
@@ -37,7 +37,7 @@ describe('troubles', () => {
         ['A', 3],
         ['B', 9],
       ]),
-    ].map((reasons) => new Troubles().find(sampleAt(0, { refused: 1200 }), 0, undefined, reasons)[0]!.text)
+    ].map((reasons) => new ProblemDetector().find(sampleAt(0, { refused: 1200 }), 0, undefined, reasons)[0]!.text)
     expect(texts).to.deep.equal([
       '1,200 writes were refused',
       '1,200 writes were refused with A',
@@ -46,19 +46,19 @@ describe('troubles', () => {
   })
 
   it('say nothing of starts and stops, which are events of their own', () => {
-    const troubles = new Troubles()
+    const detector = new ProblemDetector()
     const problems = ['STARTING', undefined, 'SHUTTING_DOWN'] as const
     for (const [index, name] of problems.entries()) {
       const problem = name === undefined ? undefined : new StreamBusError(name, 'so it is')
-      expect(troubles.find(sampleAt(index), 0, problem)).to.deep.equal([])
+      expect(detector.find(sampleAt(index), 0, problem)).to.deep.equal([])
     }
   })
 
   it('tell when the broker takes no writes, why, and when it does again', () => {
-    const troubles = new Troubles()
+    const detector = new ProblemDetector()
     const full = new StreamBusError('DISK_RESERVE_REACHED', '2 MiB are free')
     const texts = [undefined, full, full, undefined, undefined].map((problem, index) =>
-      troubles.find(sampleAt(index), 0, problem).map(({ kind, text }) => `${kind}: ${text}`),
+      detector.find(sampleAt(index), 0, problem).map(({ kind, text }) => `${kind}: ${text}`),
     )
     expect(texts).to.deep.equal([
       [],

@@ -10,11 +10,11 @@ import { ninesOf, percentOfNines } from '../../../plot/scale.js'
 
 const stepsPerNine = 24
 /** Beyond, a percentile is the highest value. */
-const mostNines = 6
+const maxNines = 6
 
 /** How many nines so many values can tell of. */
 export function ninesFor(count: number): number {
-  return Math.min(mostNines, Math.max(1, Math.log10(Math.max(10, count))))
+  return Math.min(maxNines, Math.max(1, Math.log10(Math.max(10, count))))
 }
 
 /** Percent and milliseconds, in order. */

@@ -15,9 +15,9 @@ import { folded, runName, table } from './tables.js'
 type Field = Exclude<keyof TimelinePoint, 'atSeconds'>
 
 /** A line is drawn of at most so many points: more can't be seen, and a page of a long run stays small. */
-const mostPoints = 300
+const maxPoints = 300
 /** So many of them can be pointed at. */
-const mostHints = 60
+const maxHints = 60
 
 export function colourOf(at: number): string {
   return `run${(at % runColours) + 1}`
@@ -33,7 +33,7 @@ function pointsOf(run: RunResult, field: Field): Point[] {
 }
 
 /** The highest of each group stands for it: what hurts must stay to be seen. */
-export function thinned(points: readonly Point[], most = mostPoints): Point[] {
+export function thinned(points: readonly Point[], most = maxPoints): Point[] {
   const size = Math.ceil(points.length / most)
   if (size <= 1) return [...points]
   const kept: Point[] = []
@@ -55,7 +55,7 @@ function seriesOf(runs: readonly RunResult[], lines: readonly Line[], textOf: (v
     lines.map(({ field, name, ...look }) => {
       const points = pointsOf(run, field)
       const label = lines.length > 1 ? `${runName(at, run)}, ${name}` : runName(at, run)
-      const hints = thinned(points, mostHints).map(([x, y]) => [x, y, `${textOf(y)} at ${numberText(x)} s`] as const)
+      const hints = thinned(points, maxHints).map(([x, y]) => [x, y, `${textOf(y)} at ${numberText(x)} s`] as const)
       return { name: label, colour: colourOf(at), points, hints, ...look }
     }),
   )
@@ -195,7 +195,7 @@ const fieldTitles: Readonly<Record<Field, string>> = {
   journalUsedPercent: 'journal %',
   gcPauseMs: 'GC ms',
 }
-const mostRows = 60
+const maxRows = 60
 
 function secondsTable(runs: readonly RunResult[], fields: readonly Field[]): Markup {
   const heads = [
@@ -203,7 +203,7 @@ function secondsTable(runs: readonly RunResult[], fields: readonly Field[]): Mar
     ...runs.flatMap((run, at) => fields.map((field) => `${runName(at, run)}, ${fieldTitles[field]}`)),
   ]
   const count = Math.max(...runs.map(({ timeline }) => timeline.length))
-  const step = Math.ceil(count / mostRows)
+  const step = Math.ceil(count / maxRows)
   const rows: string[][] = []
   for (let at = 0; at < count; at += step) {
     const second = runs.map(({ timeline }) => finite(timeline[at]?.atSeconds)).find((value) => value !== undefined)
