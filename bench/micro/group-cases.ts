@@ -4,7 +4,7 @@
  * Runs on: the process that measures.
  */
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedBudget } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import { encodeRequest, FakeTopics, type GroupApi, joinOf, type RequestOf } from '../../test/support/group-fixture.js'

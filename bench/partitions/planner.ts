@@ -3,8 +3,8 @@
  * around the model of its tests. It prints sizes, rounds and CPU time; no record is copied.
  * Runs on: a process of its own. Touches: nothing.
  */
-import { PlacementIndex } from '#core/cluster/placement/census.js'
-import { replicaRoleOf } from '#core/cluster/placement/holding.js'
+import { PlacementIndex } from '#core/cluster/placement/placement-index.js'
+import { replicaRoleOf } from '#core/cluster/placement/replica-role.js'
 import { plan } from '#core/cluster/planner/plan.js'
 import { shareOf } from '#core/cluster/status/shares.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'

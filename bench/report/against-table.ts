@@ -2,7 +2,7 @@
  * The table of `npm run bench:against`: the figures of two brokers, and whether they differ by more than their noise.
  * Runs on: main, and tests. Touches: nothing.
  */
-import { changeOf } from '#src/tools/bench/judge.js'
+import { changeOf } from '#src/tools/bench/verdicts.js'
 import { ratio, spreadOf } from '#src/tools/bench/statistics.js'
 import type { Figures } from '../compare/results.js'
 import { figureName } from './objectives.js'

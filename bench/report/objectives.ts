@@ -3,7 +3,7 @@
  * Runs on: main, and tests. Touches: nothing.
  */
 import type { Bound } from '#src/tools/bench/bound.js'
-import { isRateKept, checkValues, type BoundResult } from '#src/tools/bench/judge.js'
+import { isRateKept, checkValues, type BoundResult } from '#src/tools/bench/verdicts.js'
 import { median, type Spread, spreadOf } from '#src/tools/bench/statistics.js'
 import type { Figures, Results } from '../compare/results.js'
 import { type Objective, type Row, rows, type SubjectId } from '../compare/rows.js'

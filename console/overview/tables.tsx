@@ -15,7 +15,7 @@ import { brokerFigures, clusterDocument, consoleOf } from '../store/cluster.js'
 import { events } from '../store/live.js'
 import { writtenShown } from '../topics/rates.js'
 import { countOf, exactText, latencyText, none, rateText, sizeText, timeText } from '../words.js'
-import type { GroupsSnapshot } from './groups-look.js'
+import type { GroupsSnapshot } from './groups-snapshot.js'
 
 const maxGroups = 6
 const maxBrokers = 9

@@ -7,7 +7,7 @@ import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { type Client, StreamBusError } from '#src/client/browser.js'
 import { isStill } from '../frame/clock.js'
 import { client } from '../frame/session.js'
-import { PollDelay } from './rest.js'
+import { PollDelay } from './poll-delay.js'
 
 export interface ListPart<Item> {
   /** Of the whole list. */

@@ -10,7 +10,7 @@
 import { signal } from '@preact/signals'
 import { type Client, type Consumer, StreamBusError } from '#src/client/browser.js'
 import { Columns } from './columns.js'
-import { RecordWindow } from './paper.js'
+import { RecordWindow } from './record-window.js'
 import { type StartPlace, startPlaceOf } from './place.js'
 import { readMatches, readSpans } from './read-spans.js'
 import { type Gap, lengthOf, type Line, placeKey, type ShownRecord, type Span } from './records.js'

@@ -16,7 +16,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { NetworkFault } from '#core/threads/mailbox/peer-messages.js'
 import type { InjectFaultRequest } from '#core/wire/protocol/codecs.generated.js'
 import type { Log } from './process/log-sink.js'
-import type { StartWorker } from './surroundings.js'
+import type { StartWorker } from './test-hooks.js'
 
 export interface FaultHost {
   readonly brokerId: number

@@ -8,7 +8,7 @@ import { type LoadedConfig, readOptions } from './config/config-layers.js'
 import { type Log, silentLog } from './process/log-sink.js'
 import type { MetadataHandle } from './threads/metadata-handle.js'
 import { TemporaryFolder } from './process/temporary-folder.js'
-import type { TestHooks } from './surroundings.js'
+import type { TestHooks } from './test-hooks.js'
 import { findWorkers } from './worker-files.js'
 import { Broker, type ClusterWaitOptions } from './broker.js'
 

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { freePorts } from '#src/tools/bench/free-port.js'
 import { connect } from '#src/client/index.js'
-import { killWithParent } from '#src/tools/local-cluster/tether.js'
+import { killWithParent } from '#src/tools/local-cluster/kill-with-parent.js'
 import { until } from '../support/cluster-fixture.js'
 import { runCli } from '../support/run-cli.js'
 

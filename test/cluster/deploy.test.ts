@@ -14,7 +14,7 @@ import { expect } from 'chai'
 import { parse } from 'yaml'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { connect, type ConnectOptions } from '#src/client/index.js'
-import { killWithParent } from '#src/tools/local-cluster/tether.js'
+import { killWithParent } from '#src/tools/local-cluster/kill-with-parent.js'
 import { until } from '../support/cluster-fixture.js'
 import { readText } from '../tidy/source-tree.js'
 

@@ -20,7 +20,7 @@ import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.
 import { freePort } from '#src/tools/bench/free-port.js'
 import { readOptions } from '#src/broker/config/config-layers.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
-import { workersIn } from '#src/broker/surroundings.js'
+import { workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { PeerProxy } from '#src/broker/cluster/peer-proxy.js'
 import { Kind, wireBytesOf } from '#workers/peer/wire.js'

@@ -11,7 +11,7 @@ import type { ReadSettings, RingPair, ShardChannel, ShardSettings } from '#core/
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { createRing } from '#core/threads/ring/ring.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
-import { type TestHooks, workersIn } from '#src/broker/surroundings.js'
+import { type TestHooks, workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { type Client, connect } from '#src/client/index.js'
 import type { FrontEndReport, FrontEndRun } from './front-end-worker.js'

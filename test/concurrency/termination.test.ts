@@ -12,7 +12,7 @@ const folder = dirname(fileURLToPath(new URL('./libc-worker.js', import.meta.url
 
 function expectCleanEnd(code: string): void {
   const program = `import { on } from 'node:events'
-    import { workersIn } from './build/src/broker/surroundings.js'
+    import { workersIn } from './build/src/broker/test-hooks.js'
     async function workerThatIs(state) {
       const worker = workersIn(${JSON.stringify(folder)})('libc-worker', { execArgv: [] })
       for await (const [message] of on(worker, 'message')) if (message === state) return worker

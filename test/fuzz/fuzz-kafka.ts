@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type StartWorker, workersIn } from '#src/broker/surroundings.js'
+import { type StartWorker, workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { apiTable } from '#workers/kafka/api-table.js'
 import { until } from '../support/cluster-fixture.js'

@@ -28,7 +28,7 @@ import {
 import { MessageFlag, readFrame } from '#core/wire/protocol/frame.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 import { connect } from '#src/client/index.js'
-import { closeCodes } from '#src/broker/gateway/front-door.js'
+import { closeCodes } from '#src/broker/gateway/origin-policy.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { Ledger } from '../support/ledger.js'

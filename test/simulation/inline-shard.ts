@@ -3,7 +3,7 @@
  * time and an order of turns that a seed decides. Speaks to the shards as a front end does: through rings.
  * Runs on: the test process. Touches: the disk that it is given.
  */
-import type { Holder } from '#core/cluster/placement/holding.js'
+import type { Holder } from '#core/cluster/placement/replica-role.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import { JournalReader, journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'

@@ -6,7 +6,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { MachineEvent, MachineReply, TopicView } from '#core/coordinators/common/machine.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedBudget } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 

@@ -15,7 +15,7 @@ import {
 } from '#core/coordinators/common/kafka-messages.js'
 import type { MachineEvent, MachineRecord, MachineReply, TopicView } from '#core/coordinators/common/machine.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedBudget } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { encodeSubscription } from '#core/wire/kafka/consumer-protocol.js'

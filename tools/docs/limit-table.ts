@@ -45,7 +45,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       what: 'Open connections',
       setting: 'maxConnections',
       effect: 'The broker refuses the new connection with `TOO_MANY_CONNECTIONS` (close code 4503).',
-      test: 'unit/gateway/front-door.test.ts > turns away connections beyond maxConnections',
+      test: 'unit/gateway/origin-policy.test.ts > turns away connections beyond maxConnections',
     },
     {
       what: 'Connections with the tickets of one user',
@@ -160,7 +160,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       what: 'Silence of a client',
       setting: 'idleTimeoutMs',
       effect: 'The broker closes the connection with `IDLE_TIMEOUT` (close code 4408).',
-      test: 'unit/gateway/front-door.test.ts > closes a connection that says nothing',
+      test: 'unit/gateway/origin-policy.test.ts > closes a connection that says nothing',
     },
     {
       what: 'Failed logins that the broker remembers',
@@ -318,7 +318,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       what: 'WebSocket frame',
       setting: 'maxFrameBytes',
       effect: 'The broker closes the connection with `FRAME_TOO_LARGE` (close code 4413).',
-      test: 'unit/gateway/front-door.test.ts > refuses a frame that is too large by name',
+      test: 'unit/gateway/origin-policy.test.ts > refuses a frame that is too large by name',
     },
     {
       what: 'Request other than Produce and PutKey',

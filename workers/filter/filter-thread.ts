@@ -17,10 +17,10 @@ import { BatchSearch } from './batch-search.js'
 import { compileFilter } from './compile-filter.js'
 import { FetchesThroughMain } from './fetches-through-main.js'
 import { type Filter, FilterError } from './filter.js'
-import { CompileThrottle } from './opening-lines.js'
-import { PrincipalScheduler } from './sender-turns.js'
+import { CompileThrottle } from './compile-throttle.js'
+import { PrincipalScheduler } from './principal-scheduler.js'
 import { UnpackedBatches } from './unpacked-batches.js'
-import { FilteredSubscription, type FilteredSubscriptionContext } from './watch.js'
+import { FilteredSubscription, type FilteredSubscriptionContext } from './filtered-subscription.js'
 
 /** A fetch at the end of a partition waits so long in its shard before it asks again. */
 const maxFetchWaitMs = 30_000

@@ -6,7 +6,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FilterSettings, ToFilter } from '#core/frontend/workers/filter-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
-import { lowerThreadPriority } from '../shared/give-way.js'
+import { lowerThreadPriority } from '../shared/lower-thread-priority.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { FilterThread } from './filter-thread.js'
 

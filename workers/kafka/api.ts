@@ -4,7 +4,7 @@
  */
 import type { Block } from '#core/frontend/shards/block-pool.js'
 import type { CoordinatorCaller } from '#core/frontend/groups/group-proxy.js'
-import type { BaseServices } from '#core/frontend/requests/guard.js'
+import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
 import type { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import type { KafkaReader, KafkaWriter } from '#core/wire/kafka/kafka-wire.js'
 import type { MetadataImage, PartitionPlace } from '#core/cluster/metadata/metadata-image.js'

@@ -16,13 +16,13 @@ import { fetchMessage, produceMessage } from '#core/wire/kafka/messages.generate
 import type { KafkaCaller } from './api.js'
 import { BatchesInFlight } from './batches-in-flight.js'
 import { bareFrame, readRequest, type RequestHead, writeResponse } from './envelope.js'
-import { FrameDecoder } from './frames.js'
+import { FrameDecoder } from './frame-decoder.js'
 import type { CloseReason } from './kafka-metrics.js'
 import type { KafkaThread } from './kafka-thread.js'
 import { Login } from './login.js'
 import { RequestClock } from './request-clock.js'
 import type { Origin } from './servers.js'
-import { WrongBrokerDetector } from './wrong-broker.js'
+import { WrongBrokerDetector } from './wrong-broker-detector.js'
 
 interface Pending {
   readonly isProduce: boolean

@@ -7,7 +7,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { type SecureContextOptions, Server as TlsServer } from 'node:tls'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { UnauthenticatedConnections } from '#core/frontend/connections/newcomers.js'
+import { UnauthenticatedConnections } from '#core/frontend/connections/unauthenticated-connections.js'
 import type { KafkaPorts, KafkaTls } from '#core/frontend/workers/kafka-messages.js'
 
 type ListenerName = keyof KafkaPorts

@@ -15,9 +15,9 @@ import { DamagedRun } from '../shared/key-runs/run.js'
 import { KeyedRecords } from './keyed-records.js'
 import type { Logs } from './logs.js'
 import { PartitionIndex } from './partition-index.js'
-import type { FairSemaphore } from './slots.js'
+import type { FairSemaphore } from './fair-semaphore.js'
 import { deleteRun, deleteRunsExcept, findRuns, matchesLog } from './stored-runs.js'
-import type { IndexMaintenance } from './upkeep.js'
+import type { IndexMaintenance } from './index-maintenance.js'
 import { type RunningQuery, Waiters } from './waiters.js'
 
 export interface IndexerContext {

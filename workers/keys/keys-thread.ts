@@ -15,9 +15,9 @@ import { writeIfExpected } from './conditional-write.js'
 import { Indexer, type IndexerContext } from './indexer.js'
 import type { Logs } from './logs.js'
 import { emptyAnswer, Queries } from './queries.js'
-import { FairSemaphore } from './slots.js'
+import { FairSemaphore } from './fair-semaphore.js'
 import { deleteRunsExcept } from './stored-runs.js'
-import { type Budget, IndexMaintenance } from './upkeep.js'
+import { type Budget, IndexMaintenance } from './index-maintenance.js'
 import type { RunningQuery } from './waiters.js'
 
 export interface KeysThreadOptions {

@@ -11,7 +11,7 @@ import { eventLoop } from '../shared/event-loop.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { KeysThread } from './keys-thread.js'
 import { ShardLogs } from './logs.js'
-import { defaultBudget } from './upkeep.js'
+import { defaultBudget } from './index-maintenance.js'
 
 const port = parentPort
 if (port === null) throw new StreamBusError('USAGE', 'the key index runs in a worker thread only')

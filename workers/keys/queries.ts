@@ -11,7 +11,7 @@ import type { Indexer } from './indexer.js'
 import type { Logs } from './logs.js'
 import type { PartitionIndex } from './partition-index.js'
 import { type Found, RecordFinder, type WantedRecord, WrongEntry } from './record-finder.js'
-import { FairSemaphore } from './slots.js'
+import { FairSemaphore } from './fair-semaphore.js'
 import type { RunningQuery } from './waiters.js'
 
 /** The entries of a page, and the first one that it had no room for. */

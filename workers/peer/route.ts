@@ -8,7 +8,7 @@
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { downAfterMs, type Health, heartbeatMs, RouteHealth, suspectAfterMs } from '#core/cluster/links/route-health.js'
 import type { Connection } from './connection.js'
-import type { FaultyLink } from './faulty-line.js'
+import type { FaultyLink } from './faulty-links.js'
 import { type Heartbeat, heartbeatIn } from './heartbeat.js'
 import { jsonBytes, Kind, Lane, lanes, noBytes } from './wire.js'
 

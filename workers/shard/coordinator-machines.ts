@@ -5,7 +5,7 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { TopicView } from '#core/coordinators/common/machine.js'
-import { SharedBudget } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { TransactionBudget } from '#core/coordinators/transaction/transaction-budget.js'
 import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'

@@ -4,7 +4,7 @@
  * Runs on: shard worker. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { nobodyKnown, SharedBudget } from '#core/coordinators/common/shared-room.js'
+import { nobodyKnown, SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { assert } from '#core/base/errors/assert.js'
 
 interface KeptAnswer {

@@ -13,7 +13,7 @@ import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { pinThread } from '../shared/pin-thread.js'
 import { ended, threadPortOf } from '../shared/thread-port.js'
 import { trimMemory } from '../shared/trim-memory.js'
-import { GcPauseMonitor } from './collection-watch.js'
+import { GcPauseMonitor } from './gc-pause-monitor.js'
 import { ShardThread } from './shard-thread.js'
 
 const settings = workerData as ShardSettings

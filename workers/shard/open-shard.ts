@@ -14,7 +14,7 @@ import { createJournalFile, filledBytes, folderOf, loadSuperblock } from '../sha
 import { decodeRecoveryPoints, partitionKey, type RecoveryPoints } from '../shared/recovery-point.js'
 import { OpenFiles } from '../shared/segmented-log/open-files.js'
 import { readWhole } from '../shared/segmented-log/replaced-files.js'
-import { PurgeTracker } from './clearing.js'
+import { PurgeTracker } from './purge-tracker.js'
 import { coordinatorMachines } from './coordinator-machines.js'
 import type { MachineMakers } from './coordinators.js'
 import type { Partition } from './partition.js'

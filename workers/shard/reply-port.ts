@@ -4,7 +4,7 @@
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import type { MachineEvent } from '#core/coordinators/common/machine.js'
-import { nobodyKnown } from '#core/coordinators/common/shared-room.js'
+import { nobodyKnown } from '#core/coordinators/common/shared-budget.js'
 import { assert } from '#core/base/errors/assert.js'
 import type { RingPair } from '#core/threads/mailbox/control.js'
 import type { ProducerFacts } from '#core/storage/log/producer-state.js'

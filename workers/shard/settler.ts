@@ -21,9 +21,9 @@ import type { SyncWork } from '../shared/segmented-log/sync-list.js'
 import { EarlySettling } from './early-settling.js'
 import type { Partition } from './partition.js'
 import { RingSwitch } from './ring-switch.js'
-import { errorOf, SyncTaskQueue } from './sync-errands.js'
+import { errorOf, SyncTaskQueue } from './sync-task-queue.js'
 import type { SyncPort } from './sync-port.js'
-import { LogTrimmer } from './trimming.js'
+import { LogTrimmer } from './log-trimmer.js'
 import { VolatileFlush } from './volatile-flush.js'
 
 /**

@@ -24,8 +24,8 @@ import {
   UnreadRequest,
 } from '#core/threads/mailbox/shard-frames.js'
 import { latestStable } from '#core/storage/transactions/committed-reads.js'
-import { OffsetCompletion, ProduceCompletion, StableOffsetCompletion } from './answers.js'
-import { RequesterCache } from './askers.js'
+import { OffsetCompletion, ProduceCompletion, StableOffsetCompletion } from './completions.js'
+import { RequesterCache } from './requester-cache.js'
 import { ChangeFeed } from './change-feed.js'
 import { IncomingBatch } from './incoming-batch.js'
 import { latest, offsetForTime } from './offset-for-time.js'

@@ -3,7 +3,7 @@
  * Runs on: shard worker. Touches: its metrics memory.
  */
 import { getHeapStatistics } from 'node:v8'
-import { HeapAllocationTracker, heapSampleIntervalMs } from '#core/threads/metrics/heap-account.js'
+import { HeapAllocationTracker, heapSampleIntervalMs } from '#core/threads/metrics/heap-allocation-tracker.js'
 import { syncTaskLabels, type MetricName, stageLabels } from '#core/threads/metrics/metric-table.js'
 import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 import { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'

@@ -8,7 +8,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { readUint64LE } from '#core/base/bytes/int64.js'
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { type Holder, replicaRoleOf } from '#core/cluster/placement/holding.js'
+import { type Holder, replicaRoleOf } from '#core/cluster/placement/replica-role.js'
 import { journalShapeOf } from '#core/base/config/batch-limits.js'
 import { type TopicConfig, topicConfigOf } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

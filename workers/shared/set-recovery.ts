@@ -2,7 +2,7 @@
  * The replica sets' part of recovery: settles what they had applied, and keeps the rest for the recovery point.
  * Runs on: wherever recovery runs. Touches: segments.
  */
-import { type Holder, memberOf } from '#core/cluster/placement/holding.js'
+import { type Holder, memberOf } from '#core/cluster/placement/replica-role.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'

@@ -9,7 +9,7 @@ import { pinnedSetKey } from './assignments.js'
 import { homeOf } from './partition-load.js'
 import { brokersAt, placesOf } from './placement-change.js'
 import type { Assignment } from './placement-commands.js'
-import { CountMap } from './tally.js'
+import { CountMap } from './count-map.js'
 
 /** Throws TOO_MANY_PARTITIONS. The partitions may be new. Whatever doesn't make things worse passes. */
 export function checkAssignmentLimits(image: MetadataImage, asked: readonly Assignment[], maxPartitions: number): void {

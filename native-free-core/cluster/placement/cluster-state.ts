@@ -9,7 +9,7 @@ import type { SetLeader } from '../reports/leaders.js'
 import { type Home, homeOf } from './partition-load.js'
 import { brokersAt } from './placement-change.js'
 import type { CopyReport, LeadReport, MoveReport, ShardReport } from '../reports/shard-report.js'
-import { cheapest } from './tally.js'
+import { cheapest } from './count-map.js'
 
 export class ClusterState {
   readonly image: MetadataImage

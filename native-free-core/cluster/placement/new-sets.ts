@@ -6,7 +6,7 @@
  */
 import type { BrokerImage } from '../metadata/metadata-image.js'
 import { type ClusterImage, copyIdOf, type SetImage, type SetMember } from './cluster-image.js'
-import { cheapest, CountMap } from './tally.js'
+import { cheapest, CountMap } from './count-map.js'
 
 /** Partitions can move between the sets of one kind without any other change. */
 export type SetKind = Pick<SetImage, 'slot' | 'replicationFactor'>

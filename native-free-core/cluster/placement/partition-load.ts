@@ -4,8 +4,8 @@
  */
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.js'
 import type { ClusterImage, PartitionMove } from './cluster-image.js'
-import { isLocalTopic } from './holding.js'
-import { CountMap } from './tally.js'
+import { isLocalTopic } from './replica-role.js'
+import { CountMap } from './count-map.js'
 
 /** A set, or the broker that has the only copy. */
 export type Home = PartitionMove['to']

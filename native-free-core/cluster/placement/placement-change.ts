@@ -6,7 +6,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { MetadataChange } from '../metadata/metadata-change.js'
 import type { MetadataImage, PartitionImage, PartitionPlace } from '../metadata/metadata-image.js'
 import { brokerOfCopy, type ClusterImage } from './cluster-image.js'
-import { isLocalTopic } from './holding.js'
+import { isLocalTopic } from './replica-role.js'
 import { type Home, homeOf } from './partition-load.js'
 
 export type PlacementChange = Pick<MetadataChange, 'cluster' | 'moved'>

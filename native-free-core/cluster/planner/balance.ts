@@ -3,13 +3,13 @@
  * Runs on: main. Touches: nothing. It reads the image alone, so a preview can use it, too.
  */
 import type { BrokerImage, MetadataImage, TopicImage } from '../metadata/metadata-image.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import { brokerOfCopy, type ClusterImage, type SetImage } from '../placement/cluster-image.js'
-import { isLocalTopic } from '../placement/holding.js'
+import { isLocalTopic } from '../placement/replica-role.js'
 import { inSameRack, openBrokers, type SetKind, setsOfKind } from '../placement/new-sets.js'
 import { factorOf, type Home, homeOf, PartitionLoad } from '../placement/partition-load.js'
 import type { Step } from '../placement/placement-commands.js'
-import { cheapest, CountMap } from '../placement/tally.js'
+import { cheapest, CountMap } from '../placement/count-map.js'
 
 export interface Swap {
   readonly set: SetImage

@@ -3,7 +3,7 @@
  * ended a moment ago. A new metadata leader starts with nothing, which only delays a move.
  * Runs on: main. Touches: nothing.
  */
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 
 export interface MoveHistory {

@@ -5,7 +5,7 @@
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { MetadataImage } from '../metadata/metadata-image.js'
 import { assignedHome, isPlacedAt, whyNotAssignable } from '../placement/assignments.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import type { Step } from '../placement/placement-commands.js'
 import type { NewMove } from './balance.js'

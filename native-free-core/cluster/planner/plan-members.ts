@@ -2,15 +2,15 @@
  * The next change of one set's members. A new copy joins and catches up first; only then does an old one leave.
  * Runs on: main. Touches: nothing.
  */
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
-import { memberOf } from '../placement/holding.js'
+import { memberOf } from '../placement/replica-role.js'
 import { inSameRack } from '../placement/new-sets.js'
 import { brokersAt } from '../placement/placement-change.js'
 import type { SetStep } from '../placement/placement-commands.js'
 import type { LeadReport } from '../reports/shard-report.js'
-import { cheapest } from '../placement/tally.js'
+import { cheapest } from '../placement/count-map.js'
 import { copiesByBroker, costsOfLeaving, holdersOf, leadsByBroker } from './balance.js'
 
 export class MemberPlan {

@@ -4,7 +4,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { MetadataImage, PartitionImage, PartitionPlace, TopicImage } from '../metadata/metadata-image.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import { type SetKind, withSetsOfKind } from '../placement/new-sets.js'
 import { factorOf, type Home, homeOf, PartitionLoad } from '../placement/partition-load.js'

@@ -3,12 +3,12 @@
  * Runs on: main. Touches: nothing.
  */
 import type { PartitionPlace } from '../metadata/metadata-image.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
-import { memberOf } from '../placement/holding.js'
+import { memberOf } from '../placement/replica-role.js'
 import type { Step } from '../placement/placement-commands.js'
-import { cheapest } from '../placement/tally.js'
+import { cheapest } from '../placement/count-map.js'
 
 export interface Recovery {
   /** Names what is recovered and from which copy. The operator's confirmation holds for exactly that. */

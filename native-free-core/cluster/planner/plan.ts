@@ -4,7 +4,7 @@
  * Runs on: main of the metadata leader. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import { brokerOfCopy } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import { type ChangePlacement, maxSteps, type SetStep, type Step } from '../placement/placement-commands.js'

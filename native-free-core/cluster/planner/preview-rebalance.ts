@@ -4,7 +4,7 @@
  */
 import { MetadataImage } from '../metadata/metadata-image.js'
 import { applyPlacement } from '../placement/apply-placement.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import type { MoveStatus } from '../status/cluster-document.js'
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { SetKind } from '../placement/new-sets.js'

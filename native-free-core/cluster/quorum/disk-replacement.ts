@@ -3,7 +3,7 @@
  * registered folder may be intact, on a volume that is not mounted yet.
  * Runs on: main. Touches: nothing.
  */
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import type { PartitionPlace } from '../metadata/metadata-image.js'

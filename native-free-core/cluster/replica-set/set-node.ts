@@ -18,7 +18,7 @@ import {
   type RaftStatus,
   waitsForDisk,
 } from '../metadata/raft/raft-types.js'
-import { snapshotRepeatMs } from './catch-up.js'
+import { snapshotRepeatMs } from './follower-catch-up.js'
 import { BodyWriter, emptyBody, isBodyOf, memberChangeOf, referenceScale, referenceTo } from './entry-body.js'
 import type { SetLimits } from './leadership.js'
 import { encodeMembership, type MemberChange, type Membership } from './membership.js'

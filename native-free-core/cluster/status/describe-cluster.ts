@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerImage, PartitionPlace } from '../metadata/metadata-image.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import type { BrokerStatus, ClusterDocument, CopyStatus, MoveStatus, SetStatus } from './cluster-document.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'

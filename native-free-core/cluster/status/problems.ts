@@ -4,7 +4,7 @@
  */
 import type { BrokerImage } from '../metadata/metadata-image.js'
 import { displacedBrokers } from '../placement/assignments.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import type { BrokenLink, ClusterProblem } from './cluster-document.js'
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
 import type { ClusterState } from '../placement/cluster-state.js'

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { MetadataImage, PartitionPlace } from '../metadata/metadata-image.js'
-import { PlacementIndex } from '../placement/census.js'
+import { PlacementIndex } from '../placement/placement-index.js'
 import type { SetImage } from '../placement/cluster-image.js'
 import { brokersAt } from '../placement/placement-change.js'
 

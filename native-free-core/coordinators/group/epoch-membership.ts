@@ -26,7 +26,7 @@ import {
   targetEpochRecord,
   targetRecord,
 } from './membership-records.js'
-import type { Listener } from './news.js'
+import type { Listener } from './assignment-notifier.js'
 import { hasMore, PartitionMap, type PartitionSet } from './partition-map.js'
 import type { PatternCache } from './pattern-cache.js'
 import type { RecordJournal } from './record-journal.js'

@@ -4,7 +4,7 @@
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { MachineRecord, TopicView, WalkedSlice } from '../common/machine.js'
-import { nobodyKnown, type SharedBudget } from '../common/shared-room.js'
+import { nobodyKnown, type SharedBudget } from '../common/shared-budget.js'
 import type { GroupHost } from './epoch-membership.js'
 import { Group } from './group.js'
 import { MembershipLoader } from './group-loader.js'

@@ -4,7 +4,7 @@
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { excessBytes } from '../common/names.js'
-import { nobodyKnown } from '../common/shared-room.js'
+import { nobodyKnown } from '../common/shared-budget.js'
 import { EpochMembership, type GroupHost } from './epoch-membership.js'
 import { subscribedTopics } from './kafka/classic-consumers.js'
 import type { ClassicMember } from './kafka/classic-member.js'

@@ -2,7 +2,7 @@
  * The heap that the transactional ids of one shard may take. It is apart from that of groups.
  * Runs on: shard workers. Touches: itself.
  */
-import { SharedBudget } from '../common/shared-room.js'
+import { SharedBudget } from '../common/shared-budget.js'
 
 export class TransactionBudget {
   /** For ids whose transaction is open or ending. These are never forgotten. */

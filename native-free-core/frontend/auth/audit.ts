@@ -6,7 +6,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeats.js'
+import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counter.js'
 import type { Principal } from './principal.js'
 
 /** One request, or several equal ones, and its outcome. */

@@ -5,7 +5,7 @@
  * its answer at once, even from the same address. The broker remembers a bounded number of addresses.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeats.js'
+import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counter.js'
 import type { AuditSink } from './audit.js'
 import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
 import { networkOf } from '../connections/addresses.js'

@@ -14,7 +14,7 @@
  * Rights are bits, found once for a topic's name and kept: a produced batch costs one look-up in a map.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { anybody, nobodyKnown } from '#core/coordinators/common/shared-room.js'
+import { anybody, nobodyKnown } from '#core/coordinators/common/shared-budget.js'
 import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
 import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { Ticket } from './read-ticket.js'

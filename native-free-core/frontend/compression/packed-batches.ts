@@ -31,7 +31,7 @@ import {
   type WaitingBudget,
   waitingOverheadBytes,
 } from '../shards/shard-proxy.js'
-import { UnpackingBudget } from './unpacking-room.js'
+import { UnpackingBudget } from './unpacking-budget.js'
 
 /** Rejects for bytes that can't be unpacked, or that unpack to more than `maxBytes` where the codec has a limit. */
 export type Unpack = (bytes: Uint8Array, maxBytes: number) => Promise<Uint8Array>

@@ -15,7 +15,7 @@ import {
 } from '#core/storage/log/record-batch.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Codecs } from './packed-batches.js'
-import type { UnpackingBudget } from './unpacking-room.js'
+import type { UnpackingBudget } from './unpacking-budget.js'
 
 /** Bits by codec id. */
 export const everyCodec = 0xff

@@ -4,10 +4,10 @@
  * Runs on: front-end threads. Touches: the connections that have to go, metrics, logs.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { type ConnectionLimitOptions, ConnectionLimits } from './admissions.js'
+import { type ConnectionLimitOptions, ConnectionLimits } from './connection-limits.js'
 import type { AuditSink } from '../auth/audit.js'
 import type { FrontEndMetrics, RefusalReason } from '../figures/front-end-metrics.js'
-import { UnauthenticatedConnections } from './newcomers.js'
+import { UnauthenticatedConnections } from './unauthenticated-connections.js'
 import type { Principal } from '../auth/principal.js'
 import { RefusalLog } from './refusal-log.js'
 import type { Usage } from './usage.js'

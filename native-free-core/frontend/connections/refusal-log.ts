@@ -5,7 +5,7 @@
  * reason, and at most one line a second in all.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeats.js'
+import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counter.js'
 import { networkOf } from './addresses.js'
 
 const intervalMs = 1000

@@ -21,7 +21,7 @@ import {
   type SeenConnection,
   stateOf,
 } from './connection-state.js'
-import { type YieldIfDue, sortInSlices } from './sort-in-turns.js'
+import { type YieldIfDue, sortInSlices } from './sort-in-slices.js'
 
 export interface ConnectionListOptions {
   readonly connections: () => Iterable<SeenConnection>

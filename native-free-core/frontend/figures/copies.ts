@@ -5,7 +5,7 @@
  * Partitions of one replica set share their copies, so a topic costs one look for each set that it uses.
  */
 import { brokerOfCopy, type SetMember } from '#core/cluster/placement/cluster-image.js'
-import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import type { Leaders } from '#core/cluster/reports/leaders.js'
 import type { MetadataImage, PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { PartitionCopy, TopicCopies } from '#core/wire/protocol/codecs.generated.js'

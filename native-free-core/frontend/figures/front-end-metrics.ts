@@ -4,7 +4,7 @@
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { authenticationFailureLabels, refusalLabels, requestKinds } from '#core/threads/metrics/metric-table.js'
-import { ReadCounters } from './read-tallies.js'
+import { ReadCounters } from './read-counters.js'
 import { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 

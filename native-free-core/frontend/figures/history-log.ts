@@ -15,10 +15,10 @@ import { fetchOnce } from '../reads/fetch-once.js'
 import type { InternalTopics } from '../requests/internal-topics.js'
 import type { Router } from '../shards/router.js'
 import type { ProduceOwner } from '../shards/shard-proxy.js'
-import type { ShardQueries } from '../shards/shard-questions.js'
+import type { ShardQueries } from '../shards/shard-queries.js'
 import type { BrokerEvent } from './events.js'
 import { hourMs, type Past, partOf, type Sample, samplesPerHour, type Traffic } from './history.js'
-import type { YieldIfDue } from './sort-in-turns.js'
+import type { YieldIfDue } from './sort-in-slices.js'
 
 const topicName = '__streambus_history'
 /** A batch is closed when it has grown to this. A sample with 2,000 topics may take 500 KB. */

@@ -4,7 +4,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 
 export class Searches {
   private readonly waiting = new RoundRobinQueue<() => void>(() => 1)

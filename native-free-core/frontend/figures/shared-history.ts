@@ -7,7 +7,7 @@ import { theBroker } from '../auth/principal.js'
 import type { BrokerEvent } from './events.js'
 import type { Past } from './history.js'
 import type { OtherBrokers } from './other-brokers.js'
-import { askPast } from './total-questions.js'
+import { askPast } from './total-queries.js'
 
 /** Clocks that differ by less count as equal, so that samples keep their places. */
 const sameClockMs = 2000

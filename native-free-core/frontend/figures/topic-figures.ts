@@ -8,8 +8,8 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { PartitionBoard } from '#core/threads/mailbox/partition-board.js'
 import type { MetadataImage, PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 import type { PartitionEnds } from './connection-state.js'
-import type { ReadCounters } from './read-tallies.js'
-import type { YieldIfDue } from './sort-in-turns.js'
+import type { ReadCounters } from './read-counters.js'
+import type { YieldIfDue } from './sort-in-slices.js'
 
 /** What a topic has, and its rates since the refresh before the last. */
 export interface FiguresOfTopic {

@@ -12,7 +12,7 @@ import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-
 import type { ListTopicsRequest, ListTopicsResponse, TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import type { Principal } from '../auth/principal.js'
 import type { History } from './history.js'
-import { TopK, type YieldIfDue, sortInSlices } from './sort-in-turns.js'
+import { TopK, type YieldIfDue, sortInSlices } from './sort-in-slices.js'
 import type { FiguresOfTopic } from './topic-figures.js'
 import type { Totals } from './totals.js'
 

@@ -15,7 +15,7 @@ import { addSamples, type BrokerSample } from './add-samples.js'
 import type { Past, Traffic } from './history.js'
 import type { BrokerAnswers, MissingBroker, OtherBrokers } from './other-brokers.js'
 import { addFigures, type Counts, type FiguresOfTopic, type TopicFigures, type TopicTraffic } from './topic-figures.js'
-import { askNow, askSample, askTopics, type BrokerNow, type Counters, countedBy } from './total-questions.js'
+import { askNow, askSample, askTopics, type BrokerNow, type Counters, countedBy } from './total-queries.js'
 
 export interface TotalsOptions {
   readonly cluster: Pick<TopicAccess, 'brokerId' | 'image' | 'leaders'>

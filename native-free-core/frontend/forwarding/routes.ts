@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
-import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import type { Leaders } from '#core/cluster/reports/leaders.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'

@@ -9,7 +9,7 @@ import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import type * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/front-end-services.js'
 import { nameOf } from '../requests/operation-texts.js'
 
 const latest = -1

@@ -11,7 +11,7 @@ import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/front-end-services.js'
 import { writeToInternalTopic } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
 

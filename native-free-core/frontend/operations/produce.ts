@@ -11,7 +11,7 @@ import { isTransactional } from '../transactions/transactional-writes.js'
 import { rowOf } from '../auth/authorize.js'
 import { isFarTooLarge } from '../requests/batch-size.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/front-end-services.js'
 import { oneOf, optional, partition, topic } from '../requests/json-rules.js'
 import {
   nameOf,

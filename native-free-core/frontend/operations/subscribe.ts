@@ -9,7 +9,7 @@ import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/front-end-services.js'
 import {
   either,
   integer,
@@ -22,7 +22,7 @@ import {
   u32,
 } from '../requests/json-rules.js'
 import { nameOf } from '../requests/operation-texts.js'
-import type { PartitionState } from '../shards/shard-questions.js'
+import type { PartitionState } from '../shards/shard-queries.js'
 import type { Subscription, SubscriptionLabel, SubscriptionSource } from '../reads/subscriptions.js'
 import { checkCredit } from './credit.js'
 import type { Operation } from './operation.js'

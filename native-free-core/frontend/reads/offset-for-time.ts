@@ -11,9 +11,9 @@ import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { hasLevel4 } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
 import { fetchOnce } from './fetch-once.js'
-import type { BaseServices } from '../requests/guard.js'
+import type { BaseServices } from '../requests/front-end-services.js'
 import { type Principal, senderOf } from '../auth/principal.js'
-import { UnpackingBudget } from '../compression/unpacking-room.js'
+import { UnpackingBudget } from '../compression/unpacking-budget.js'
 
 interface SearchCaller {
   readonly principal: Principal

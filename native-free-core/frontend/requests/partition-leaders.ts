@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { brokerOfCopy, type SetImage } from '#core/cluster/placement/cluster-image.js'
-import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import type { Leaders } from '#core/cluster/reports/leaders.js'
 import type { MetadataImage, PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { LeadersPush, PartitionInfo } from '#core/wire/protocol/codecs.generated.js'

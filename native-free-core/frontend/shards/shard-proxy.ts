@@ -22,7 +22,7 @@ import { Doorbell } from '#core/threads/ring/doorbell.js'
 import { ringFrameBytes } from '#core/threads/ring/ring-layout.js'
 import { largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import type { ProduceStages } from './produce-stages.js'
-import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 
 /** A record batch on its way to a shard: bytes[start, start + length). */
 export interface ProducedBatch {

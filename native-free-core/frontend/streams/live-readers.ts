@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the event loop.
  */
 import type { EventLoop } from '../event-loop.js'
-import { TimeSlicer } from '../requests/turns.js'
+import { TimeSlicer } from '../requests/time-slicer.js'
 import { LiveReader, type ReaderHost, type Reading } from './live-reader.js'
 import { PartitionTail, type TailSources } from './partition-tail.js'
 import type { Following } from './stream-types.js'

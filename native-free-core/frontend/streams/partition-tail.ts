@@ -7,7 +7,7 @@ import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { keyOfStreamBatch, readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
 import type { Block, BlockPool } from '../shards/block-pool.js'
 import type { Fetch, FetchService, FetchSink } from '../reads/fetch.js'
-import type { TimeSlicer } from '../requests/turns.js'
+import type { TimeSlicer } from '../requests/time-slicer.js'
 
 export interface Watcher {
   /** One or more batches in a row. The messages are valid during the call only. */

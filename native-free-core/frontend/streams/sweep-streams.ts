@@ -4,11 +4,11 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { fetchOnce } from '../reads/fetch-once.js'
-import type { FrontEndServices } from '../requests/guard.js'
+import type { FrontEndServices } from '../requests/front-end-services.js'
 import { nameOf } from '../requests/operation-texts.js'
 import { partitionInfoOf } from '../requests/partition-leaders.js'
 import type { PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { StreamExpirySweep } from './partition-sweep.js'
+import { StreamExpirySweep } from './stream-expiry-sweep.js'
 import { streamProxyOf } from './stream-proxy.js'
 
 const fetchBytes = 64 * 1024

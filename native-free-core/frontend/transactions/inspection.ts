@@ -6,10 +6,10 @@
 import { shown } from '#core/coordinators/common/names.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CoordinatorCaller } from '../groups/group-proxy.js'
-import type { BaseServices } from '../requests/guard.js'
+import type { BaseServices } from '../requests/front-end-services.js'
 import type { ProducerFacts } from '#core/storage/log/producer-state.js'
 import { producerFields, ProducersReply, producersReplyBytes, RequestType } from '#core/threads/mailbox/shard-frames.js'
-import { brokerCaller, writeMarker } from './errands.js'
+import { brokerCaller, writeMarker } from './marker-writer.js'
 import type { TransactionDescription } from '#core/coordinators/transaction/messages.js'
 import type { ProducerEpoch } from '#core/coordinators/transaction/transaction.js'
 import type {

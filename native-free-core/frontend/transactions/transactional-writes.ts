@@ -8,7 +8,7 @@
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CoordinatorCaller } from '../groups/group-proxy.js'
-import type { BaseOperationContext } from '../requests/guard.js'
+import type { BaseOperationContext } from '../requests/front-end-services.js'
 import { mayWait, type ProducedBatch, type ProduceOwner, waitingOverheadBytes } from '../shards/shard-proxy.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
 import { BatchAttribute, batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'

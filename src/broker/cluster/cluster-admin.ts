@@ -2,10 +2,10 @@
  * Serves ManageCluster on any broker: checks what an operator asks for, and writes it to the metadata.
  * Runs on: main. Touches: the metadata.
  */
-import { PlacementIndex } from '#core/cluster/placement/census.js'
+import { PlacementIndex } from '#core/cluster/placement/placement-index.js'
 import type { ClusterState } from '#core/cluster/placement/cluster-state.js'
 import { checkCopies } from '#core/cluster/placement/copy-rules.js'
-import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import type { ClusterManagement } from '#core/cluster/status/management.js'
 import { factorOf } from '#core/cluster/placement/partition-load.js'
 import { holdsAnything, homesOf } from '#core/cluster/placement/placement-change.js'

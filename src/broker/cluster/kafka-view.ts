@@ -2,7 +2,7 @@
  * What the Kafka thread is told about the cluster.
  * Runs on: main, only with kafkaPort. Touches: the peers.
  */
-import { PlacementIndex } from '#core/cluster/placement/census.js'
+import { PlacementIndex } from '#core/cluster/placement/placement-index.js'
 import { ListedBrokers } from '#core/cluster/reports/listed-brokers.js'
 import type { ClusterView } from '#core/frontend/workers/kafka-messages.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'

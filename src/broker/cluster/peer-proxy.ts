@@ -21,7 +21,7 @@ import type {
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { FileWatch, signatureOf } from '../config/file-watch.js'
 import type { Log } from '../process/log-sink.js'
-import type { StartWorker, WorkerThread } from '../surroundings.js'
+import type { StartWorker, WorkerThread } from '../test-hooks.js'
 import { workerExecArgv } from '../threads/worker-exec-argv.js'
 import { LinkTable } from './link-table.js'
 import { PeerCalls, type PeerHandler } from './peer-calls.js'

@@ -3,9 +3,9 @@
  * Runs on: main. Touches: the peers.
  */
 import type { Peers } from '#core/cluster/reports/peers.js'
-import { totalQueries } from '#core/frontend/figures/total-questions.js'
-import type { FrontEndServices } from '#core/frontend/requests/guard.js'
-import { brokerQueries } from './broker-questions.js'
+import { totalQueries } from '#core/frontend/figures/total-queries.js'
+import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import { brokerQueries } from './broker-queries.js'
 import type { ClusterControl } from './cluster-control.js'
 
 export function shareFigures(services: FrontEndServices, peers: Peers, control: ClusterControl): void {

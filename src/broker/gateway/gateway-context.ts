@@ -2,8 +2,8 @@
  * What sessions share: one object for a gateway.
  * Runs on: main. Touches: types only.
  */
-import type { OperationContext } from '#core/frontend/requests/guard.js'
-import type { TimeSlicer } from '#core/frontend/requests/turns.js'
+import type { OperationContext } from '#core/frontend/requests/front-end-services.js'
+import type { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import type { AuthenticationFailures } from '#core/frontend/auth/authentication-failures.js'
 import type { Authenticator } from '#core/frontend/auth/authenticator.js'
 import type { LeaderPushes } from './leader-pushes.js'

@@ -8,7 +8,7 @@ import type { AuthenticationFailures } from '#core/frontend/auth/authentication-
 import type { Authenticator } from '#core/frontend/auth/authenticator.js'
 import { consoleAnswer, type ConsoleFiles } from './console-page.js'
 import type { Requester } from '#core/frontend/auth/audit.js'
-import type { OriginPolicy } from './front-door.js'
+import type { OriginPolicy } from './origin-policy.js'
 import { nobody, type Principal } from '#core/frontend/auth/principal.js'
 import { bearerOf } from '#core/frontend/http/bearer.js'
 import type { Exchange } from '#core/frontend/http/exchange.js'

@@ -5,7 +5,7 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { jsonBytesOf } from '#core/frontend/requests/batch-size.js'
 import { senderOf } from '#core/frontend/auth/principal.js'
-import type { TimeSlicer } from '#core/frontend/requests/turns.js'
+import type { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import type { RecordFormats, RecordTexts } from '#core/frontend/http/record-formats.js'
 import { parseRecords } from './json-produce.js'
 import { JsonRecords } from './json-records.js'

@@ -16,7 +16,7 @@ import {
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { JsonScanner } from '#core/base/text/json-scanner.js'
 import type { ReadEncoding } from '#core/frontend/requests/json-rules.js'
-import type { TimeSlicer } from '#core/frontend/requests/turns.js'
+import type { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import type { RecordText } from '#core/frontend/http/record-formats.js'
 import { unpackerOf } from './unpackers.js'
 

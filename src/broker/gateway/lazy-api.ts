@@ -2,7 +2,7 @@
  * Loads the HTTP API with its first request, so that a broker without HTTP clients doesn't pay for it.
  * Runs on: main. Touches: nothing.
  */
-import type { TimeSlicer } from '#core/frontend/requests/turns.js'
+import type { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import type { Exchange } from '#core/frontend/http/exchange.js'
 import type { HttpApi, HttpApiOptions } from '#core/frontend/http/http-api.js'
 

@@ -4,7 +4,7 @@
  */
 import { type EventLoopUtilization, performance, PerformanceObserver } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
-import { HeapAllocationTracker, heapSampleIntervalMs } from '#core/threads/metrics/heap-account.js'
+import { HeapAllocationTracker, heapSampleIntervalMs } from '#core/threads/metrics/heap-allocation-tracker.js'
 import { quantileLabels } from '#core/threads/metrics/metric-table.js'
 import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'

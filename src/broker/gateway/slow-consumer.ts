@@ -4,7 +4,7 @@
  * Runs on: main. Touches: the socket.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { closeCodes } from './front-door.js'
+import { closeCodes } from './origin-policy.js'
 import type { Socket } from './transport.js'
 
 type SendLimits = Pick<BrokerConfig, 'maxSendBufferBytes' | 'maxFrameBytes'>

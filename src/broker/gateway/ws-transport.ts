@@ -12,7 +12,7 @@ import { Http2Sessions } from './http2-sessions.js'
 import { listenError } from './listen-error.js'
 import { NodeConnection } from './node-connection.js'
 import { NodeExchange } from './node-exchange.js'
-import { UnauthenticatedConnections } from '#core/frontend/connections/newcomers.js'
+import { UnauthenticatedConnections } from '#core/frontend/connections/unauthenticated-connections.js'
 import {
   type Acceptance,
   plainAddress,

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: a worker thread.
  */
 import { MetadataHandle } from './metadata-handle.js'
-import { workersIn } from '../surroundings.js'
+import { workersIn } from '../test-hooks.js'
 import { findWorkers } from '../worker-files.js'
 
 /** Whoever does not give it to a broker terminates it: the process does not end before. Throws UNSUITABLE_RUNTIME. */

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: the worker's port.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import { type Holder, replicaRoleOf, memberOf } from '#core/cluster/placement/holding.js'
+import { type Holder, replicaRoleOf, memberOf } from '#core/cluster/placement/replica-role.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { keyIndexModeOf } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'

@@ -6,7 +6,7 @@
 import type { MessagePort } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromMetadata, MetadataSettings, ToMetadata } from '#core/cluster/metadata/metadata-control.js'
-import type { StartWorker, WorkerThread } from '../surroundings.js'
+import type { StartWorker, WorkerThread } from '../test-hooks.js'
 import { workerExecArgv } from './worker-exec-argv.js'
 
 export interface MetadataHandleListeners {

@@ -44,7 +44,7 @@ import type { ThreadMetrics } from '#core/threads/metrics/prometheus.js'
 import { createMetricsMemory, MetricsReader, MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { createDoorbell, Doorbell } from '#core/threads/ring/doorbell.js'
 import { createRing } from '#core/threads/ring/ring.js'
-import type { StartWorker, WorkerThread } from '../surroundings.js'
+import type { StartWorker, WorkerThread } from '../test-hooks.js'
 import { workerExecArgv } from './worker-exec-argv.js'
 
 /** What shards need in a cluster. */

@@ -1,6 +1,6 @@
 /**
  * `config check`, `config explain`, `config print`: a broker's configuration without a broker.
- * Runs on: main. Touches: the configuration file, the environment, stdout; see also start-rehearsal.ts.
+ * Runs on: main. Touches: the configuration file, the environment, stdout; see also start-dry-run.ts.
  */
 import {
   type BrokerConfig,
@@ -29,7 +29,7 @@ import { countOf, notice, printFacts, printHeading, printJson, printLine, printT
 export async function checkConfig({ isJson }: Invocation, file: string | undefined): Promise<void> {
   const { config, origins } = readConfig(file, process.env)
   const [{ dryRunStart }, { machine }] = await Promise.all([
-    import('../doctor/start-rehearsal.js'),
+    import('../doctor/start-dry-run.js'),
     import('../doctor/probes.js'),
   ])
   const { refusals, warnings, running } = await dryRunStart(machine, config)

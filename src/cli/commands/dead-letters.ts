@@ -14,7 +14,7 @@ import {
   placeOfDeadLetter,
   sendBack,
   pendingDeadLetters,
-} from '#src/client/processing/letters.js'
+} from '#src/client/processing/dead-letter-reader.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'

@@ -18,7 +18,7 @@ import { latencyText } from '#src/terminal/quantities.js'
 import { printable } from '#src/terminal/text-width.js'
 import { abortCommand, ageOf, heldText, nameOf } from '../transaction-texts.js'
 import { fail, type Finding, ok, warn } from './finding.js'
-import type { RunningBroker } from './start-rehearsal.js'
+import type { RunningBroker } from './start-dry-run.js'
 import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
 
 const connectTimeoutMs = 3000

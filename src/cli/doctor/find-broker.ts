@@ -14,7 +14,7 @@ import { type Answer, askBroker, brokerCheck } from './broker-checks.js'
 import { type Finding, ok, warn } from './finding.js'
 import { probeListener } from './listener-probe.js'
 import type { Probes } from './probes.js'
-import { isSameCertificate, localAddressOf, type StartDryRun } from './start-rehearsal.js'
+import { isSameCertificate, localAddressOf, type StartDryRun } from './start-dry-run.js'
 
 export interface FoundBroker {
   readonly findings: readonly Finding[]

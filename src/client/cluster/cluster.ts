@@ -8,7 +8,7 @@
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { Failover } from './failover.js'
-import { BrokerChannels } from './lines.js'
+import { BrokerChannels } from './broker-channels.js'
 import { Routes } from './routes.js'
 
 export class Cluster {

@@ -5,7 +5,7 @@
 import { BrokerChoice } from '#core/client/broker-choice.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Connection } from '../connection.js'
-import type { BrokerChannels } from './lines.js'
+import type { BrokerChannels } from './broker-channels.js'
 import { Liveness } from './liveness.js'
 import type { Routes } from './routes.js'
 

@@ -7,7 +7,7 @@ import { type Expectation, rareAfterMs, SilenceWatch } from '#core/client/silenc
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
-import type { BrokerView, BrokerChannels } from './lines.js'
+import type { BrokerView, BrokerChannels } from './broker-channels.js'
 
 interface Watched {
   readonly watch: SilenceWatch

@@ -9,7 +9,7 @@ import { fitnessOf } from '#core/client/broker-choice.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { SenderOptions, Slot } from '../batch-sender.js'
 import type { Connection } from '../connection.js'
-import type { BrokerView, BrokerChannels } from './lines.js'
+import type { BrokerView, BrokerChannels } from './broker-channels.js'
 import { Locations } from './locations.js'
 
 interface Lead {

@@ -8,7 +8,7 @@ import {
   type HeartbeatCommand,
   type HeartbeatSocket,
   type SocketEvents,
-} from '../processing/pacemaker.js'
+} from '../processing/heartbeat-sender.js'
 
 /** A worker's global scope; the types know a page's only. */
 const scope = globalThis as unknown as {

@@ -15,7 +15,7 @@ import {
   type HeartbeatCommand,
   type HeartbeatSocket,
   type SocketEvents,
-} from '../processing/pacemaker.js'
+} from '../processing/heartbeat-sender.js'
 
 const connectTimeoutMs = 10_000
 const opcodes = { binary: 2, close: 8, ping: 9, pong: 10 }

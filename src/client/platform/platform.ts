@@ -5,7 +5,7 @@
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import type { CodecName } from '#core/storage/log/record-batch.js'
-import type { HeartbeatReply, HeartbeatCommand } from '../processing/pacemaker.js'
+import type { HeartbeatReply, HeartbeatCommand } from '../processing/heartbeat-sender.js'
 
 export interface Platform {
   /** Program and version for the broker's log, when the caller gives none. */

@@ -23,7 +23,7 @@ import {
   type SentBackRecord,
 } from './dead-letters.js'
 import { KeyOrder } from './key-order.js'
-import { DeadLetterWarnings } from './letter-warnings.js'
+import { DeadLetterWarnings } from './dead-letter-warnings.js'
 import {
   checkDeadLetterTopic,
   checkRunOptions,

@@ -35,7 +35,7 @@ import { Heartbeat } from './heartbeat.js'
 import { OffsetCommits } from './offset-commits.js'
 import { finishedAhead } from './offset-metadata.js'
 import { continueInRange } from './out-of-range.js'
-import { RetryingRequests } from './patient-requests.js'
+import { RetryingRequests } from './retrying-requests.js'
 
 /** The group went on without this member. */
 const fencedErrors: ReadonlySet<ErrorName> = new Set(['UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH'])

@@ -9,7 +9,7 @@ import type { GroupHeartbeatResponse } from '#core/wire/protocol/codecs.generate
 import type { Connection } from '../connection.js'
 import { delay } from '../waiter.js'
 import { heartbeat } from './group-calls.js'
-import { HeartbeatProxy } from './heartbeat-line.js'
+import { HeartbeatProxy } from './heartbeat-proxy.js'
 
 export interface MemberIdentity {
   readonly group: string

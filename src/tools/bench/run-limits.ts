@@ -2,7 +2,7 @@
  * What held a figure back, and whether it may be used at all.
  * Runs on: main. Touches: nothing.
  */
-import { isRateKept } from './judge.js'
+import { isRateKept } from './verdicts.js'
 import type { LatencyResult, Load, RunResult } from './run-result.js'
 
 /** A thread that used more of a core than this had nothing left. */

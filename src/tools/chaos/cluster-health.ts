@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
-import type { BrokerConnection } from './broker-line.js'
+import type { BrokerConnection } from './broker-connection.js'
 
 const pollMs = 100
 

@@ -7,7 +7,7 @@ import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import { type Client, connect, type ConnectOptions } from '#src/client/index.js'
-import { BrokerConnection } from './broker-line.js'
+import { BrokerConnection } from './broker-connection.js'
 import { waitUntilHealthy, firstProblemIn } from './cluster-health.js'
 import type { Layout } from './damage-limit.js'
 

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { forEachBatch, RecordReader } from '#core/storage/log/record-batch.js'
 import type { TopicInfo } from '#core/wire/protocol/codecs.generated.js'
 import type { Client, Producer } from '#src/client/index.js'
-import type { BrokerConnection } from './broker-line.js'
+import type { BrokerConnection } from './broker-connection.js'
 import { type Append, type Damage, damageOf, noRecord, type Operation } from './history.js'
 import type { Load } from './scenario.js'
 

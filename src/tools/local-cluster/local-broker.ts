@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { withoutOwnVariables } from '#src/broker/process/own-program.js'
-import { killWithParent } from './tether.js'
+import { killWithParent } from './kill-with-parent.js'
 
 export interface BrokerOverrides {
   readonly config?: Partial<BrokerConfig>

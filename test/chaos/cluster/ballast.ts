@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { forEachBatch } from '#core/storage/log/record-batch.js'
-import type { BrokerConnection } from '#src/tools/chaos/broker-line.js'
+import type { BrokerConnection } from '#src/tools/chaos/broker-connection.js'
 import type { Testbed } from '#src/tools/chaos/testbed.js'
 
 const topic = 'ballast'

@@ -6,7 +6,7 @@
 import type { MachineRecord, MachineReply, MachineRequest } from '#core/coordinators/common/machine.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
-import { SharedBudget } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'

@@ -2,7 +2,7 @@
  * One broker of a simulated cluster: the real recovery, shards and sync thread, on a disk of its own that loses power.
  * Runs on: the test process.
  */
-import type { Holder } from '#core/cluster/placement/holding.js'
+import type { Holder } from '#core/cluster/placement/replica-role.js'
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

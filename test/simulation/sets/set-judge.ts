@@ -2,7 +2,7 @@
  * What must hold in a cluster after every step, whatever has failed.
  * Runs on: the test process. It reads private fields of sets: no answer to a client would show these mistakes so soon.
  */
-import { replicaRoleOf, memberOf } from '#core/cluster/placement/holding.js'
+import { replicaRoleOf, memberOf } from '#core/cluster/placement/replica-role.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { SetBase } from '#core/cluster/replica-set/set-point.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'

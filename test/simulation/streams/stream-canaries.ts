@@ -3,7 +3,7 @@
  * Runs on: the process that simulates. Touches: prototypes of the product's classes, which it puts back afterwards.
  */
 import { HotStream } from '#core/coordinators/streams/hot-stream.js'
-import { StreamExpirySweep } from '#core/frontend/streams/partition-sweep.js'
+import { StreamExpirySweep } from '#core/frontend/streams/stream-expiry-sweep.js'
 import type { KeyCommand, StreamReply } from '#core/coordinators/streams/stream-commands.js'
 import { StreamMachine } from '#core/coordinators/streams/stream-machine.js'
 import type { StreamHeader } from '#core/coordinators/streams/stream-record.js'

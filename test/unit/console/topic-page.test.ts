@@ -9,7 +9,7 @@ import { fieldNames, likelyField, scaleOf, someOf } from '../../../console/topic
 import { cellText, Columns, columnsWithin, fieldsOf } from '../../../console/topic/columns.js'
 import { withCondition } from '../../../console/topic/condition.js'
 import { jsonFields, partsOf } from '../../../console/topic/json-text.js'
-import { RecordWindow } from '../../../console/topic/paper.js'
+import { RecordWindow } from '../../../console/topic/record-window.js'
 import { consumeOptions, recordPlaceText, startPlaceOf } from '../../../console/topic/place.js'
 import { checkHeaders, headersOf } from '../../../console/topic/headers.js'
 import type { Gap, ShownRecord } from '../../../console/topic/records.js'

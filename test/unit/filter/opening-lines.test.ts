@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import type { ToFilter } from '#core/frontend/workers/filter-messages.js'
-import { CompileThrottle } from '#workers/filter/opening-lines.js'
+import { CompileThrottle } from '#workers/filter/compile-throttle.js'
 
 describe('filters that take long to compile', () => {
   it('let those of others go first, keep their order, and can end while they wait', () => {

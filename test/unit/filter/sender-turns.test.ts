@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { PrincipalScheduler } from '#workers/filter/sender-turns.js'
+import { PrincipalScheduler } from '#workers/filter/principal-scheduler.js'
 
 /** Counts the looks, up to 1,000, that pass before one needs a turn. */
 function looksWithoutTurn(lookMs: number, pauseMs: number): number {

@@ -10,7 +10,7 @@ import { holdsWholeBatches } from '#core/frontend/forwarding/fetch-message.js'
 import { coordinateMessage } from '#core/frontend/forwarding/group-messages.js'
 import { messageOf, MessageType } from '#core/frontend/forwarding/message.js'
 import type { CoordinatorCaller, GroupSender } from '#core/frontend/groups/group-proxy.js'
-import type { FrontEndServices } from '#core/frontend/requests/guard.js'
+import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
 import { RequestType } from '#core/threads/mailbox/shard-frames.js'
 
 const nothing = (): void => undefined

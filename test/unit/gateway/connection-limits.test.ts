@@ -12,9 +12,9 @@ import {
   writeHelloRequest,
 } from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
-import { ConnectionLimits } from '#core/frontend/connections/admissions.js'
+import { ConnectionLimits } from '#core/frontend/connections/connection-limits.js'
 import { exposureOf, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
-import { UnauthenticatedConnections } from '#core/frontend/connections/newcomers.js'
+import { UnauthenticatedConnections } from '#core/frontend/connections/unauthenticated-connections.js'
 import { anonymous, Principal, type Role } from '#core/frontend/auth/principal.js'
 import { RefusalLog } from '#core/frontend/connections/refusal-log.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'

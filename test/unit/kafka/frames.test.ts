@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { FrameDecoder } from '#workers/kafka/frames.js'
+import { FrameDecoder } from '#workers/kafka/frame-decoder.js'
 import { framed } from '../../support/kafka-client.js'
 import { Random } from '../../support/random.js'
 

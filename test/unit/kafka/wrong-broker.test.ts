@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { WrongBrokerDetector } from '#workers/kafka/wrong-broker.js'
+import { WrongBrokerDetector } from '#workers/kafka/wrong-broker-detector.js'
 
 function isSuspectedAfter(...refusals: [partitionId: number, leaderId: number, nowMs: number][]): boolean {
   const watch = new WrongBrokerDetector()

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import type { LatestReport } from '#core/cluster/reports/broker-report.js'
-import { PlacementIndex } from '#core/cluster/placement/census.js'
+import { PlacementIndex } from '#core/cluster/placement/placement-index.js'
 import { brokerOfCopy, type SetImage, type SetMember } from '#core/cluster/placement/cluster-image.js'
 import { ClusterState } from '#core/cluster/placement/cluster-state.js'
 import { homeOf } from '#core/cluster/placement/partition-load.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { PlacementIndex } from '#core/cluster/placement/census.js'
+import { PlacementIndex } from '#core/cluster/placement/placement-index.js'
 import { brokersAt, holdsAnything } from '#core/cluster/placement/placement-change.js'
 import { MemberPlan } from '#core/cluster/planner/plan-members.js'
 import { planRecoveries } from '#core/cluster/planner/plan-recovery.js'

@@ -17,7 +17,7 @@ import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.j
 import { errorsOf, type FieldRow, messageRows, structRows } from '#core/wire/protocol/message-table.js'
 import { decompressWith } from '#src/client/compression.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
-import { closeCodes } from '#src/broker/gateway/front-door.js'
+import { closeCodes } from '#src/broker/gateway/origin-policy.js'
 import { readText } from '../../tidy/source-tree.js'
 
 type Fields = Readonly<Record<string, unknown>>

@@ -10,7 +10,7 @@ import { readOptions } from '#src/broker/config/config-layers.js'
 import { silentLog } from '#src/broker/process/log-sink.js'
 import { ProducerIds } from '#src/broker/producer-ids.js'
 import { checkClusterConfig, shardCountFor } from '#src/broker/cluster/cluster-config.js'
-import { StartupProbeServer } from '#src/broker/cluster/waiting-room.js'
+import { StartupProbeServer } from '#src/broker/cluster/startup-probe-server.js'
 
 const { config } = readOptions({ clusterPeers: ['a:1', '[::1]:2'], clusterSecret: 's'.repeat(16) })
 

@@ -3,7 +3,7 @@
  * Runs on: the test process, everything inline.
  */
 import { expect } from 'chai'
-import { memberOf } from '#core/cluster/placement/holding.js'
+import { memberOf } from '#core/cluster/placement/replica-role.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import { batchOf, forEver, holds } from './three.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { ProducerMonitor } from '#workers/shard/producer-watch.js'
+import { ProducerMonitor } from '#workers/shard/producer-monitor.js'
 import { makeBatch } from '../../support/log-fixture.js'
 import { OneTopic } from '../../support/one-topic.js'
 

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
-import { SharedBudget } from '#core/coordinators/common/shared-room.js'
+import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { PendingOffsets } from '#core/coordinators/group/pending-offsets.js'
 import { ProducerState } from '#core/storage/log/producer-state.js'

@@ -23,7 +23,7 @@ import {
 } from '../../shared/key-runs/entry.js'
 import type { MergedEntries } from '../../shared/key-runs/merge.js'
 import { unpack } from '../../shared/unpack.js'
-import { AbortedBatches } from './outcomes.js'
+import { AbortedBatches } from './aborted-batches.js'
 import { entriesPerStep, KeySorter, OffsetSorter, stepBytes } from './sorters.js'
 import type { Work, Workspace } from './workspace.js'
 

@@ -7,7 +7,7 @@ import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promi
 import type { MessagePort } from 'node:worker_threads'
 import type { CompactionPlan, CompactionResult } from '#core/threads/mailbox/compaction-messages.js'
 import { loadDisk } from '../../shared/disk.js'
-import { lowerThreadPriority } from '../../shared/give-way.js'
+import { lowerThreadPriority } from '../../shared/lower-thread-priority.js'
 import { installNativeCrc32c } from '../../shared/native-crc32c.js'
 import { compact } from './compact.js'
 

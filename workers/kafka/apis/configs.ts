@@ -15,7 +15,7 @@ import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { brokerSettings, checkBrokerEdits, groupSettings } from './broker-settings.js'
-import { changeTopic, outcomeOf } from './change.js'
+import { changeTopic, outcomeOf } from './change-topic.js'
 import { distinct, mapWithYields } from './lookup.js'
 
 type Described = kafka.DescribeConfigsResponseDescribeConfigsResourceResult

@@ -3,7 +3,7 @@
  * Runs on: Kafka worker. Touches: the audit log, a timer.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { audited } from '#core/frontend/auth/audit.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'

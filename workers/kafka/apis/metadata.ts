@@ -3,7 +3,7 @@
  * Runs on: Kafka worker. Touches: the metadata.
  */
 import { uuidToBase64 } from '#core/base/bytes/uuid.js'
-import { isLocalTopic } from '#core/cluster/placement/holding.js'
+import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'

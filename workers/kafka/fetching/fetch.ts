@@ -11,8 +11,8 @@ import { listenerApi, type ListenerCall } from '../api.js'
 import { findTopic, mapWithYields, isAuthorized, unknownTopic } from '../apis/lookup.js'
 import { latest } from '../apis/offsets.js'
 import { kafkaOnly } from '../kafka-errors.js'
-import { FetchReader } from './gathering.js'
-import { answerOf, FetchPartitionState } from './wanted.js'
+import { FetchReader } from './fetch-reader.js'
+import { answerOf, FetchPartitionState } from './fetch-partition.js'
 
 const row = rowOf('Fetch')
 /** This many partitions are read right after they changed. For more, it pays to ask for their sizes first. */

@@ -11,7 +11,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import type { OffsetToCommit, PartitionProblem } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf } from '../kafka-errors.js'
-import { CoordinatorClient } from './ask.js'
+import { CoordinatorClient } from './coordinator-client.js'
 import { memberCodeOf } from './membership.js'
 import { type TopicName, topicOrCode } from './named-topic.js'
 

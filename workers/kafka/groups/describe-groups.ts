@@ -19,7 +19,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import { Api, codecs } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
-import { type CoordinatorClient, forEachGroup, isAuthorized } from './ask.js'
+import { type CoordinatorClient, forEachGroup, isAuthorized } from './coordinator-client.js'
 import { classicStateOf, typesOf } from './group-types.js'
 
 /** docs/reference/protocol.md describes all of it. */

@@ -9,7 +9,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { KafkaApi } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
-import { forEachGroup } from './ask.js'
+import { forEachGroup } from './coordinator-client.js'
 
 const keyTypes = { group: 0, transaction: 1 }
 const nobody = { nodeId: -1, host: '', port: -1 }

@@ -8,7 +8,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import { Api, codecs } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { failureOf } from '../kafka-errors.js'
-import { forEachGroup, isAuthorized } from './ask.js'
+import { forEachGroup, isAuthorized } from './coordinator-client.js'
 import { classicStateOf, typesOf } from './group-types.js'
 
 export const listGroups: KafkaApi<messages.ListGroupsRequest, messages.ListGroupsResponse> = {

@@ -9,7 +9,7 @@ import * as messages from '#core/wire/kafka/messages.generated.js'
 import { requireLevel2 } from '#core/cluster/metadata/feature-level.js'
 import type { KafkaApi } from '../api.js'
 import { failureOf, success } from '../kafka-errors.js'
-import { CoordinatorClient, isAuthorized, retryUntilAnswered } from './ask.js'
+import { CoordinatorClient, isAuthorized, retryUntilAnswered } from './coordinator-client.js'
 
 type Named = Pick<messages.HeartbeatRequest, 'groupId' | 'memberId' | 'groupInstanceId'>
 

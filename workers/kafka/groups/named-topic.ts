@@ -5,7 +5,7 @@
 import { errorTable } from '#core/base/errors/error-table.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { KafkaCall } from '../api.js'
-import { isAuthorized } from './ask.js'
+import { isAuthorized } from './coordinator-client.js'
 
 export interface TopicName {
   readonly name: string

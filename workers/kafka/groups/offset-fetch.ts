@@ -11,7 +11,7 @@ import { transactionMessages } from '#core/coordinators/transaction/messages.js'
 import type { KafkaApi, KafkaCall } from '../api.js'
 import { distinct } from '../apis/lookup.js'
 import { failureOf, kafkaOnly } from '../kafka-errors.js'
-import { type CoordinatorClient, forEachGroup, isAuthorized } from './ask.js'
+import { type CoordinatorClient, forEachGroup, isAuthorized } from './coordinator-client.js'
 import { topicOrCode } from './named-topic.js'
 
 type AskedTopic = messages.OffsetFetchRequestTopics

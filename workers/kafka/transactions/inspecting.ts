@@ -14,7 +14,7 @@ import { eventLoop } from '../../shared/event-loop.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { distinct, findTopic, mapWithYields, isAuthorized, unknownTopic } from '../apis/lookup.js'
 import { latest } from '../apis/offsets.js'
-import { forEachGroup } from '../groups/ask.js'
+import { forEachGroup } from '../groups/coordinator-client.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { withMatchingId } from './id-pattern.js'
 

@@ -7,7 +7,7 @@ import { expiredOffset, withMilestone } from '../../shared/segmented-log/compact
 import type { Partition } from '../partition.js'
 import type { Shard } from '../shard.js'
 import { backlogOf, isCompactable, needsSealing, needsSettling } from './due.js'
-import { CompactionPass, type PassOutcome } from './pass.js'
+import { CompactionPass, type PassOutcome } from './compaction-pass.js'
 
 export interface CompactorPort {
   say(message: ToCompaction | { kind: 'log'; level: 'debug' | 'warn'; message: string }): void

@@ -4,7 +4,7 @@
  */
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
 import { nextTickAfter } from '#core/cluster/replica-set/set-ticker.js'
-import { PurgeTracker } from '../clearing.js'
+import { PurgeTracker } from '../purge-tracker.js'
 import type { Placement } from '../placement.js'
 import type { Shard } from '../shard.js'
 

@@ -2,7 +2,7 @@
  * What the sets and the moves of one shard share.
  * Runs on: shard worker. Touches: types only.
  */
-import type { Holder } from '#core/cluster/placement/holding.js'
+import type { Holder } from '#core/cluster/placement/replica-role.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
 import type { SetLimits } from '#core/cluster/replica-set/leadership.js'
@@ -13,7 +13,7 @@ import type { Partition } from '../partition.js'
 import type { Settler } from '../settler.js'
 import type { UnopenedPartitions } from '../unopened-partitions.js'
 import type { WriteGate } from '../write-gate.js'
-import type { PullResponder } from './missing-changes.js'
+import type { PullResponder } from './pull-responder.js'
 import type { PullBudget } from './pull-budget.js'
 
 /** What a shard needs to be part of a cluster. */

@@ -12,7 +12,7 @@ import type { PlacedEntry } from '#core/cluster/replica-set/set-log.js'
 import { setRecordHeaderBytes } from '#core/cluster/replica-set/set-record.js'
 import { IncomingBatch } from '../incoming-batch.js'
 import { noJournalSpace, type Partition, type PartitionSet } from '../partition.js'
-import { boundsOf, isAt } from './missing-changes.js'
+import { boundsOf, isAt } from './pull-responder.js'
 import type { SetContext } from './set-context.js'
 
 const spaceCodes = { now: 0, soon: noJournalSpace, stalled: errorTable.NOT_ENOUGH_REPLICAS.code }

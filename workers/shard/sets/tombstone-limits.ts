@@ -6,7 +6,7 @@
  * Reports count only under this broker's own placement version. A copy serves none but the members and moves that it
  * knows, so any copy that got records from it before the report is named in that placement, or is being deleted.
  */
-import { memberOf } from '#core/cluster/placement/holding.js'
+import { memberOf } from '#core/cluster/placement/replica-role.js'
 import type { ExpiredTombstones } from '#core/cluster/replica-set/peer-message.js'
 import type { Partition } from '../partition.js'
 import type { SetContext } from './set-context.js'

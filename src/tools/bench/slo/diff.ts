@@ -2,7 +2,7 @@
  * Compares the runs of two files, row by row and figure by figure.
  * Runs on: main. Touches: nothing.
  */
-import { type Change, changeOf } from '../judge.js'
+import { type Change, changeOf } from '../verdicts.js'
 import type { RunResult } from '../run-result.js'
 import { type Figure, figures, figureText } from './figures.js'
 import { difference, median, ratio } from '../statistics.js'

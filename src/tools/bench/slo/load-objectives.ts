@@ -5,7 +5,7 @@
  * The median of the runs is judged, but what must never happen (loss, duplicates, order, refusals) by the worst run,
  * void ones included. An objective whose figure nobody measured is not held: silence is no success.
  */
-import { checkValues } from '../judge.js'
+import { checkValues } from '../verdicts.js'
 import type { RunResult } from '../run-result.js'
 import { median, spreadOf } from '../statistics.js'
 import { type Figure, figureOf, implied } from './figures.js'

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { ReadCounters } from '#core/frontend/figures/read-tallies.js'
+import { ReadCounters } from '#core/frontend/figures/read-counters.js'
 import { TopicFigures } from '#core/frontend/figures/topic-figures.js'
 import { TopicList } from '#core/frontend/figures/topic-list.js'
 import { everyTopic, Principal } from '#core/frontend/auth/principal.js'

@@ -4,7 +4,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import type { EventLoop } from '../event-loop.js'
-import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 
 const turnMs = 4
 

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { DeadLetterWarnings } from '#src/client/processing/letter-warnings.js'
+import { DeadLetterWarnings } from '#src/client/processing/dead-letter-warnings.js'
 
 describe('warnings of dead letters', () => {
   it('name each record, and count those of a flood', () => {

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { partOf } from '#core/frontend/figures/history.js'
-import { ProblemDetector } from '#core/frontend/figures/troubles.js'
+import { ProblemDetector } from '#core/frontend/figures/problem-detector.js'
 
 const sampleAt = (minute: number, rest = {}) => ({
   ...partOf(minute * 60_000, 20_000, 0, 0),

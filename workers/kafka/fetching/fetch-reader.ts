@@ -9,8 +9,8 @@ import { uncopiedBytes } from '#core/wire/kafka/parts-writer.js'
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 import type { ListenerCall } from '../api.js'
 import { abortedIn, dropEmptyBatches, endOffsetOf } from './served-batches.js'
-import { usualReadBytes } from '../room.js'
-import type { FetchPartitionState } from './wanted.js'
+import { usualReadBytes } from '../buffer-budget.js'
+import type { FetchPartitionState } from './fetch-partition.js'
 
 /** Each reserves 8 KiB of a reply ring. */
 const readsAtOnce = 128

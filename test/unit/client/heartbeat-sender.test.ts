@@ -8,7 +8,7 @@ import {
   type HeartbeatReply,
   type HeartbeatSocket,
   type SocketEvents,
-} from '#src/client/processing/pacemaker.js'
+} from '#src/client/processing/heartbeat-sender.js'
 
 /** A frame of one message with these bytes behind its length. */
 const frameOf = (...bytes: number[]) => Uint8Array.from([0, 0, 0, bytes.length, ...bytes])

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { DeletedTopicPurger } from '#src/broker/jobs/forgetting.js'
+import { DeletedTopicPurger } from '#src/broker/jobs/deleted-topic-purger.js'
 import { enter, leave } from '../../simulation/globals.js'
 import { Trace } from '../../simulation/trace.js'
 import { World } from '../../simulation/world.js'

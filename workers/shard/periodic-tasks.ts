@@ -7,10 +7,10 @@ import type { BrokerClock } from '#core/base/clock/broker-clock.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ShardLiveSettings, ShardSettings } from '#core/threads/mailbox/control.js'
 import { openBrokerClock } from '../shared/broker-clock.js'
-import { ClockJumpDetector, jumpText } from './clock-watch.js'
+import { ClockJumpDetector, jumpText } from './clock-jump-detector.js'
 import { Compactor, type CompactorPort } from './compaction/compactor.js'
 import type { OpenedShard } from './open-shard.js'
-import { ProducerMonitor } from './producer-watch.js'
+import { ProducerMonitor } from './producer-monitor.js'
 
 const removalIntervalMs = 1000
 /** Files of partitions that were not written for so long, or up to twice that, are closed. */

@@ -32,7 +32,7 @@ import { nameOf, stopping, unknownPartition } from './operation-texts.js'
 import { type Codecs, PackedBatches } from '../compression/packed-batches.js'
 import type { Principal } from '../auth/principal.js'
 import type { Router } from '../shards/router.js'
-import { ShardQueries } from '../shards/shard-questions.js'
+import { ShardQueries } from '../shards/shard-queries.js'
 
 /** What every front end has, in whichever thread it runs. */
 export interface BaseOperationContext

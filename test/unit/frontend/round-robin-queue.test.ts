@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { RoundRobinQueue } from '#core/base/queues/waiting-lines.js'
+import { RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 
 interface Item {
   readonly name: string

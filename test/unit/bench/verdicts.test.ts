@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { checkValues } from '#src/tools/bench/judge.js'
+import { checkValues } from '#src/tools/bench/verdicts.js'
 
 describe('the judge of benchmarks', () => {
   it('takes the worst run from the side that the bound limits', () => {

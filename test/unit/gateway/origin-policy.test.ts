@@ -10,13 +10,13 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
-import { OriginPolicy } from '#src/broker/gateway/front-door.js'
+import { OriginPolicy } from '#src/broker/gateway/origin-policy.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
 import { tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { apiOf, batchOf, codeOf, frontEnds, GatewayFixture } from '../../support/gateway-fixture.js'
 import { Random, seedOfRun } from '../../support/random.js'
 
-const replay = 'npx mocha build/test/unit/gateway/front-door.test.js'
+const replay = 'npx mocha build/test/unit/gateway/origin-policy.test.js'
 
 for (const frontEnd of frontEnds) {
   describe(`front door over ${frontEnd}`, () => {

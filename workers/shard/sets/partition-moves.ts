@@ -10,10 +10,10 @@ import { brokerOfCopy, type PartitionMove } from '#core/cluster/placement/cluste
 import type { MoveReport } from '#core/cluster/reports/shard-report.js'
 import { readChanges } from '#core/cluster/replica-set/entry-body.js'
 import { noSet, type PeerMessage, type PullAnswer, type PullRequest } from '#core/cluster/replica-set/peer-message.js'
-import { RecordPuller } from '#core/cluster/replica-set/pulling.js'
+import { RecordPuller } from '#core/cluster/replica-set/record-puller.js'
 import { IncomingBatch } from '../incoming-batch.js'
 import { Origin, type Partition } from '../partition.js'
-import { boundsOf, isAt } from './missing-changes.js'
+import { boundsOf, isAt } from './pull-responder.js'
 import type { SetContext } from './set-context.js'
 
 interface Moving {

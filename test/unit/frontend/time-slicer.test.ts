@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { TimeSlicer } from '#core/frontend/requests/turns.js'
+import { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import { eventLoop } from '#src/broker/gateway/event-loop.js'
 import { anonymous, Principal, senderOf } from '#core/frontend/auth/principal.js'
 

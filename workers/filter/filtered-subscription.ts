@@ -16,7 +16,7 @@ import type { FromFilter, ToFilter } from '#core/frontend/workers/filter-message
 import type { BatchSearch } from './batch-search.js'
 import { FilterError } from './filter.js'
 import { FoundBatches } from './found-batches.js'
-import type { PrincipalScheduler } from './sender-turns.js'
+import type { PrincipalScheduler } from './principal-scheduler.js'
 
 /**
  * After this time it is the next one's turn. What arrives at the end of a partition is looked at without a turn, as

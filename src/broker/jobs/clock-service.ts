@@ -12,7 +12,7 @@ import { ClockExchange } from '../cluster/clock-exchange.js'
 import type { ClusterMember } from '../cluster/cluster-member.js'
 import { useBrokerClock } from '../gateway/event-loop.js'
 import type { Log } from '../process/log-sink.js'
-import type { StartWorker } from '../surroundings.js'
+import type { StartWorker } from '../test-hooks.js'
 
 export class ClockService {
   readonly clock: BrokerClock

@@ -6,7 +6,7 @@ import { accuserCount, Fitness, fitnessOf, type KnownBroker } from '#core/client
 import { type LeadersPush, readLeadersPush } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 import { advertisedAddress } from './advertised-address.js'
-import { BrokerChannel } from './line.js'
+import { BrokerChannel } from './broker-channel.js'
 
 /** The cluster as one connected broker sees it. */
 export interface BrokerView extends LeadersPush, KnownBroker {

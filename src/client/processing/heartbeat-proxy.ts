@@ -18,7 +18,7 @@ import { FrameWriter, MessageFlag, readFrame } from '#core/wire/protocol/frame.j
 import type { Connection } from '../connection.js'
 import type { HeartbeatThread, StartHeartbeats } from '../platform/platform.js'
 import type { MemberIdentity } from './heartbeat.js'
-import type { Opening, HeartbeatReply, HeartbeatCommand } from './pacemaker.js'
+import type { Opening, HeartbeatReply, HeartbeatCommand } from './heartbeat-sender.js'
 import { browserHeartbeats } from './thread-source.generated.js'
 
 export interface BeatListener {

@@ -16,7 +16,7 @@ import {
   rpkProduce,
   rpkSeek,
   translated,
-} from './habit-values.js'
+} from './foreign-values.js'
 
 interface ForeignArgument {
   /** A command, or a command with an option; `*` is any command. */

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: the rings, and other brokers through the forwarder.
  */
 import type { CoordinatorCaller } from '../groups/group-proxy.js'
-import type { BaseServices } from '../requests/guard.js'
+import type { BaseServices } from '../requests/front-end-services.js'
 import { partitionInfoOf } from '../requests/partition-leaders.js'
 import { theBroker } from '../auth/principal.js'
 import { MarkerRequest, RequestType } from '#core/threads/mailbox/shard-frames.js'

@@ -3,7 +3,7 @@
  * back, pulls what its partitions lack, and hands it to raft only when they hold everything up to its index.
  * Runs on: shard worker. Touches: nothing.
  */
-import { RecordPuller } from './pulling.js'
+import { RecordPuller } from './record-puller.js'
 
 export interface HeldSnapshot {
   readonly from: number

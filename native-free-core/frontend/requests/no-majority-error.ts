@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { FrontEndServices } from './guard.js'
+import type { FrontEndServices } from './front-end-services.js'
 
 /** For a broker that is cut off. Undefined: it still reaches the leaders of all those partitions. */
 export function noMajorityError(

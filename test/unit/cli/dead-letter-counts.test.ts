@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { DeadLetterCounts } from '#src/cli/commands/dead-letters.js'
-import type { DeadLetter } from '#src/client/processing/letters.js'
+import type { DeadLetter } from '#src/client/processing/dead-letter-reader.js'
 
 describe('the count of letters that are sent back', () => {
   it('shows control characters in the names of groups instead of sending them to the terminal', () => {

@@ -1,5 +1,5 @@
 /**
- * Values that other tools write or read differently, translated into ours. See habits.ts.
+ * Values that other tools write or read differently, translated into ours. See foreign-arguments.ts.
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

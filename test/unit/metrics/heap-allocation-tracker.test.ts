@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { getHeapStatistics } from 'node:v8'
 import { Worker } from 'node:worker_threads'
-import { HeapAllocationTracker } from '#core/threads/metrics/heap-account.js'
+import { HeapAllocationTracker } from '#core/threads/metrics/heap-allocation-tracker.js'
 import { sharedClockOffsetMs } from '#core/threads/metrics/shared-clock.js'
 
 describe('HeapAllocationTracker', () => {

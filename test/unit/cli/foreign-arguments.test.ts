@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import type { Command } from 'commander'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { foreignArguments, translateForeignArguments } from '#src/cli/habits.js'
+import { foreignArguments, translateForeignArguments } from '#src/cli/foreign-arguments.js'
 import { buildProgram } from '#src/cli/program.js'
 
 const build = () => buildProgram({ name: 'streambus', typed: 'streambus', isJson: false, end: () => {} })

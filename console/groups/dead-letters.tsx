@@ -10,7 +10,7 @@ import {
   DeadLetterCauses,
   sendBack,
   pendingDeadLetters,
-} from '#src/client/processing/letters.js'
+} from '#src/client/processing/dead-letter-reader.js'
 import { hrefOf } from '../frame/address.js'
 import { client } from '../frame/session.js'
 import { Button, Command, commandLine } from '../parts/button.js'

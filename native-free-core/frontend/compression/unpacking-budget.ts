@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
-import { FairQueue } from '#core/base/queues/fair-lines.js'
+import { FairQueue } from '#core/base/queues/fair-queue.js'
 
 const maxBytes = defaultMaxDecompressedBytes
 /** Starting a codec takes 20 µs, and a frame can hold thousands of batches. libuv has four threads. */

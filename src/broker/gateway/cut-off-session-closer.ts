@@ -3,8 +3,8 @@
  * load balancer's address, or don't read the push Leaders. One that comes back still reads the local copies.
  * Runs on: main, once a second. Touches: those connections.
  */
-import type { FrontEndServices } from '#core/frontend/requests/guard.js'
-import { noMajorityError } from '#core/frontend/requests/stranded.js'
+import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import { noMajorityError } from '#core/frontend/requests/no-majority-error.js'
 import type { Session } from './session.js'
 
 /** For a client that connects during the cut. It may have nowhere better to go. */
