@@ -1,6 +1,6 @@
 /**
- * Writes native-free-core/wire/protocol/codecs.generated.ts from the message table, and beside the operations the list of
- * messages that they serve.
+ * Writes native-free-core/wire/protocol/codecs.generated.ts from the message table, and beside the operations the list
+ * of messages that they serve.
  * Usage: node tools/generate-codecs.mjs [--check]   (--check only compares; exit code 1 when they differ)
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'

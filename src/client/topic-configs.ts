@@ -6,7 +6,10 @@
 /** The value of an entry: a number, or text with a unit such as '7d', '12h', '1GiB'. */
 export type ConfigValue = string | number | boolean
 
-/** Configuration entries of a topic; null resets one to its default. docs/reference/configuration.md has defaults and ranges. */
+/**
+ * Configuration entries of a topic; null resets one to its default. docs/reference/configuration.md has defaults and
+ * ranges.
+ */
 export interface TopicConfigs {
   /** What happens to old records: 'delete', 'compact' or 'compact,delete'. */
   readonly 'cleanup.policy'?: ConfigValue | null | undefined

@@ -1,6 +1,6 @@
 /**
- * The programs that docs/using/browser.md prints, and examples/browser, work in Chromium as a bundler builds them, without
- * any configuration of the broker.
+ * The programs that docs/using/browser.md prints, and examples/browser, work in Chromium as a bundler builds them,
+ * without any configuration of the broker.
  * Runs on: the test process, a browser, a broker in the process.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'

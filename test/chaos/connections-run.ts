@@ -5,8 +5,8 @@
  *
  * What must hold in each phase: the broker lives, the well-formed client is answered, its P99 stays within
  * `othersLimitMs` (`stormLimitMs` while all connect at once; `slowdownLimit` times what it was alone, where that is
- * more), and memory stays within what docs/operating/operations.md says; at the end no handle is left and nothing acknowledged
- * is lost.
+ * more), and memory stays within what docs/operating/operations.md says; at the end no handle is left and nothing
+ * acknowledged is lost.
  */
 import { connect as connectTcp, type Socket } from 'node:net'
 import { setTimeout as pass } from 'node:timers/promises'

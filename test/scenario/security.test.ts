@@ -1,6 +1,6 @@
 /**
- * The door of a whole broker, as an operator meets it: the commands of docs/operating/security.md, starts that are refused, and
- * certificates and tokens that change while records flow.
+ * The door of a whole broker, as an operator meets it: the commands of docs/operating/security.md, starts that are
+ * refused, and certificates and tokens that change while records flow.
  * Runs on: the test process, with brokers and commands as processes of their own.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'

@@ -1,6 +1,6 @@
 /**
- * A small client that does what docs/reference/writing-a-client.md says, for the program of the conformance run: it copies
- * `tasks` to `results`. On demand it makes one mistake, which the run must find.
+ * A small client that does what docs/reference/writing-a-client.md says, for the program of the conformance run: it
+ * copies `tasks` to `results`. On demand it makes one mistake, which the run must find.
  * Runs on: the test process.
  */
 import { WebSocket } from 'ws'

@@ -15,7 +15,7 @@ export function renderHttpReference(tables) {
   const firstUses = new Map()
   return [
     '# HTTP reference',
-    '[HTTP](http.md) explains the API with examples. Every broker serves this reference as OpenAPI 3.1 at\n' +
+    '[HTTP](../using/http.md) explains the API with examples. Every broker serves this reference as OpenAPI 3.1 at\n' +
       '`/v1/openapi.json`. Besides the [errors](errors.md) listed here, any request may fail for a wrong field\n' +
       '(400), its token (401), its rights or origin (403), a limit (429, 503), or a shutdown (503).',
     ...table(

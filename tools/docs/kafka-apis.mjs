@@ -5,7 +5,7 @@ export function renderKafkaApis({ apiTable }) {
   return [
     '# Kafka APIs',
     '',
-    'The [Kafka listener](kafka.md) serves these APIs, and advertises no others.',
+    'The [Kafka listener](../kafka/compatibility.md) serves these APIs, and advertises no others.',
     '',
     '| Key | API | Versions | Notes |',
     '|---|---|---|---|',

@@ -1,5 +1,6 @@
 /**
- * Everything that a client can make grow, and the limit that holds it. `npm run docs` writes docs/reference/limits.md from it.
+ * Everything that a client can make grow, and the limit that holds it. `npm run docs` writes docs/reference/limits.md
+ * from it.
  * Runs on: documentation tool and tests. Touches: nothing.
  * To add a limit, add a row to the section it belongs to. Its `test` must reach the limit; test/tidy/limits.test.ts
  * checks that the test exists and that every setting named max... has a row.

@@ -57,7 +57,8 @@ export function renderMessages({ messageRows, structRows, scalarRows, errorsOf, 
     '# Protocol messages',
     '',
     `This page lists every message of protocol version ${protocolVersion}. [protocol.md](protocol.md) explains frames,`,
-    'flags and the order of messages. The same tables as JSON are in [protocol/messages.json](../protocol/messages.json),',
+    'flags and the order of messages. The same tables as JSON are in ' +
+      '[protocol/messages.json](../protocol/messages.json),',
     'and [protocol/frames.json](../protocol/frames.json) has an example of each message, as bytes and as fields.',
     '',
     'The fields follow each other in the order of the table, without padding. Integers are big-endian.',
@@ -115,7 +116,8 @@ function fieldTable(fields) {
 export function renderMessagesJson({ messageRows, structRows, scalarRows, errorsOf, protocolVersion }) {
   return jsonFile({
     about:
-      'Every message of the protocol streambus.v1. docs/reference/protocol.md explains frames and the order of messages.',
+      'Every message of the protocol streambus.v1. ' +
+      'docs/reference/protocol.md explains frames and the order of messages.',
     protocolVersion,
     types: scalarRows,
     structures: structRows,
@@ -137,7 +139,8 @@ export function renderErrorsJson(tables) {
   const { errorRows, clientActions, clientActionRows, closeCodeRows, messageRows, errorsOf } = tables
   return jsonFile({
     about:
-      'Every error of StreamBus and what a client does about it. docs/reference/writing-a-client.md explains the actions.',
+      'Every error of StreamBus and what a client does about it. ' +
+      'docs/reference/writing-a-client.md explains the actions.',
     actions: clientActions,
     errors: errorsByCode(errorRows).map(([name, row]) => {
       const { action, note = '' } = clientActionRows[name]

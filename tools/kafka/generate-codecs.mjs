@@ -1,5 +1,6 @@
 /**
- * Writes the codecs in native-free-core/wire/kafka from Apache Kafka's definitions: records in message/, requests in api/.
+ * Writes the codecs in native-free-core/wire/kafka from Apache Kafka's definitions: records in message/, requests in
+ * api/.
  * Usage: node tools/kafka/generate-codecs.mjs [--check]   (--check only compares; exit code 1 when they differ)
  *
  * For each message: an interface, `defaultX()`, `readX(reader, version)` and `writeX(writer, version, message)`. One

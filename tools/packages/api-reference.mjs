@@ -1,6 +1,6 @@
 /**
- * Writes docs/reference/api-reference.md from the packages' declarations and their comments, which typedoc reads. `--check`
- * writes nothing and fails if the page differs, or if something that programs can use has no comment.
+ * Writes docs/reference/api-reference.md from the packages' declarations and their comments, which typedoc reads.
+ * `--check` writes nothing and fails if the page differs, or if something that programs can use has no comment.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

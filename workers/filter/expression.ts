@@ -1,6 +1,7 @@
 /**
  * Filters with operators: expressions in CEL, the Common Expression Language. A package reads the text; what it means
- * for a record is found out here, because no package does that fast enough, or within bounds (docs/internals/decisions/0027).
+ * for a record is found out here, because no package does that fast enough, or within bounds
+ * (docs/internals/decisions/0027).
  * Runs on: filter worker. Touches: nothing.
  *
  * An expression becomes a tree of functions. Those of fields look for them in the record's bytes. Where a field is

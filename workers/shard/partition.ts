@@ -172,7 +172,8 @@ export class Partition {
 
   /**
    * Puts a batch into the open commit: call it within the turn of the shard that writes it. Returns 0, and the
-   * completion is called once the batch is safe; or an error code that goes with `batch.refusalDetail`; or `noJournalSpace`.
+   * completion is called once the batch is safe; or an error code that goes with `batch.refusalDetail`; or
+   * `noJournalSpace`.
    * The completion is called from within if the batch is a repeated one that is safe already.
    */
   append(batch: IncomingBatch, origin: Origin, completion: Completion | undefined, requestId: number): number {

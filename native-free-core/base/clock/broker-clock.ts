@@ -1,5 +1,6 @@
 /**
- * The time that all threads of a broker go by, and whether anything may expire by it. docs/operating/clocks.md has the rules.
+ * The time that all threads of a broker go by, and whether anything may expire by it. docs/operating/clocks.md has the
+ * rules.
  * Runs on: every thread. Touches: its shared memory, in which each field has one writer.
  *
  * Times are shared as offsets from the steady clock. So they need no updates to stay current, and a thread notices a

@@ -46,7 +46,8 @@ export const brokerConfigTable = {
   advertisedPort: integerRow(0, 0, 65_535, 'count',
     'The port at which clients reach this broker, if it differs from port.'),
   kafkaPort: integerRow(-1, -1, 65_535, 'count',
-    'The port for Kafka clients, usually 9092; see docs/kafka/compatibility.md. -1 turns it off, and 0 takes any free port.'),
+    'The port for Kafka clients, usually 9092; see ' +
+      'docs/kafka/compatibility.md. -1 turns it off, and 0 takes any free port.'),
   kafkaAdvertisedAddress: stringRow('',
     'HOST or HOST:PORT at which Kafka clients reach kafkaPort. By default it is advertisedHost, or else host.'),
   kafkaExternalPort: integerRow(-1, -1, 65_535, 'count',
@@ -85,7 +86,8 @@ export const brokerConfigTable = {
     'The authority that signs client certificates, in PEM. Every connection then needs such a certificate. Needs '
     + 'frontEnd: ws.'),
   tokensFile: stringRow('',
-    'The file that says who may connect, and what each may do; see docs/operating/security.md. The broker reads it again '
+    'The file that says who may connect, and what each may do; see ' +
+      'docs/operating/security.md. The broker reads it again '
     + 'when it changes. Without tokensFile and tokenEntries, clients need no token.'),
   tokenEntries: secret(stringRow('',
     'The content of a tokens file, for containers: set STREAMBUS_TOKEN_ENTRIES. It contains hashes, never tokens.')),
@@ -266,7 +268,8 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   const peerRings = config.clusterPeers.length > 0 ? 2 * peerRingBytes : 0
   const rings = (config.requestRingBytes + config.replyRingBytes + peerRings) * shardCount
   const reader = readRequestRingBytes + readReplyRingBytes(config.requestRingBytes)
-  const sockets = connectionCount * (config.maxSendBufferBytes + 4 * config.maxFrameBytes) + unauthenticatedConnectionBytes(config)
+  const sockets =
+    connectionCount * (config.maxSendBufferBytes + 4 * config.maxFrameBytes) + unauthenticatedConnectionBytes(config)
   // One batch that is being unpacked, and one that garbage collection has not freed yet.
   const unpacked = 2 * defaultMaxDecompressedBytes
   const kafka = config.kafkaPort < 0 ? 0

@@ -1,6 +1,6 @@
 /**
- * What a client does about each error, as rows for the authors of clients: docs/reference/errors.md and docs/protocol/errors.json
- * are made from them.
+ * What a client does about each error, as rows for the authors of clients: docs/reference/errors.md and
+ * docs/protocol/errors.json are made from them.
  * Runs on: tools and tests. Touches: nothing. Apart from the error table, so that clients don't carry these texts.
  */
 import type { ErrorName } from './error-table.js'

@@ -67,7 +67,8 @@ export function cutOffProblem(state: ClusterState, { brokers }: Minority): Clust
     what: `${who} cut off from ${listed('broker', others)}, which may be working as usual.`,
     remedy:
       `Ask one of those for the cluster's state. From here, broker ${id} ${words[fault].what}. ` +
-      `${words[fault].remedy(addressOf(state, id))} If those machines are gone for good, see docs/operating/operations.md.`,
+      `${words[fault].remedy(addressOf(state, id))} If those machines are gone for good, see ` +
+      `docs/operating/operations.md.`,
   }
 }
 

@@ -1,7 +1,8 @@
 /**
  * Packs messages into WebSocket frames and takes them out again.
  * Runs on: every thread, and browsers. Touches: the bytes it is given.
- * One frame carries several messages because a frame costs the same CPU whatever its size (docs/internals/decisions/0003).
+ * One frame carries several messages because a frame costs the same CPU whatever its size
+ * (docs/internals/decisions/0003).
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'

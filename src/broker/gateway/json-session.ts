@@ -1,6 +1,7 @@
 /**
  * A connection that speaks streambus.json.v1: one JSON object in a text frame, topics by name.
- * Runs on: main. Touches: its socket, the rings through operations. docs/reference/protocol-json.md describes every message.
+ * Runs on: main. Touches: its socket, the rings through operations. docs/reference/protocol-json.md describes every
+ * message.
  */
 import { trueTimeOr } from '#core/base/chaos/true-time.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

@@ -43,7 +43,8 @@ export function addConsume(program: Command, environment: CliEnvironment): void 
     .addOption(
       new Option(
         '--filter <FILTER>',
-        "only records that match: words ('alice apples'), or an expression ('value.total > 100'); see docs/using/filters.md",
+        "only records that match: words ('alice apples'), or an expression ('value.total > 100'); see " +
+          'docs/using/filters.md',
       ).conflicts(['key', 'keyRegex', 'header', 'grep']),
     )
     .option('--key <TEXT>', 'only records with this key; may be repeated', collectNames)

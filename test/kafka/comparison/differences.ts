@@ -1,5 +1,6 @@
 /**
- * Where StreamBus differs from Kafka on purpose. docs/kafka/compatibility.md prints this table, and a test keeps the two equal.
+ * Where StreamBus differs from Kafka on purpose. docs/kafka/compatibility.md prints this table, and a test keeps the
+ * two equal.
  * Runs on: the test process. Touches: nothing.
  */
 export interface Difference {
@@ -75,7 +76,7 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Topics',
     behaviour:
-      'A topic that Metadata creates is in that same answer. [Some settings have no effect](configuration.md), and ' +
+      'A topic that Metadata creates is in that same answer. [Some settings have no effect](../reference/configuration.md), and ' +
       "`flush.ms` is 1000 by default. `cleanup.policy` can't be empty: set `retention.ms=-1` instead. Topics of " +
       '`kind: streams` are read-only.',
     reason: 'StreamBus has its own [storage](storage.md) and [compaction](compaction.md).',
@@ -95,7 +96,7 @@ export const differences: readonly Difference[] = [
     subject: 'Settings of brokers and groups',
     behaviour:
       "Kafka's tools read the common ones and change none, not even throttles. There are no synonyms or loggers.",
-    reason: "The broker's [configuration](configuration.md) is their one source.",
+    reason: "The broker's [configuration](../reference/configuration.md) is their one source.",
     lines: [
       /DescribeConfigs \(broker\) .*\.(configSource: Kafka 5, StreamBus 4|readOnly: Kafka false)/,
       /configs\[(min\.insync\.replicas|segment\.index\.bytes)\]\.configSource: Kafka [34], StreamBus 5/,
@@ -178,7 +179,8 @@ export const differences: readonly Difference[] = [
   },
   {
     subject: 'Limits',
-    behaviour: 'Groups, transactional ids and some answers have [limits](limits.md), such as 2,000 members in a group.',
+    behaviour:
+      'Groups, transactional ids and some answers have [limits](../reference/limits.md), such as 2,000 members in a group.',
     reason: 'No client can use up the memory.',
   },
 ]

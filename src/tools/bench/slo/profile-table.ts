@@ -172,7 +172,8 @@ export const loadParts = ['objectives', ...Object.keys(timingRows)] as const
 export const profileParts = {
   defaults: "Keys for all loads that don't set them.",
   broker:
-    'Settings (docs/reference/configuration.md) for the broker that `--own-broker` starts. Its folder and port are automatic.',
+    'Settings ' +
+    '(docs/reference/configuration.md) for the broker that `--own-broker` starts. Its folder and port are automatic.',
   loads: 'The loads; at least one.',
 } as const
 
