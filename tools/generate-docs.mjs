@@ -216,7 +216,8 @@ function renderProfile({ loadRows, profileRows, profileParts, timingRows, plainF
   return [
     '# Profiles of `bench slo`',
     '',
-    'A profile is a YAML file with loads and their targets. [bench-slo.md](../operating/bench-slo.md) shows one. Editors complete',
+    'A profile is a YAML file with loads and their targets. [bench-slo.md](../operating/bench-slo.md) shows ' +
+      'one. Editors complete',
     'and check a profile if it starts with `# yaml-language-server: $schema=PATH`, where PATH leads to',
     '`bench/profiles/profile.schema.json`.',
     '',

@@ -23,7 +23,8 @@ export function renderApi(symbols, { isShared, elsewhere }) {
     '# API reference',
     '',
     'Both packages, `streambus` and `streambus-client`, export [the client](#in-both-packages). Only `streambus`',
-    'exports [a broker in your own process](#in-streambus-only). [client.md](../using/client.md) shows how to use them.',
+    'exports [a broker in your own process](#in-streambus-only). [client.md](../using/client.md) shows how to ' +
+      'use them.',
     '',
     'In both packages:',
     '',

@@ -17,7 +17,7 @@ export const differences: readonly Difference[] = [
     behaviour:
       'ACLs, quotas, delegation tokens, Kerberos, OAuth, share groups, the `streams` group protocol, two-phase ' +
       'commit, client telemetry, and records from before Kafka 0.11.',
-    reason: 'Tokens and roles take the place of ACLs. [Kafka APIs](kafka-apis.md) lists what is served.',
+    reason: 'Tokens and roles take the place of ACLs. [Kafka APIs](../reference/kafka-apis.md) lists what is served.',
     lines: [
       /ApiVersions .* apiKeys\[(3[0189]|4[0189]|5[017]|64|7[6-9]|8[013-9]|9[0-2])\]: Kafka present, StreamBus none/,
       /ApiVersions .* (supportedFeatures\[|finalizedFeatures(\[(?!transaction)|Epoch))/,
@@ -76,10 +76,11 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Topics',
     behaviour:
-      'A topic that Metadata creates is in that same answer. [Some settings have no effect](../reference/configuration.md), and ' +
+      'A topic that Metadata creates is in that same answer. [Some settings have no ' +
+      'effect](../reference/configuration.md), and ' +
       "`flush.ms` is 1000 by default. `cleanup.policy` can't be empty: set `retention.ms=-1` instead. Topics of " +
       '`kind: streams` are read-only.',
-    reason: 'StreamBus has its own [storage](storage.md) and [compaction](compaction.md).',
+    reason: 'StreamBus has its own [storage](../internals/storage.md) and [compaction](../using/compaction.md).',
     lines: [
       /Metadata \(first use\) .*errorCode: Kafka UNKNOWN_TOPIC_OR_PARTITION, StreamBus NONE/,
       /configs\[flush\.ms\]\.value: Kafka 9223372036854775807, StreamBus 1000/,
@@ -144,7 +145,8 @@ export const differences: readonly Difference[] = [
       'They need topics with the default `flush: commit`, and may last an hour instead of 15 minutes. EndTxn waits ' +
       'for the markers. WriteTxnMarkers only aborts. `__transaction_state` has a format of its own.',
     reason:
-      "A [transaction](transactions.md#with-kafkas-clients) stays whole through a crash, and Flink's sink asks for " +
+      "A [transaction](../using/transactions.md#with-kafkas-clients) stays whole through a crash, and Flink's " +
+      'sink asks for ' +
       'an hour.',
     lines: [/\(timeout 900001\) .*Kafka INVALID_TRANSACTION_TIMEOUT, StreamBus NONE/],
   },
@@ -180,7 +182,8 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Limits',
     behaviour:
-      'Groups, transactional ids and some answers have [limits](../reference/limits.md), such as 2,000 members in a group.',
+      'Groups, transactional ids and some answers have [limits](../reference/limits.md), such as 2,000 members ' +
+      'in a group.',
     reason: 'No client can use up the memory.',
   },
 ]
