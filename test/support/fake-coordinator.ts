@@ -9,6 +9,7 @@ import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 const tickMs = 5
 
@@ -54,7 +55,7 @@ export class FakeCoordinator {
   ask(api: number, body: Uint8Array, owner: number, answer: (reply: MachineReply) => void): void {
     const callId = this.nextCallId++
     this.waiting.set(callId, answer)
-    const request = { callId, api, body, principal: 'p', address: '127.0.0.1', owner, readable: ['*'] }
+    const request = { callId, api, body, principal: 'p', address: '127.0.0.1', owner, readable: Grant.all }
     this.machine.step(request, Date.now(), this.steadyMs)
     this.tellAll()
   }

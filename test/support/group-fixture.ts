@@ -23,6 +23,7 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { Api, codecs, type JoinGroupRequest } from '#core/wire/protocol/codecs.generated.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 export type GroupApi =
   | 'JoinGroup'
@@ -213,7 +214,8 @@ export class GroupFixture {
 
   private sendRaw(api: number, body: Uint8Array, owner: number): number {
     const callId = ++this.lastCallId
-    const { principal, readable } = this
+    const { principal } = this
+    const readable = Grant.fromStrings(this.readable)
     const address = '127.0.0.1'
     this.coordinator.step({ callId, api, body, principal, address, owner, readable }, this.nowMs, this.steadyMs)
     this.takeEffects()

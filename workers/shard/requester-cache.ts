@@ -4,12 +4,13 @@
  * Runs on: shard worker. Touches: nothing.
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 export interface Requester {
   readonly principal: string
   readonly address: string
   /** See MachineRequest. */
-  readonly readable: readonly string[]
+  readonly readable: Grant
 }
 
 interface CachedRequester extends Requester {
@@ -22,15 +23,15 @@ export class RequesterCache {
   /** By owner. */
   private readonly known = new Map<number, CachedRequester>()
 
-  /** What bytes[start, end) say: the principal's name, the address, and prefixes in lines, one behind the other. */
+  /** What bytes[start, end) say: the principal's name, the address, and a grant in lines, one behind the other. */
   read(owner: number, bytes: Uint8Array, start: number, address: number, readable: number, end: number): Requester {
     const known = this.known.get(owner)
     if (known !== undefined && isSame(known.encoded, bytes, start, end)) return known
-    const prefixes = decodeUtf8(bytes, readable, end)
+    const lines = decodeUtf8(bytes, readable, end)
     const requester = {
       principal: decodeUtf8(bytes, start, address),
       address: decodeUtf8(bytes, address, readable),
-      readable: prefixes === '' ? [] : prefixes.split('\n'),
+      readable: lines === '' ? Grant.none : Grant.fromStrings(lines.split('\n')),
       encoded: bytes.slice(start, end),
     }
     if (this.known.size >= maxKnown) this.known.clear()

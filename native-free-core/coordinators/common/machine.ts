@@ -12,6 +12,7 @@
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Grant } from './grant.js'
 
 export interface MachineRequest {
   /** The host's name for the request; its reply has the same. */
@@ -25,8 +26,8 @@ export interface MachineRequest {
   readonly address: string
   /** The front end and connection that get the events of a member. */
   readonly owner: number
-  /** Prefixes of the topics that the principal may read; `*`: all but the broker's own. */
-  readonly readable: readonly string[]
+  /** The topics that the principal may read. */
+  readonly readable: Grant
 }
 
 export interface MachineRecord {

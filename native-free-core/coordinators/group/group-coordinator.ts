@@ -249,8 +249,8 @@ export class GroupCoordinator implements Machine {
         return undefined
       }
       case partialDescriptionApi: {
-        const { group, prefixes } = partialDescriptionRequest.read(body)
-        const viewer = { principal: request.principal, prefixes }
+        const { group, visible } = partialDescriptionRequest.read(body)
+        const viewer = { principal: request.principal, visible }
         this.work.doSerially(this.describeAndReply(this.store.named(group), request.callId, viewer))
         return undefined
       }

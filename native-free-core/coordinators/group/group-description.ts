@@ -5,7 +5,7 @@
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { TopicView } from '../common/machine.js'
-import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import type { Grant } from '../common/grant.js'
 import type { Group } from './group.js'
 import { asEpochMember } from './kafka/classic-consumers.js'
 import type { Pace } from './pace.js'
@@ -40,19 +40,15 @@ export function* membersOf({ membership, classic }: Group, topics: TopicView): G
   else for (const member of classic.members.values()) yield asEpochMember(classic, member, topics)
 }
 
-/** A principal that may see only the topics with these prefixes. */
+/** A principal that may see only some topics. */
 export interface Viewer {
   readonly principal: string
-  readonly prefixes: readonly string[]
-}
-
-function seesTopic({ prefixes }: Viewer, name: string): boolean {
-  return prefixes.some((prefix) => (prefix === '*' ? !isReservedTopicName(name) : name.startsWith(prefix)))
+  readonly visible: Grant
 }
 
 /** The pattern of another principal may spell out the name of any topic. */
-function seesPattern({ principal, prefixes }: Viewer, { facts }: Member): boolean {
-  return facts.principal === principal || prefixes.includes('*')
+function seesPattern({ principal, visible }: Viewer, { facts }: Member): boolean {
+  return facts.principal === principal || visible.allowsAll
 }
 
 /** In pieces: members that come or go meanwhile may be in it or not. Without a viewer, it shows everything. */
@@ -64,7 +60,7 @@ export function* describeGroup(
   viewer?: Viewer,
 ): Generator<undefined, Uint8Array> {
   const { id, membership } = group
-  const isVisible = (topic: string): boolean => viewer === undefined || seesTopic(viewer, topic)
+  const isVisible = (topic: string): boolean => viewer === undefined || viewer.visible.allowsStrictly(topic)
   const rowsOf = (set: PartitionSet): object[] =>
     set
       .rows()

@@ -9,6 +9,7 @@ import { classicOf, type LoadedClassic } from './kafka/classic-record.js'
 import { Member, type MemberFacts } from './member.js'
 import type { LoadedGroup } from './membership-records.js'
 import { PartitionMap, type PartitionSet } from './partition-map.js'
+import { Grant } from '../common/grant.js'
 
 export class MembershipLoader {
   classic: LoadedClassic | undefined
@@ -89,7 +90,7 @@ function factsOf(value: RecordValue<'member'>): MemberFacts {
     clientName: value.clientId,
     address: value.clientHost,
     principal: value.principal,
-    readable: value.readableTopics,
+    readable: Grant.fromStrings(value.readableTopics),
     topics: value.subscribedTopicNames,
     pattern: value.subscribedTopicRegex ?? '',
     assignor: value.serverAssignor ?? 'uniform',

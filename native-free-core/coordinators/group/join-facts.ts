@@ -12,7 +12,7 @@ import type { JoinGroupRequest } from '#core/wire/protocol/codecs.generated.js'
 import { assignors } from './assignors.js'
 import type { ClassicFacts } from './kafka/classic-member.js'
 import type { MemberName, Roster } from './kafka/named-member.js'
-import { mayRead, type MemberFacts } from './member.js'
+import type { MemberFacts } from './member.js'
 import { refusals } from './refusals.js'
 
 const maxLabels = 20
@@ -73,7 +73,7 @@ function checkFacts(memberId: string, join: Omit<JoinGroupRequest, 'group' | 'me
 /** Also throws TOPIC_AUTHORIZATION_FAILED, because the listener doesn't look into subscriptions. */
 export function checkKafkaFacts(memberId: string, facts: MemberFacts): void {
   checkFacts(memberId, facts)
-  const forbidden = facts.topics.find((topic) => !mayRead(facts.readable, topic))
+  const forbidden = facts.topics.find((topic) => !facts.readable.allows(topic))
   if (forbidden !== undefined) throw refusals.forbiddenTopic(forbidden)
 }
 
@@ -81,7 +81,7 @@ export function clientFactsOf(
   { instanceId, clientName }: Pick<MemberFacts, 'instanceId' | 'clientName'>,
   { address, principal, readable }: MachineRequest,
 ): Pick<MemberFacts, 'instanceId' | 'clientName' | 'address' | 'principal' | 'readable'> {
-  return { instanceId, clientName, address, principal, readable: [...readable] }
+  return { instanceId, clientName, address, principal, readable }
 }
 
 /** Kafka accepts any value, and many programs send the largest integer. */

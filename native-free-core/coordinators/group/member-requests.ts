@@ -14,12 +14,13 @@ import { checkGroupName, checkOwners, factsOf } from './join-facts.js'
 import { upgrade } from './kafka/migration.js'
 import type { MemberName } from './kafka/named-member.js'
 import type { LongWork } from './long-work.js'
-import { longIdBytesOf, mayRead, type Member, type MemberFacts, textBytesOf } from './member.js'
+import { longIdBytesOf, type Member, type MemberFacts, textBytesOf } from './member.js'
 import type { AssignmentNotifier } from './assignment-notifier.js'
 import { PartitionMap } from './partition-map.js'
 import type { PatternCache } from './pattern-cache.js'
 import { refusals } from './refusals.js'
 import { PatternProblem } from './topic-pattern.js'
+import type { Grant } from '../common/grant.js'
 
 /** Consumers of a name join with this instance id: the newest takes over, and the offsets are kept. */
 const onlyInstance = '@name'
@@ -76,27 +77,27 @@ export class MemberRequests {
     if (member.facts.principal !== principal) throw refusals.otherPrincipal(id, memberId)
     if (memberEpoch > member.epoch) throw refusals.fencedMember(id, memberId, memberEpoch, member.epoch)
     member.lastSeenMs = this.parts.clock.steadyMs
-    if (!isSameList(readable, member.facts.readable)) this.changeRights(group, member, readable)
+    if (!readable.equals(member.facts.readable)) this.changeRights(group, member, readable)
     return { group, member }
   }
 
   /** Fences a member that reads a forbidden topic. If it were asked to give it up, it could stall for days. */
-  private changeRights(group: Group, member: Member, readable: readonly string[]): void {
-    if (this.holdsForbidden(member, readable) || member.facts.topics.some((topic) => !mayRead(readable, topic))) {
+  private changeRights(group: Group, member: Member, readable: Grant): void {
+    if (this.holdsForbidden(member, readable) || member.facts.topics.some((topic) => !readable.allows(topic))) {
       this.remove(group, member)
       throw refusals.lostRights(group.id, member.id)
     }
-    group.membership.join(member.id, { ...member.facts, readable: [...readable] })
+    group.membership.join(member.id, { ...member.facts, readable })
     this.parts.work.assign(group, false)
   }
 
-  private holdsForbidden({ assigned, revoking }: Member, readable: readonly string[]): boolean {
+  private holdsForbidden({ assigned, revoking }: Member, readable: Grant): boolean {
     return [...assigned.rows(), ...revoking.rows()].some(({ topicId }) => this.isForbidden(topicId, readable))
   }
 
-  private isForbidden(topicId: Uuid, readable: readonly string[]): boolean {
+  private isForbidden(topicId: Uuid, readable: Grant): boolean {
     const topic = this.parts.topics.topicById(topicId)
-    return topic !== undefined && !mayRead(readable, topic.name)
+    return topic !== undefined && !readable.allows(topic.name)
   }
 
   join(request: MachineRequest, join: codecs.JoinGroupRequest): codecs.JoinGroupResponse {
@@ -274,12 +275,6 @@ export class MemberRequests {
     // As in Kafka, tools can describe and delete the empty group until the next sweep.
     if (member.facts.kind === 'streambus') store.deleteIfVoid(group)
   }
-}
-
-function isSameList(one: readonly string[], other: readonly string[]): boolean {
-  if (one.length !== other.length) return false
-  for (let index = 0; index < one.length; index++) if (one[index] !== other[index]) return false
-  return true
 }
 
 /** Counts new partitions of an answer, and the texts with their offsets. */

@@ -2,6 +2,7 @@
  * A member of a consumer group: what it said when it joined, what it has, and what it should have.
  * Runs on: shard workers. Touches: itself. EpochMembership writes it.
  */
+import type { Grant } from '../common/grant.js'
 import { excessBytes } from '../common/names.js'
 import { PartitionMap, type PartitionSet } from './partition-map.js'
 
@@ -23,8 +24,8 @@ export interface MemberFacts {
   readonly address: string
   /** Only the same principal may send the member's requests. */
   readonly principal: string
-  /** Prefixes of topics that the principal may read. */
-  readonly readable: readonly string[]
+  /** The topics that the principal may read. */
+  readonly readable: Grant
   readonly topics: readonly string[]
   readonly pattern: string
   readonly assignor: string
@@ -102,11 +103,6 @@ export class Member {
   get heapBytes(): number {
     return 2000 + textBytesOf(this.facts) + longIdBytesOf(this.id, this.facts)
   }
-}
-
-/** Whether one of the prefixes covers the topic. Front ends check the rights to the broker's own topics. */
-export function mayRead(readable: readonly string[], topic: string): boolean {
-  return readable.some((prefix) => prefix === '*' || topic.startsWith(prefix))
 }
 
 /** Roughly what the texts of a member take on the heap. */

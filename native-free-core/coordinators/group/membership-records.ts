@@ -43,7 +43,7 @@ export function memberRecord(groupId: string, { id, facts }: Member): GroupRecor
     principal: facts.principal,
     labels: facts.labels.map(({ name, value: text }) => ({ name, value: text })),
     replacedMembers: [...facts.replaced],
-    readableTopics: [...facts.readable],
+    readableTopics: [...facts.readable.toStrings()],
   }
   return { kind: 'member', key: { groupId, memberId: id }, value }
 }

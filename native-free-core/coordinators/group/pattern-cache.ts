@@ -7,7 +7,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { TopicView } from '../common/machine.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { mayRead, type MemberFacts } from './member.js'
+import type { MemberFacts } from './member.js'
 import type { Pace } from './pace.js'
 import { refusals } from './refusals.js'
 import { maxPatternStates, PatternProblem, TopicPattern } from './topic-pattern.js'
@@ -105,7 +105,7 @@ export class PatternCache {
     let compiled: TopicPattern | undefined
     for (const topic of this.topics.topics) {
       if (pace.isDue(1)) yield
-      if (topic.isInternal === true || !mayRead(readable, topic.name)) continue
+      if (topic.isInternal === true || !readable.allows(topic.name)) continue
       const number = this.numberOf(topic)
       let answer = this.knownOf(pattern, number)[number]!
       if (answer === unknown) {

@@ -16,6 +16,7 @@ import {
   uuid,
   type ValueOf,
 } from '../common/shapes.js'
+import { grant } from '../common/grant.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 
 const producer = { producerId: i64, epoch: i32 }
@@ -64,10 +65,10 @@ const messages = {
   },
   /** For operators. It aborts only the open transaction of this epoch. */
   abort: { api: 0x1_0203, request: struct({ id: text, ...producer }), response: nothing },
-  /** An empty id and producer id -1 match all. `prefixes` are those of the ids that the caller may see. */
+  /** An empty id and producer id -1 match all. `visible` has the ids that the caller may see. */
   describe: {
     api: 0x1_0204,
-    request: struct({ id: text, producerId: i64, prefixes: list(text), onlyUnfinished: bool }),
+    request: struct({ id: text, producerId: i64, visible: grant, onlyUnfinished: bool }),
     response: struct({ transactions: list(description), isComplete: bool }),
   },
   /** Waits until there are some. */
@@ -77,7 +78,7 @@ const messages = {
   /** `describe` in pages, and without partitions. `after` is the last page's `next`, or 0; `next` is 0 at the end. */
   list: {
     api: 0x1_0207,
-    request: struct({ after: i64, producerId: i64, prefixes: list(text), onlyUnfinished: bool }),
+    request: struct({ after: i64, producerId: i64, visible: grant, onlyUnfinished: bool }),
     response: struct({ transactions: list(description), next: i64 }),
   },
 

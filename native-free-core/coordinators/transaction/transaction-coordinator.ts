@@ -384,8 +384,8 @@ export class TransactionCoordinator implements Machine, Handlers {
 }
 
 function isWanted(transaction: Transaction, filter: Omit<Asked<'describe'>, 'id'>): boolean {
-  const { producerId, prefixes, onlyUnfinished } = filter
+  const { producerId, visible, onlyUnfinished } = filter
   if (producerId >= 0 && !transaction.hasUsed(producerId)) return false
   if (onlyUnfinished && !transaction.isUnfinished) return false
-  return prefixes.some((prefix) => prefix === '*' || transaction.id.startsWith(prefix))
+  return visible.allows(transaction.id)
 }

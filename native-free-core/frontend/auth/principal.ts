@@ -15,7 +15,7 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { anybody, nobodyKnown } from '#core/coordinators/common/shared-budget.js'
-import { isReservedTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { Grant, wildcard } from '#core/coordinators/common/grant.js'
 import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { Ticket } from './read-ticket.js'
 import { covers, type StreamRight } from '#core/wire/protocol/ticket-claims.js'
@@ -26,7 +26,7 @@ export const roleNames = ['admin', 'produce', 'consume', 'metrics'] as const
 export type Role = (typeof roleNames)[number]
 
 /** Stands for every topic of users; no topic can be called so. The broker's own need a prefix that names them. */
-export const everyTopic = '*'
+export const everyTopic = wildcard
 
 export interface PrincipalFacts {
   readonly name: string
@@ -105,6 +105,12 @@ export class Principal {
   /** By the wall clock. Undefined: never. */
   readonly expiresAtMs: number | undefined
   readonly ticket: HeldTicket | undefined
+  /** The topics that its roles apply to. An admin also has rights to the broker's own, whatever this says. */
+  readonly topicGrant: Grant
+  /** The groups and transactional ids that its roles apply to. */
+  readonly groupGrant: Grant
+  /** The topics that it may read. */
+  readonly readable: Grant
   private readonly ofTopics: RightsByName
   private readonly ofGroups: RightsByName
 
@@ -118,8 +124,11 @@ export class Principal {
     this.credential = credential
     this.isAdmin = roles.includes('admin')
     const rights = roles.reduce((bits, role) => bits | topicRightsOfRole[role], 0)
-    this.ofTopics = new RightsByName(rights, (topic) => this.isAdmin || this.coversTopic(topic))
-    this.ofGroups = new RightsByName(rights, (group) => begins(group, this.groupPrefixes))
+    this.topicGrant = this.isAdmin ? Grant.all : Grant.fromStrings(topics)
+    this.groupGrant = this.isAdmin ? Grant.all : Grant.fromStrings(groups ?? topics)
+    this.readable = (rights & rightBits.read) === 0 ? Grant.none : this.topicGrant
+    this.ofTopics = new RightsByName(rights, (topic) => this.isAdmin || this.topicGrant.allowsStrictly(topic))
+    this.ofGroups = new RightsByName(rights, (group) => this.groupGrant.allows(group))
     this.clusterRights = roles.reduce((bits, role) => bits | clusterRightsOfRole[role], 0)
   }
 
@@ -130,7 +139,7 @@ export class Principal {
 
   /** The same for consumer groups, one of which can have the empty name. Undefined asks for rights to any. */
   groupRights(name: string | undefined): number {
-    return name === '' && !begins(name, this.groupPrefixes) ? 0 : this.ofGroups.of(name ?? '')
+    return name === '' && !this.groupGrant.allows(name) ? 0 : this.ofGroups.of(name ?? '')
   }
 
   mayUseStream(topic: string, path: string, right: StreamRight): boolean {
@@ -144,21 +153,6 @@ export class Principal {
     const expiresAtMs = Math.min(ticket.exp * 1000, this.expiresAtMs ?? Number.POSITIVE_INFINITY)
     const facts = { name: this.name, roles: [], topics: [], expiresAtMs }
     return new Principal(facts, `ticket ${ticket.key} ${ticket.sub}`, { ...ticket, signer: this })
-  }
-
-  /** Prefixes of the topics that it may read; `*`: all but the broker's own. */
-  get readableTopics(): readonly string[] {
-    if (this.isAdmin) return [everyTopic]
-    return (this.ofTopics.of('') & rightBits.read) === 0 ? [] : this.topics
-  }
-
-  /** Prefixes of the groups that it has rights to; `*`: all. */
-  get groupPrefixes(): readonly string[] {
-    return this.isAdmin ? [everyTopic] : (this.groups ?? this.topics)
-  }
-
-  private coversTopic(name: string): boolean {
-    return begins(name, isReservedTopicName(name) ? this.topics.filter((prefix) => prefix !== everyTopic) : this.topics)
   }
 
   /** For messages: `orders-app (roles produce; topics orders.)`. */
@@ -175,10 +169,6 @@ function describeTicket({ sub, may, prefix, stream, topic, signer }: HeldTicket)
   const lacking = may.filter((right) => !signer.mayUseStream(topic, '', right))
   const caveat = lacking.length === 0 ? '' : `, whose own token may not ${lacking.join(' or ')} there`
   return `the ticket of ${sub} (${may.join(', ')} ${scope} in topic ${topic}; signed by ${signer.name}${caveat})`
-}
-
-function begins(name: string, prefixes: readonly string[]): boolean {
-  return prefixes.some((prefix) => prefix === everyTopic || name.startsWith(prefix))
 }
 
 /** Everybody, where the broker asks for no token. */

@@ -18,6 +18,7 @@ import { groupChangedMessage, partsOf } from './group-messages.js'
 import { answerOf, malformed, type Message, MessageType, type OnAnswer } from './message.js'
 import { queryLocalShard } from './forwarded-queries.js'
 import { queryLocalKeys } from './routed-keys.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 type RemoteCaller = { -readonly [Key in keyof GroupSender]: GroupSender[Key] }
 
@@ -171,8 +172,9 @@ export class ChannelAdapter implements ProduceOwner {
       return this.answer(id, answerOf(errorTable.MESSAGE_TOO_LARGE.code))
     }
     const { texts, body } = partsOf(message)
-    const [name, remoteAddress, ...readableTopics] = texts
-    const caller = this.callerOf(connection, { principal: { name, readableTopics }, remoteAddress })
+    const [name, remoteAddress, ...granted] = texts
+    const principal = { name, readable: Grant.fromStrings(granted) }
+    const caller = this.callerOf(connection, { principal, remoteAddress })
     relayAnswer(this.services.groups.sendHere(caller, partitionId, api, body), (answer) => this.answer(id, answer))
   }
 

@@ -11,7 +11,7 @@ import { malformed, type Message, messageOf, MessageType } from './message.js'
 const newline = 10
 
 export function coordinateMessage({ caller, connection, partitionId, api, body }: GroupRequest): Message {
-  const line = lineOf([caller.principal.name, caller.remoteAddress, ...caller.principal.readableTopics])
+  const line = lineOf([caller.principal.name, caller.remoteAddress, ...caller.principal.readable.toStrings()])
   const bytes = new Uint8Array(line.length + body.length)
   bytes.set(line)
   bytes.set(body, line.length)

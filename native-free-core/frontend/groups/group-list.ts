@@ -7,7 +7,6 @@ import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { firstPage } from '#core/coordinators/common/group-page.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import type { CoordinatorCaller, GroupProxy } from './group-proxy.js'
-import { everyTopic } from '../auth/principal.js'
 
 export type GroupSource = Pick<GroupProxy, 'isEmpty' | 'askAll'>
 
@@ -25,7 +24,7 @@ export async function listPage(
   const groups: codecs.GroupInfo[] = []
   if (proxy.isEmpty) return { groups, next: '' }
   const limit = Math.min(asked || maxListed, maxListed)
-  for (const prefix of visiblePrefixes(wanted, caller.principal.groupPrefixes)) {
+  for (const prefix of caller.principal.groupGrant.prefixesWithin(wanted)) {
     if (prefix < after && !after.startsWith(prefix)) continue
     if (groups.length === limit) return { groups, next: groups.at(-1)!.group }
     const page = await pageOf(proxy, caller, { prefix, after, limit: limit - groups.length })
@@ -45,17 +44,6 @@ export async function groupNames(proxy: GroupSource, caller: CoordinatorCaller, 
     after = page.next
   } while (after !== '' && !caller.isClosed)
   return names
-}
-
-/** Where to look for names that begin with `wanted` and with one of `allowed`: in order, and nowhere twice. */
-export function visiblePrefixes(wanted: string, allowed: readonly string[]): string[] {
-  const found: string[] = []
-  for (const prefix of [...allowed].sort()) {
-    if (prefix === everyTopic || wanted.startsWith(prefix)) return [wanted]
-    const isCovered = found.length > 0 && prefix.startsWith(found.at(-1)!)
-    if (prefix.startsWith(wanted) && !isCovered) found.push(prefix)
-  }
-  return found
 }
 
 async function pageOf(

@@ -26,7 +26,7 @@ export type CoordinatorCaller = Pick<Caller, 'principal' | 'remoteAddress' | 'is
 
 /** The same of a connection to any broker. */
 export interface GroupSender extends Omit<CoordinatorCaller, 'principal'> {
-  readonly principal: Pick<Principal, 'name' | 'readableTopics'>
+  readonly principal: Pick<Principal, 'name' | 'readable'>
 }
 
 interface GroupContext {
@@ -170,7 +170,7 @@ export class GroupProxy {
     const { principal, remoteAddress } = caller
     const known = this.identities.get(caller)
     if (known?.principal === principal) return known
-    const parts = [principal.name, remoteAddress, principal.readableTopics.join('\n')].map(encodeUtf8)
+    const parts = [principal.name, remoteAddress, principal.readable.toStrings().join('\n')].map(encodeUtf8)
     const [principalLength, addressLength, readableLength] = parts.map(({ length }) => length) as [
       number,
       number,
@@ -239,7 +239,7 @@ export class GroupProxy {
 
 interface Identity {
   readonly principal: GroupSender['principal']
-  /** The principal's name, the address, and the prefixes of the topics that it may read. */
+  /** The principal's name, the address, and the grant of the topics that it may read. */
   readonly bytes: Uint8Array
   readonly principalLength: number
   readonly addressLength: number

@@ -251,10 +251,10 @@ export const describeGroup: GroupOperation<codecs.DescribeGroupRequest> = {
     refuseUnknownGroup(services, caller, request)
     // A large group takes milliseconds of its shard. One at a time: requests of others come in between.
     return services.descriptions.run(senderOf(caller), () => {
-      const { isAdmin, topics: prefixes } = caller.principal
+      const { isAdmin, topicGrant: visible } = caller.principal
       const [api, question] = isAdmin
         ? [describeRow.api, body]
-        : [partialDescriptionApi, encoded(partialDescriptionRequest, { ...request, prefixes })]
+        : [partialDescriptionApi, encoded(partialDescriptionRequest, { ...request, visible })]
       const answer = services.groups.askInOrder(caller, api, request.group, question)
       services.context.router.flushShards()
       return answer

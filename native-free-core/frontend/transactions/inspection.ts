@@ -17,6 +17,7 @@ import type {
   TransactionPartition,
   UnfinishedTransaction,
 } from '#core/coordinators/transaction/transaction-list.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 type Producer = Pick<ProducerFacts, (typeof producerFields)[number]>
 
@@ -28,7 +29,7 @@ interface Opening extends Producer {
 const questionsAtOnce = 32
 const maxListed = 1000
 const maxListedPartitions = 10_000
-const everything = { id: '', producerId: -1, prefixes: ['*'], onlyUnfinished: true }
+const everything = { id: '', producerId: -1, visible: Grant.all, onlyUnfinished: true }
 
 /** Those in a transaction come first. */
 export function producersOf({ questions }: BaseServices, partitionId: number): Promise<Producer[]> {

@@ -21,6 +21,7 @@ import {
 import type { Random } from '../../support/random.js'
 import { type GroupJudge, keyOf } from './group-judge.js'
 import type { Timeline } from './timeline.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 /** What a history shares. */
 export interface GroupWorld {
@@ -139,7 +140,7 @@ export class SimCoordinator {
       principal: 'p',
       address: '127.0.0.1',
       owner,
-      readable: ['*'],
+      readable: Grant.all,
     }
     if (isReset) this.world.judge.reset(this.counts.steps)
     this.machine!.step(asked, this.wallMs, this.steadyMs)

@@ -12,9 +12,10 @@ import { messageOf, MessageType } from '#core/frontend/forwarding/message.js'
 import type { CoordinatorCaller, GroupSender } from '#core/frontend/groups/group-proxy.js'
 import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
 import { RequestType } from '#core/threads/mailbox/shard-frames.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 const nothing = (): void => undefined
-const principal = { name: 'line\nbreak', readableTopics: ['orders.'] }
+const principal = { name: 'line\nbreak', readable: Grant.fromStrings(['orders.']) }
 const caller = { principal, remoteAddress: '10.0.0.1' } as unknown as CoordinatorCaller
 const requestOf = (connection: number) =>
   coordinateMessage({ caller, connection, partitionId: 0, api: 1, body: Uint8Array.of(10) })

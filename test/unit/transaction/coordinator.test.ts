@@ -19,6 +19,7 @@ import {
 import { TransactionBudget } from '#core/coordinators/transaction/transaction-budget.js'
 import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'
 import { lastEpoch, nobody, type ProducerEpoch } from '#core/coordinators/transaction/transaction.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 class Fixture {
   nowMs = 1_000_000
@@ -45,7 +46,7 @@ class Fixture {
     const { api, request, response } = transactionMessages[name]
     const [callId, { principal, nowMs }] = [++this.lastCallId, this]
     this.machine.step(
-      { callId, api, body: encode(request, asked), principal, address: '', owner: 0, readable: ['*'] },
+      { callId, api, body: encode(request, asked), principal, address: '', owner: 0, readable: Grant.all },
       nowMs,
       nowMs,
     )
@@ -87,7 +88,7 @@ class Fixture {
   }
 
   get ids(): string[] {
-    const { transactions } = this.ask('describe', { id: '', producerId: -1, prefixes: ['*'], onlyUnfinished: false })
+    const { transactions } = this.ask('describe', { id: '', producerId: -1, visible: Grant.all, onlyUnfinished: false })
     return transactions.map(({ id }) => id)
   }
 

@@ -50,10 +50,10 @@ async function documentOf(
   coordinator: CoordinatorClient,
   group: string,
 ): Promise<GroupDocument> {
-  const { isAdmin, topics: prefixes } = caller.principal
+  const { isAdmin, topicGrant: visible } = caller.principal
   const whole = { ...codecs.DescribeGroup, api: Api.DescribeGroup }
   const partial = { ...whole, api: partialDescriptionApi, request: partialDescriptionRequest }
-  const request = { group, prefixes }
+  const request = { group, visible }
   const { json } = await (isAdmin
     ? coordinator.send('DescribeGroup', whole, request)
     : coordinator.send('DescribeGroup', partial, request))

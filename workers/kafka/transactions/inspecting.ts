@@ -17,6 +17,7 @@ import { latest } from '../apis/offsets.js'
 import { forEachGroup } from '../groups/coordinator-client.js'
 import { failureOf, success } from '../kafka-errors.js'
 import { withMatchingId } from './id-pattern.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 
 const throttleTimeMs = 0
 const row = rowOf('ListTransactions')
@@ -67,7 +68,7 @@ async function coordinatedHere(call: ListenerCall, onlyUnfinished: boolean, prod
   const { topic } = transactions
   const found: TransactionDescription[] = []
   if (topic === undefined || !isAuthorized(call, row)) return found
-  const asked = { producerId, prefixes: caller.principal.groupPrefixes, onlyUnfinished }
+  const asked = { producerId, visible: caller.principal.groupGrant, onlyUnfinished }
   for (const partition of topic.partitions) {
     if (broker.leaderOf({ topic, partition }, caller)?.nodeId !== broker.cluster.brokerId) continue
     let after = 0
@@ -111,7 +112,7 @@ async function describe({ broker: { services }, caller }: ListenerCall, id: stri
   services.requireRight(caller, row, id)
   checkTransactionalId(id)
   const { topic } = transactions
-  const asked = { id, producerId: -1, prefixes: ['*'], onlyUnfinished: false }
+  const asked = { id, producerId: -1, visible: Grant.all, onlyUnfinished: false }
   const answer = topic && (await transactions.ask(caller, transactions.partitionOfId(topic, id), 'describe', asked))
   if (answer?.transactions[0] === undefined) throw refusals.unknownId(id)
   return answer.transactions[0]

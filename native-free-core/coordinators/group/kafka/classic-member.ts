@@ -53,6 +53,7 @@ export class ClassicMember {
 }
 
 export function factBytesOf(id: string, facts: ClassicFacts): number {
-  const texts = [id, facts.instanceId, facts.clientName, facts.address, facts.principal, ...facts.readable]
+  const { instanceId, clientName, address, principal, readable } = facts
+  const texts = [id, instanceId, clientName, address, principal, ...readable.toStrings()]
   return 50 + encodeUtf8(texts.join('  ')).length + protocolBytesOf(facts.protocols)
 }

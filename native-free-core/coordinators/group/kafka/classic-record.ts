@@ -5,6 +5,7 @@
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'
 import type { RecordValue } from '../group-records.js'
 import { ClassicMember } from './classic-member.js'
+import { Grant } from '../../common/grant.js'
 
 /** The record stores the index. A stable group without members is empty. */
 const phases = ['stable', 'joining', 'syncing'] as const
@@ -40,7 +41,7 @@ export function classicValueOf(state: ClassicState, members: readonly ClassicMem
         subscription: isChosen(chosen) ? subscription : noBytes,
         assignment: member.assignment,
         principal: facts.principal,
-        readableTopics: [...facts.readable],
+        readableTopics: [...facts.readable.toStrings()],
         generationsBehind: state.generation - member.generation,
         protocols: facts.protocols.map((one) => (isChosen(one.name) ? { name: one.name, metadata: noBytes } : one)),
       }
@@ -65,7 +66,7 @@ export function classicOf(value: RecordValue<'classic'>): LoadedClassic {
       clientName: stored.clientId,
       address: stored.clientHost,
       principal: stored.principal,
-      readable: stored.readableTopics,
+      readable: Grant.fromStrings(stored.readableTopics),
       sessionTimeoutMs: stored.sessionTimeout,
       rebalanceTimeoutMs: stored.rebalanceTimeout,
       protocols: protocols.map(({ name, metadata }) => ({

@@ -10,13 +10,14 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { shown } from '../../common/names.js'
 import { consumerProtocolType, readAssignment } from '#core/wire/kafka/consumer-protocol.js'
 import type { Group } from '../group.js'
-import { mayRead, type Member } from '../member.js'
+import type { Member } from '../member.js'
 import type { CoordinatorParts } from '../member-requests.js'
 import { PartitionMap } from '../partition-map.js'
 import { refusals } from '../refusals.js'
 import { asEpochMember, assignmentOf, setOf, subscriptionOf, type TopicsByName } from './classic-consumers.js'
 import { ClassicMember } from './classic-member.js'
 import type { ClassicMembership } from './classic-membership.js'
+import type { Grant } from '../../common/grant.js'
 
 /** Their user data is only the last assignment, which the broker's assignors know anyway. */
 const standardAssignors: ReadonlySet<string> = new Set(['range', 'roundrobin', 'sticky', 'cooperative-sticky'])
@@ -50,8 +51,8 @@ export function upgrade(group: Group, parts: CoordinatorParts): void {
 }
 
 /** Classic members may claim any topic. The result of a conversion must not reveal which forbidden ones exist. */
-function within(readable: readonly string[], topics: TopicsByName): TopicsByName {
-  return { topicByName: (name) => (mayRead(readable, name) ? topics.topicByName(name) : undefined) }
+function within(readable: Grant, topics: TopicsByName): TopicsByName {
+  return { topicByName: (name) => (readable.allows(name) ? topics.topicByName(name) : undefined) }
 }
 
 function upgraded(classic: ClassicMembership, from: ClassicMember, { topics }: CoordinatorParts): Member {
@@ -68,7 +69,7 @@ function upgraded(classic: ClassicMembership, from: ClassicMember, { topics }: C
   if (facts.topics.length > fixedLimits.topicsPerMember) {
     throw refusals.tooMany(`topics of one member: ${facts.topics.length}`, fixedLimits.topicsPerMember)
   }
-  member.facts = { ...facts, topics: facts.topics.filter((topic) => mayRead(facts.readable, topic)) }
+  member.facts = { ...facts, topics: facts.topics.filter((topic) => facts.readable.allows(topic)) }
   member.assigned.forEach((topicId, partition) => member.target.set(topicId, partition, 0))
   return member
 }
