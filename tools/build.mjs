@@ -212,7 +212,7 @@ const consoleStyle = {
   sourcemap: false,
 }
 
-const transpiledFolders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples', 'tools/docs']
+const transpiledFolders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench', 'examples', 'tools']
 
 const raftWasm = 'native-free-core/cluster/metadata/raft/raft.wasm.br'
 

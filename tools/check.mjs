@@ -13,7 +13,7 @@ const codeFolders = ['native-free-core', 'workers', 'src', 'console', 'test', 'b
 const checks = {
   types: () => runNode('tools/typecheck.mjs'),
   format: () => runPackage('@biomejs/biome/bin/biome', ['format', '--max-diagnostics=20', '.']),
-  lint: () => runPackage('oxlint/bin/oxlint', ['--type-aware', '--deny-warnings', ...existing(codeFolders)]),
+  lint: () => runPackage('oxlint/bin/oxlint', ['--type-aware', '--deny-warnings', ...existing(codeFolders), 'tools']),
   folders: checkFolderRules,
   lock: () => runNode('tools/complete-lock.mjs', '--check'),
   codecs: () => runNode('tools/generate-codecs.mjs', '--check'),

@@ -15,21 +15,21 @@ import { prepare, root } from './prepare.mjs'
 const computing = [
   ['check'],
   ['simulate', '--seeds', '1000', '--seed', '1', '--processes', '1'],
-  ['simulate:sets', '--canaries', '--seeds', '40'],
-  ['simulate:transactions', '--canaries', '--seeds', '40'],
-  ['chaos:core', '--histories', '1000'],
-  ['simulate:sets', '--seeds', '40', '--seed', '1'],
-  ['fuzz:decoders', '--inputs', '130000'],
-  ['chaos:storage', '--histories', '300'],
-  ['simulate:streams', '--canaries', '--seeds', '40'],
-  ['simulate:streams', '--seeds', '5', '--seed', '1'],
-  ['simulate:transactions', '--seeds', '6', '--seed', '1'],
-  ['simulate:cuts', '--canaries', '--seeds', '40'],
-  ['simulate:cuts', '--seeds', '50', '--seed', '1'],
-  ['simulate:groups', '--seeds', '1000', '--seed', '1'],
-  ['simulate:groups', '--kafka', '--seeds', '200', '--seed', '1'],
-  ['simulate:groups', '--kafka', '--canaries', '--seeds', '60'],
-  ['chaos:compaction', '--histories', '1', '--rounds', '0', '--seed', '1', '--fault', 'power-cut'],
+  ['simulate', 'sets', '--canaries', '--seeds', '40'],
+  ['simulate', 'transactions', '--canaries', '--seeds', '40'],
+  ['chaos', 'core', '--histories', '1000'],
+  ['simulate', 'sets', '--seeds', '40', '--seed', '1'],
+  ['fuzz', 'decoders', '--inputs', '130000'],
+  ['chaos', 'storage', '--histories', '300'],
+  ['simulate', 'streams', '--canaries', '--seeds', '40'],
+  ['simulate', 'streams', '--seeds', '5', '--seed', '1'],
+  ['simulate', 'transactions', '--seeds', '6', '--seed', '1'],
+  ['simulate', 'cuts', '--canaries', '--seeds', '40'],
+  ['simulate', 'cuts', '--seeds', '50', '--seed', '1'],
+  ['simulate', 'groups', '--seeds', '1000', '--seed', '1'],
+  ['simulate', 'groups', '--kafka', '--seeds', '200', '--seed', '1'],
+  ['simulate', 'groups', '--kafka', '--canaries', '--seeds', '60'],
+  ['chaos', 'compaction', '--histories', '1', '--rounds', '0', '--seed', '1', '--fault', 'power-cut'],
 ]
 
 /**
@@ -37,25 +37,25 @@ const computing = [
  * most come first, while there is still computing to fill the pauses.
  */
 const patient = [
-  ['chaos:connections', '--idle', '500', '--storm', '300', '--slow-readers', '5', '--flood-seconds', '2'],
-  ['chaos:groups', '--seconds', '10'],
+  ['chaos', 'connections', '--idle', '500', '--storm', '300', '--slow-readers', '5', '--flood-seconds', '2'],
+  ['chaos', 'groups', '--seconds', '10'],
   ['fuzz', '--frames', '6000'],
-  ['fuzz:kafka', '--rounds', '20', '--idle', '500', '--seed', '1'],
+  ['fuzz', 'kafka', '--rounds', '20', '--idle', '500', '--seed', '1'],
   ['trace:sync'],
-  ['flights:check'],
-  ['chaos:streams', '--only', 'power', '--rounds', '1'],
-  ['chaos:kill', '--rounds', '3'],
-  ['chaos:power', '--rounds', '3'],
-  ['chaos:compaction', '--histories', '0', '--rounds', '1'],
-  ['chaos:topics', '--topics', '100'],
+  ['flights'],
+  ['chaos', 'streams', '--only', 'power', '--rounds', '1'],
+  ['chaos', 'kill', '--rounds', '3'],
+  ['chaos', 'power', '--rounds', '3'],
+  ['chaos', 'compaction', '--histories', '0', '--rounds', '1'],
+  ['chaos', 'topics', '--topics', '100'],
   ['test:compat'],
   ['test:kafka', '--fgrep', '"(long)"', '--invert'],
   ['test:browser'],
   ['test:nodes', '--short'],
   ['test:cluster'],
   ['test:hosts', '--short'],
-  ['chaos:transactions', '--minutes', '0.4'],
-  ['chaos:cluster-power', '--rounds', '2'],
+  ['chaos', 'transactions', '--minutes', '0.4'],
+  ['chaos', 'cluster-power', '--rounds', '2'],
   ['demo', '--seconds', '10', '--kill-every', '3', '--plain'],
 ]
 
@@ -66,9 +66,9 @@ const packing = [['check:packages'], ['release', '--trial']]
 const timed = [
   ['test:streams'],
   ['soak', '--minutes', '0.4'],
-  ['bench:short'],
-  ['bench:gate', '--tolerance', '60', '--rounds', '7'],
-  ['bench:slo', '--repeat', '1', '--seconds', '1', '--warm-up', '1', '--loosen', '4'],
+  ['bench', 'short'],
+  ['bench', 'gate', '--tolerance', '60', '--rounds', '7'],
+  ['bench', 'slo', '--repeat', '1', '--seconds', '1', '--warm-up', '1', '--loosen', '4'],
 ]
 
 /** One phase after the other. Its lanes run side by side, and each takes the next step of its list. */
@@ -87,7 +87,10 @@ async function runStep([script, ...args], nice) {
   const startMs = performance.now()
   const idleBeforeMs = idleMs()
   // Everything is built already, and a build would replace the files of a step that runs beside this one.
-  const command = [scripts[script].replace(/^node tools\/build\.mjs[ a-z]* && /, ''), ...args].join(' ')
+  const command = [
+    (scripts[script] ?? 'node examples/flights/run.mjs').replace(/^node tools\/build\.mjs[ a-z]* && /, ''),
+    ...args,
+  ].join(' ')
   const child = spawn('nice', ['-n', String(nice), 'sh', '-c', command], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],

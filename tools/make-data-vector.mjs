@@ -2,7 +2,7 @@
  * Makes test/vectors/data-v1: a data folder of format 1 as a kill -9 leaves it, each file packed by gzip, and what must
  * be found in it. Run it only when the format has a new version, into a new folder: every later build opens this one.
  *
- *   npm run build:test && node tools/make-data-vector.mjs
+ *   node tools/build.mjs && node tools/make-data-vector.mjs
  *
  * In it: a clean restart in the middle, settled segments and sealed ones, records that only the journals have, two
  * shards, a deleted topic, an idempotent producer, gzip batches, deleted records.

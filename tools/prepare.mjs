@@ -1,7 +1,7 @@
 /**
  * Installs npm packages and builds when they are missing or out of date, and does nothing otherwise (a few milliseconds
  * of file times). Each runs in a process of its own, so the caller's memory stays small. All output goes to stderr.
- * `node tools/prepare.mjs` installs all packages: npm scripts whose own modules import some begin with it.
+ * `node tools/prepare.mjs` installs all packages, and builds `dist` or `build` if they are given as arguments.
  * Plain JavaScript with Node's own modules only: it runs before anything is installed.
  */
 import { spawnSync } from 'node:child_process'
@@ -132,4 +132,4 @@ function runStep(name, command, args, options = {}) {
   process.exit(status || 1)
 }
 
-if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) prepare([])
+if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) prepare(process.argv.slice(2))

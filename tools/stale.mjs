@@ -6,7 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSy
 import { join } from 'node:path'
 
 const distFolders = ['native-free-core', 'workers', 'src', 'console']
-const sourceFolders = { dist: distFolders, build: [...distFolders, 'test', 'bench', 'examples', 'tools/docs'] }
+const sourceFolders = { dist: distFolders, build: [...distFolders, 'test', 'bench', 'examples', 'tools'] }
 const buildTools = ['package.json', 'tools/build.mjs']
 const sourcePattern = /\.(tsx?|css|html|wasm\.br)$/
 

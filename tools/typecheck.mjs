@@ -1,6 +1,6 @@
 /**
- * Type-checks every runtime with its own tsconfig, two at a time: the core and the browsers' client cannot see Node.js,
- * the threads cannot see the test globals. `node tools/typecheck.mjs src workers` checks the named ones only.
+ * Type-checks every runtime with its own tsconfig, two at a time: the core and the browsers' client cannot see Node.js.
+ * Tests are linted, not type-checked. `node tools/typecheck.mjs src workers` checks the named ones only.
  * It runs TypeScript 7, which takes a seventh of the processor time of TypeScript 6; tools that need the compiler's
  * JavaScript API (typedoc, dependency-cruiser) stay on 6.
  */
@@ -11,12 +11,14 @@ import { fileURLToPath } from 'node:url'
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 /** Each project and its configuration. */
 const projects = {
-  test: 'test/tsconfig.json',
+  bench: 'bench/tsconfig.json',
   src: 'src/tsconfig.json',
   browser: 'src/client/tsconfig.browser.json',
   console: 'console/tsconfig.json',
   workers: 'workers/tsconfig.json',
   'native-free-core': 'native-free-core/tsconfig.json',
+  examples: 'examples/tsconfig.json',
+  tools: 'tools/tsconfig.json',
 }
 const parallelCount = 2
 

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:compaction`: compaction loses no record and brings no key back, whenever it is interrupted.
+ * `npm run chaos -- compaction`: compaction loses no record and brings no key back, whenever it is interrupted.
  * Runs on: a process of its own.
  */
 import { randomInt } from 'node:crypto'
@@ -9,7 +9,7 @@ import { Random } from '../support/random.js'
 import { CompactionRun } from './compaction-run.js'
 import { inFolder } from './in-folder.js'
 
-checkOptions(`npm run chaos:compaction -- [options]
+checkOptions(`npm run chaos -- compaction [options]
   --histories N  simulated logs, each with every fault at every call that changes the disk (default 10)
   --fault NAME   only this one of power-cut, kill, EIO and ENOSPC
   --rounds N     kills of real brokers: one alone with played power cuts, then three in a cluster (default 30)
@@ -23,7 +23,7 @@ const chosen = compactionFaults.filter((fault) =>
 const rounds = numberOption('--rounds', 30)
 
 await endWith(async () => {
-  console.log(`chaos:compaction --seed ${seed}`)
+  console.log(`chaos compaction --seed ${seed}`)
   let faults = 0
   for (let history = 0; history < numberOption('--histories', 10); history++) {
     for (const fault of chosen) faults += faultAtEveryCall(seed + history, fault)

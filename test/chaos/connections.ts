@@ -1,6 +1,6 @@
 /**
- * `npm run chaos:connections`: idle connections by the thousand, storms, half-open ones, slow readers and a flood, with
- * a well-formed client beside them.
+ * `npm run chaos -- connections`: idle connections by the thousand, storms, half-open ones, slow readers and a flood,
+ * with a well-formed client beside them.
  * Runs on: a process of its own. Needs as many open files as there are connections (`ulimit -n`), and Linux.
  */
 import { frontEnds } from '../support/gateway-fixture.js'
@@ -8,7 +8,7 @@ import { checkOptions, chosenOption, endWith, numberOption } from '../support/op
 import { runConnections } from './connections-run.js'
 import { runFlood } from './flood-run.js'
 
-checkOptions(`npm run chaos:connections -- [options]: connections that hurt, and a well-formed client beside them
+checkOptions(`npm run chaos -- connections [options]: connections that hurt, and a well-formed client beside them
   --idle N            connections that idle (10000)
   --storm N           that come at once (5000)
   --slow-readers N    that do not read what they asked for (20)
@@ -19,7 +19,7 @@ const say = (line: string): void => console.log(`  ${line}`)
 
 await endWith(async () => {
   for (const frontEnd of chosenOption('--front-end', frontEnds)) {
-    console.log(`chaos:connections on ${frontEnd}`)
+    console.log(`chaos connections on ${frontEnd}`)
     const startMs = performance.now()
     await runConnections({
       idle: numberOption('--idle', 10_000),
@@ -29,6 +29,6 @@ await endWith(async () => {
       say,
     })
     await runFlood({ seconds: numberOption('--flood-seconds', 10), frontEnd, say })
-    console.log(`chaos:connections: passed on ${frontEnd} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
+    console.log(`chaos connections: passed on ${frontEnd} in ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
   }
 })

@@ -14,7 +14,7 @@ const deleteEvery = 10
 function usageOf(name: string, { cutsPower }: Pick<RoundsOptions, 'cutsPower'>): string {
   const how = cutsPower ? 'kill -9, and what no sync covered is undone in part' : 'kill -9 at random instants'
   const canary = '\n  --canary           durable writes are not synced: the run must fail'
-  return `npm run ${name} -- [options]: ${how}
+  return `npm run chaos -- ${name} [options]: ${how}
   --rounds N         lives of the broker (20)
   --most-seconds N   after so long no round is begun any more (no limit)
   --partitions N     that are written to (${defaultPartitions})
@@ -38,8 +38,8 @@ export async function runChaos(name: string, options: Pick<RoundsOptions, 'cutsP
   }
   const seconds = (): string => ((performance.now() - startMs) / 1000).toFixed(1)
   const shape = `--rounds ${rounds} --partitions ${partitions} --life-ms ${lifeMs} --seed ${seed}`
-  const again = `npm run ${name} -- ${shape}${options.withoutSync ? ' --canary' : ''}`
-  console.log(`${name}: seed ${seed}, ${rounds} rounds, ${partitions} partitions`)
+  const again = `npm run chaos -- ${name} ${shape}${options.withoutSync ? ' --canary' : ''}`
+  console.log(`chaos ${name}: seed ${seed}, ${rounds} rounds, ${partitions} partitions`)
   try {
     const figures = await runRounds({
       ...options,
@@ -52,10 +52,12 @@ export async function runChaos(name: string, options: Pick<RoundsOptions, 'cutsP
       ...(isLong ? { deleteEvery } : {}),
     })
     console.log(
-      `${name}: ${figures.rounds} rounds from seed ${seed} passed in ${seconds()} s: ${JSON.stringify(figures)}`,
+      `chaos ${name}: ${figures.rounds} rounds from seed ${seed} passed in ${seconds()} s: ${JSON.stringify(figures)}`,
     )
   } catch (error) {
-    console.error(`${name}: seed ${seed}, after ${seconds()} s: ${error instanceof Error ? error.message : error}`)
+    console.error(
+      `chaos ${name}: seed ${seed}, after ${seconds()} s: ${error instanceof Error ? error.message : error}`,
+    )
     console.error(`  again: ${again} (instants differ from run to run)`)
     process.exitCode = 1
   }

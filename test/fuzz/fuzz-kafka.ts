@@ -1,5 +1,5 @@
 /**
- * `npm run fuzz:kafka`: random and damaged requests of every API and version, beside thousands of idle connections.
+ * `npm run fuzz -- kafka`: random and damaged requests of every API and version, beside thousands of idle connections.
  * A well-formed request gets a well-formed response with Kafka's error codes. No handler throws, the thread lives on,
  * a bystander keeps its connection and its records, and all memory is given back.
  * Runs on: a process of its own, with the broker. Touches: a temporary folder, a child process.
@@ -17,7 +17,7 @@ import { checkOptions, endWith, numberOption } from '../support/options.js'
 import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
 import { damaged, fuzzedTopic, InventingReader } from './kafka-requests.js'
 
-checkOptions(`npm run fuzz:kafka -- [options]
+checkOptions(`npm run fuzz -- kafka [options]
   --rounds N   each has a random and a damaged request for every API and version (default: 200)
   --idle N     idle connections meanwhile (default: 10000)
   --seed N`)
@@ -93,7 +93,7 @@ await endWith(async () => {
     console.log(
       `${idleCount} idle connections: ${((process.memoryUsage.rss() - beforeBytes) / 2 ** 20).toFixed(0)} MiB`,
     )
-    await withSeedAsync(seed, `npm run fuzz:kafka -- --seed ${seed}`, (random) => fuzz(fixture, random))
+    await withSeedAsync(seed, `npm run fuzz -- kafka --seed ${seed}`, (random) => fuzz(fixture, random))
     console.log(
       `${2 * rounds * versions.length} requests in ${versions.length} versions of ${apiTable.length} APIs: ok`,
     )

@@ -1,6 +1,6 @@
 /**
  * A real broker killed while real clients produce: nothing acknowledged is lost, nothing doubled, order kept.
- * The long form: npm run chaos:kill.
+ * The long form: npm run chaos -- kill.
  * Runs on: the test process and a broker process.
  */
 import { runRounds } from '../chaos/chaos-rounds.js'

@@ -1,74 +1,94 @@
 /**
- * The command lines of the long runs: each tells its options, and does nothing when asked for one that it does not
- * have.
- * Runs on: the test process, and a process for each run.
+ * The command lines of the long runs: how a run is chosen, that each prints its options and refuses an unknown one, and
+ * that a signal leaves no broker behind.
+ * Runs on: the test process, and a few processes of its own.
  */
 import { expect } from 'chai'
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as pass } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { chooseRun } from '../../tools/runs/choose-run.js'
+import { families } from '../../tools/runs/run-table.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
-const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { scripts: Record<string, string> }
-/** By the name of its script, the program. */
-const longRuns = Object.entries(manifest.scripts).flatMap(([name, script]) => {
-  const program = / (build\/test\/\S+\.js)$/.exec(script)?.[1]
-  return program === undefined ? [] : [{ name, program }]
-})
-/** A run that does not look at its options would begin. */
-const timeoutMs = 60_000
+const programs = [
+  ...Object.entries(families).flatMap(([script, { runs, defaultRun }]) =>
+    Object.entries(runs)
+      .filter(([, { options }]) => options === undefined)
+      .map(([name, { program }]) => [name === defaultRun ? `${script} --` : `${script} -- ${name}`, program]),
+  ),
+  ['soak', 'test/chaos/soak.js'],
+  ['trace:sync', 'test/chaos/trace-sync.js'],
+  ['test:hosts', 'test/hosts/run-hosts.js'],
+  ['test:streams', 'test/streams/run-suite.js'],
+]
 
-interface Ended {
-  /** null: it had to be ended. */
-  readonly code: number | null
-  readonly out: string
-  readonly err: string
+/** Loads a program into this process, where the modules that all programs share load only once. */
+async function load(program: string, option: string): Promise<{ code?: number; out: string; err: string }> {
+  const ended: { code?: number; out: string; err: string } = { out: '', err: '' }
+  const { argv, exit } = process
+  const { log, error } = console
+  const exited = new Error('The program has exited.')
+  process.argv = [process.execPath, program, option]
+  process.exit = (code) => {
+    ended.code = Number(code)
+    throw exited
+  }
+  console.log = (text: string) => (ended.out += text)
+  console.error = (text: string) => (ended.err += text)
+  try {
+    await import(`../../${program}?${option}`)
+  } catch (thrown) {
+    if (thrown !== exited) throw thrown
+  } finally {
+    Object.assign(process, { argv, exit })
+    Object.assign(console, { log, error })
+  }
+  return ended
 }
 
-function ended(program: string, option: string): Promise<Ended> {
-  // With a process group of its own: what a run has started is ended with it.
-  const child = spawn(process.execPath, [program, option], { cwd: root, detached: true })
-  let out = ''
-  let err = ''
-  child.stdout.on('data', (bytes: Buffer) => (out += bytes.toString()))
-  child.stderr.on('data', (bytes: Buffer) => (err += bytes.toString()))
-  const timer = setTimeout(() => process.kill(-child.pid!, 'SIGKILL'), timeoutMs)
-  return new Promise((resolve, reject) => {
-    child.once('error', reject)
-    child.once('close', (code) => {
-      clearTimeout(timer)
-      resolve({ code, out, err })
-    })
-  })
+function dispatch(...args: string[]): { status: number | null; stdout: string; stderr: string } {
+  return spawnSync(process.execPath, ['build/tools/runs/main.js', ...args], { cwd: root, encoding: 'utf8' })
 }
 
 describe('long runs', () => {
-  it('are found by their scripts', () => {
-    const wanted = [
-      'simulate',
-      'chaos:storage',
-      'chaos:kill',
-      'chaos:power',
-      'chaos:connections',
-      'chaos:topics',
-      'chaos:groups',
-    ]
-    const others = ['soak', 'fuzz', 'fuzz:decoders', 'trace:sync']
-    expect(longRuns.map(({ name }) => name)).to.include.members([...wanted, ...others])
+  it('are chosen by name, and get the options that follow it', () => {
+    expect(chooseRun('chaos', ['transactions', '--minutes', '1'])).to.deep.equal({
+      kind: 'run',
+      program: 'test/chaos/cluster/mixed-faults.js',
+      options: ['--bank', '--minutes', '1'],
+    })
+    expect(dispatch('simulate', 'groups', '--seeds', '1', '--seed', '7').stdout).to.contain('1 seeds from 7, 0 failed')
   })
 
-  for (const { name, program } of longRuns) {
-    it(`${name} prints its options with --help, and names one that it does not have`, async () => {
-      const [asked, wrong] = await Promise.all([ended(program, '--help'), ended(program, '--no-such')])
+  it('start the default run when no name is given', () => {
+    expect(chooseRun('fuzz', [])).to.deep.equal({ kind: 'run', program: 'test/fuzz/fuzz.js', options: [] })
+    expect(chooseRun('simulate', ['--seed', '7'])).to.deep.equal(chooseRun('simulate', ['broker', '--seed', '7']))
+  })
+
+  it('are listed with --help, and when there is no default', () => {
+    expect(chooseRun('fuzz', ['--help'])).to.include({ kind: 'list' })
+    const listed = dispatch('chaos')
+    expect(listed.status).to.equal(0)
+    for (const name of Object.keys(families['chaos'].runs)) expect(listed.stdout).to.contain(`\n  ${name} `)
+  })
+
+  it('refuse a wrong or missing name, and list the right ones', () => {
+    const refused = dispatch('simulate', 'set')
+    expect(refused).to.include({ status: 1, stdout: '' })
+    expect(refused.stderr).to.match(/^simulate has no run "set"\n.*\n {2}sets /s)
+    for (const args of [['--rounds', '3'], ['constructor']]) expect(chooseRun('chaos', args).kind).to.equal('error')
+  })
+
+  for (const [command, program] of programs) {
+    it(`${command} prints its options with --help, and names one that it does not have`, async () => {
+      const asked = await load(program, '--help')
+      const wrong = await load(program, '--no-such')
       expect(asked).to.include({ code: 0, err: '' })
-      expect(asked.out).to.match(new RegExp(`^npm run ${name}\\b`))
-      expect(wrong).to.include({ code: 1, out: '' })
-      expect(wrong.err)
-        .to.match(/^there is no option --no-such\n/)
-        .and.to.contain(asked.out)
+      expect(asked.out).to.match(new RegExp(`^npm run ${command}[ :]`))
+      expect(wrong).to.deep.equal({ code: 1, out: '', err: `there is no option --no-such\n\n${asked.out}` })
     })
   }
 

@@ -1,6 +1,6 @@
 /**
  * A real broker whose power is cut: after kill -9 what no sync covered is undone in part. The canary, which writes
- * commits without O_DSYNC, must be caught within three rounds. The long form: npm run chaos:power.
+ * commits without O_DSYNC, must be caught within three rounds. The long form: npm run chaos -- power.
  * Runs on: the test process and a broker process.
  */
 import { expect } from 'chai'

@@ -9,7 +9,7 @@ import { patch, patchGetter } from '../simulation/canaries.js'
 import { Random, seedOfRun, withSeed } from '../support/random.js'
 import { type HistoryOptions, StorageHistory } from '../simulation/storage-history.js'
 
-const replay = 'npm run chaos:storage -- --histories 1 --seed'
+const replay = 'npm run chaos -- storage --histories 1 --seed'
 
 function runOne(seed: number, options: HistoryOptions): void {
   withSeed(seed, `${replay} ${seed}`, (random) => new StorageHistory(random, options).run())

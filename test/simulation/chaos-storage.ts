@@ -1,12 +1,12 @@
 /**
- * `npm run chaos:storage`: many more histories of the storage test.
+ * `npm run chaos -- storage`: many more histories of the storage test.
  * Runs on: a process of its own.
  */
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { Random, seedOfRun } from '../support/random.js'
 import { StorageHistory } from './storage-history.js'
 
-checkOptions(`npm run chaos:storage -- [options]: the storage test's histories, many more of them
+checkOptions(`npm run chaos -- storage [options]: the storage test's histories, many more of them
   --histories N   how many (1000)
   --seed N        of the first one; each next one has the next (by chance)
   --errors        the disk also answers EIO and ENOSPC
@@ -36,9 +36,9 @@ for (let seed = firstSeed; seed < firstSeed + histories; seed++) {
     failed++
     console.error(`seed ${seed}: ${error instanceof Error ? (error.stack ?? error.message) : error}`)
     const flags = ['--errors', '--segments', '--churn', '--coordinators'].filter(hasFlag).join(' ')
-    console.error(`  replay: npm run chaos:storage -- --histories 1 --seed ${seed} ${flags} --verbose`)
+    console.error(`  replay: npm run chaos -- storage --histories 1 --seed ${seed} ${flags} --verbose`)
   }
 }
 const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
-console.log(`chaos:storage: ${histories} histories from seed ${firstSeed}, ${failed} failed, in ${seconds} s`)
+console.log(`chaos storage: ${histories} histories from seed ${firstSeed}, ${failed} failed, in ${seconds} s`)
 process.exitCode = failed === 0 ? 0 : 1

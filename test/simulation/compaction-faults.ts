@@ -16,7 +16,7 @@ export function faultAtEveryCall(seed: number, fault: Fault, stride = 1): number
     try {
       if (!play(seed, fault, call)) return count
     } catch (cause) {
-      const how = `npm run chaos:compaction -- --seed ${seed} --histories 1 --rounds 0`
+      const how = `npm run chaos -- compaction --seed ${seed} --histories 1 --rounds 0`
       throw new Error(`${fault} at call ${call}: ${(cause as Error).stack}\nAgain: ${how}`, { cause })
     }
   }

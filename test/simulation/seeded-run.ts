@@ -7,7 +7,7 @@ import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/op
 import { seedOfRun } from '../support/random.js'
 
 export interface Simulation {
-  /** Of its npm script. */
+  /** Its name in tools/runs/run-table.ts. */
   readonly name: string
   readonly about: string
   readonly runHistory: (seed: number) => Promise<Record<string, number>>
@@ -16,7 +16,7 @@ export interface Simulation {
 }
 
 export async function runSeeds(simulation: Simulation): Promise<void> {
-  checkOptions(`npm run ${simulation.name} -- [options]: ${simulation.about}, once for each seed
+  checkOptions(`npm run simulate -- ${simulation.name} [options]: ${simulation.about}, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (200)
   --canaries      puts in each known mistake, and finds the first seed that shows it
@@ -24,7 +24,10 @@ export async function runSeeds(simulation: Simulation): Promise<void> {
   const seedCount = numberOption('--seeds', 200)
   installNativeCrc32c()
   if (hasFlag('--canaries')) await searchCanaries(simulation, seedCount)
-  else console.log(`${simulation.name}: ${await play(simulation, numberOption('--seed', seedOfRun()), seedCount)}`)
+  else
+    console.log(
+      `simulate ${simulation.name}: ${await play(simulation, numberOption('--seed', seedOfRun()), seedCount)}`,
+    )
 }
 
 async function play({ runHistory }: Simulation, firstSeed: number, seedCount: number): Promise<string> {

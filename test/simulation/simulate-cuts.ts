@@ -7,7 +7,7 @@ import { runCutHistory } from './cuts/cut-history.js'
 import { runSeeds } from './seeded-run.js'
 
 await runSeeds({
-  name: 'simulate:cuts',
+  name: 'cuts',
   about: 'partial and one-way cuts among three to seven brokers and their clients',
   runHistory: runCutHistory,
   canaries: cutCanaries,

@@ -9,7 +9,7 @@ import { groupCanaries, withGroupCanary } from './groups/group-canaries.js'
 import { type GroupHistory, runGroupHistory } from './groups/group-history.js'
 import { kafkaCanaries } from './groups/kafka-canaries.js'
 
-checkOptions(`npm run simulate:groups -- [options]: the coordinator of consumer groups, once for each seed
+checkOptions(`npm run simulate -- groups [options]: the coordinator of consumer groups, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (1000)
   --most N        ends after so many failing seeds (5)
@@ -37,13 +37,13 @@ function play(): number {
       failures++
       console.error(error instanceof Error ? error.message : error)
       console.error(
-        `  replay: npm run simulate:groups -- --seeds 1 --seed ${seed}${hasFlag('--kafka') ? ' --kafka' : ''}\n`,
+        `  replay: npm run simulate -- groups --seeds 1 --seed ${seed}${hasFlag('--kafka') ? ' --kafka' : ''}\n`,
       )
     }
   }
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
   console.log(
-    `simulate:groups: ${seedCount} seeds from ${firstSeed}, ${failures} failed, ${sum.steps} requests, ` +
+    `simulate groups: ${seedCount} seeds from ${firstSeed}, ${failures} failed, ${sum.steps} requests, ` +
       `${sum.crashes} crashes, ${sum.checkpoints} checkpoints, ${sum.replays} replays, in ${seconds} s`,
   )
   return failures

@@ -10,7 +10,7 @@ import { runClockHistory } from './sets/clock-history.js'
 import { findSetCanary, setCanaries } from './sets/set-canaries.js'
 import { runSetHistory, type SetHistoryCounts } from './sets/set-history.js'
 
-checkOptions(`npm run simulate:sets -- [options]: replica sets on three to five brokers, once for each seed
+checkOptions(`npm run simulate -- sets [options]: replica sets on three to five brokers, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (200)
   --most N        ends after so many failing seeds (5)
@@ -38,7 +38,7 @@ function play(): number {
   )
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
   const played = `${histories.length + failures} seeds from ${firstSeed}, ${failures} failed`
-  console.log(`simulate:sets: ${played}, ${sums.join(', ')}, in ${seconds} s`)
+  console.log(`simulate sets: ${played}, ${sums.join(', ')}, in ${seconds} s`)
   return failures
 }
 

@@ -7,7 +7,7 @@ import { streamCanaries } from './streams/stream-canaries.js'
 import { runStreamHistory } from './streams/stream-history.js'
 
 await runSeeds({
-  name: 'simulate:streams',
+  name: 'streams',
   about: 'streams, forks and TTLs on three brokers',
   runHistory: runStreamHistory,
   canaries: streamCanaries,

@@ -7,7 +7,7 @@ import { transactionCanaries } from './transactions/transaction-canaries.js'
 import { runTransactionHistory } from './transactions/transaction-history.js'
 
 await runSeeds({
-  name: 'simulate:transactions',
+  name: 'transactions',
   about: 'transactions on three brokers',
   runHistory: runTransactionHistory,
   canaries: transactionCanaries,

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:streams`: 40 writers and 20 live readers, while brokers are killed or lose power.
+ * `npm run chaos -- streams`: 40 writers and 20 live readers, while brokers are killed or lose power.
  * Runs on: a process of its own. Touches: broker processes, a temporary folder.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { Workload } from './workload.js'
 const faults = ['kill', 'power', 'cluster', 'cluster-power'] as const
 type Fault = (typeof faults)[number]
 
-checkOptions(`npm run chaos:streams -- [options]
+checkOptions(`npm run chaos -- streams [options]
   --only FAULT   one of ${faults.join(', ')}
   --rounds N     crashes for each fault (15)
   --seed N       of the run (random)
@@ -48,13 +48,13 @@ async function run(fault: Fault): Promise<void> {
     await createChurnTopic(brokers.servers[0]!)
     await Promise.all([workload.run(), churn(workload), crashRepeatedly(fault, brokers, workload, random)])
   } catch (error) {
-    const again = `npm run chaos:streams -- --only ${fault} --rounds ${rounds} --seed ${seed}`
+    const again = `npm run chaos -- streams --only ${fault} --rounds ${rounds} --seed ${seed}`
     throw new Error(`${fault}, data in ${folder}: ${error}\n  again: ${again}`)
   } finally {
     await brokers.close()
   }
   rmSync(folder, { recursive: true })
-  console.log(`chaos:streams ${fault}: ${rounds} rounds from seed ${seed} passed: ${JSON.stringify(workload.figures)}`)
+  console.log(`chaos streams ${fault}: ${rounds} rounds from seed ${seed} passed: ${JSON.stringify(workload.figures)}`)
 }
 
 await endWith(async () => {

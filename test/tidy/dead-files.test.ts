@@ -11,7 +11,7 @@ const rootedFilePattern =
   /['"`]((?:native-free-core|workers|src|console|test|bench|examples)\/[^'"`\s$]+?)\.(?:js|tsx?)['"`]/g
 const subpathPattern = /'#(core|src|workers)(\/[^'\s]+)\.js'/g
 /** What an npm script runs. */
-const builtFilePattern = /\bbuild\/((?:test|bench|examples)\/[^'"`\s$]+?)\.js\b/g
+const builtFilePattern = /\bbuild\/((?:test|bench|examples|tools)\/[^'"`\s$]+?)\.js\b/g
 
 /** Sources that a file names: imports, worker files named by a text, and what npm scripts run. */
 function namedSources(path: string): string[] {

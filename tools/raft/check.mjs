@@ -1,6 +1,6 @@
 /**
  * `npm run raft:check`: builds raft.wasm anew and compares it with the checked-in artifact.
- * `npm run raft:conformance`: runs etcd's own tests in WebAssembly, over the twin of its messages (some minutes).
+ * With `-- --conformance`, it runs etcd's own tests in WebAssembly, over the twin of its messages (some minutes).
  * `node tools/raft/check.mjs --write` builds and replaces the artifact and its sha256.
  * Where Go is missing, the first compares the artifact with its sha256 only, and says so.
  */

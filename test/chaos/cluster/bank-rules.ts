@@ -1,5 +1,5 @@
 /**
- * What the tellers and the auditor of `chaos:transactions` agree on.
+ * What the tellers and the auditor of `chaos -- transactions` agree on.
  * Runs on: both.
  */
 export const accountsPerTeller = 8

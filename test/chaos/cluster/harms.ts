@@ -1,5 +1,5 @@
 /**
- * What `chaos:cluster` does to a broker: every injected fault, and what only the owner of the processes can do.
+ * What `chaos -- cluster` does to a broker: every injected fault, and what only the owner of the processes can do.
  * Runs on: the process of a chaos run. Touches: the brokers and their data folders.
  */
 import { rmSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:cluster`: three broker processes suffer every kind of harm, in an order that the seed decides.
+ * `npm run chaos -- cluster`: three broker processes suffer every kind of harm, in an order that the seed decides.
  * Runs on: a process of its own.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -9,10 +9,10 @@ import { Arena } from './arena.js'
 import { Bank } from './bank.js'
 import { harms } from './harms.js'
 
-checkOptions(`npm run chaos:cluster -- [options]: faults on three broker processes, judged by Porcupine
+checkOptions(`npm run chaos -- cluster [options]: faults on three broker processes, judged by Porcupine
   --minutes N   after so long no more faults begin (0.4)
   --only NAME   one of ${Object.keys(harms).join(', ')}
-  --bank        meanwhile money moves in transactions, and tellers are killed too (npm run chaos:transactions)
+  --bank        meanwhile money moves in transactions, and tellers are killed too (npm run chaos -- transactions)
   --seed N      of the run (by chance)`)
 
 const names = chosenOption('--only', Object.keys(harms))
@@ -38,4 +38,4 @@ async function play(arena: Arena): Promise<string> {
   return bank === undefined ? `${count} faults` : `${count} faults, ${await bank.close()}`
 }
 
-await new Arena({ name: 'chaos:cluster', seed: numberOption('--seed', seedOfRun()), play }).run()
+await new Arena({ name: 'chaos cluster', seed: numberOption('--seed', seedOfRun()), play }).run()

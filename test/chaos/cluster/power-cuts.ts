@@ -1,5 +1,5 @@
 /**
- * `npm run chaos:cluster-power`: all three brokers are killed at once, and what no sync covered is undone in part.
+ * `npm run chaos -- cluster-power`: all three brokers are killed at once, and what no sync covered is undone in part.
  * Runs on: a process of its own.
  */
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { Random, seedOfRun } from '../../support/random.js'
 import { rollBack } from '../../support/roll-back.js'
 import { Arena } from './arena.js'
 
-checkOptions(`npm run chaos:cluster-power -- [options]: power cuts of three broker processes at once
+checkOptions(`npm run chaos -- cluster-power [options]: power cuts of three broker processes at once
   --rounds N   power cuts under load; some are followed by another during recovery (2)
   --seed N     of the run (by chance)
   --canary     durable writes are not synced: the run must fail`)
@@ -70,4 +70,4 @@ async function play(arena: Arena): Promise<string> {
   return `${rounds} power cuts, ${interruptedStarts} interrupted starts, ${undoneBlocks} blocks undone`
 }
 
-await new Arena({ name: 'chaos:cluster-power', seed: numberOption('--seed', seedOfRun()), overrides, play }).run()
+await new Arena({ name: 'chaos cluster-power', seed: numberOption('--seed', seedOfRun()), overrides, play }).run()

@@ -1,6 +1,6 @@
 /**
- * A teller of `chaos:transactions`. It books the orders of its share into the ledger, and moves money between accounts
- * of its own in a compacted topic. It ends by a signal, or with code 1 if money has appeared or vanished.
+ * A teller of `chaos -- transactions`. It books the orders of its share into the ledger, and moves money between
+ * accounts of its own in a compacted topic. It ends by a signal, or with code 1 if money has appeared or vanished.
  * Runs on: a process of its own.
  *
  *   node teller-main.js NAME SERVERS

@@ -129,7 +129,7 @@ export async function runCutHistory(seed: number): Promise<Record<string, number
     return history.run()
   } catch (error) {
     const what = `seed ${seed}, at ${history.network.nowMs} ms: ${error instanceof Error ? error.message : error}`
-    const replay = `replay: npm run simulate:cuts -- --seed ${seed} --seeds 1`
+    const replay = `replay: npm run simulate -- cuts --seed ${seed} --seeds 1`
     throw new Error([what, ...history.story, replay].join('\n  '), { cause: error })
   }
 }

@@ -133,7 +133,7 @@ export function runClockHistory(seed: number): SetHistoryCounts {
   try {
     return new ClockHistory(seed).run()
   } catch (error) {
-    const replay = `replay: npm run simulate:sets -- --clocks --seeds 1 --seed ${seed}`
+    const replay = `replay: npm run simulate -- sets --clocks --seeds 1 --seed ${seed}`
     throw new Error(`seed ${seed}: ${(error as Error).message}\n  ${replay}`, { cause: error })
   }
 }

@@ -198,7 +198,7 @@ export function runSetHistory(seed: number): SetHistoryCounts {
     return history.run()
   } catch (error) {
     history.note('this happened')
-    const lines = [...history.events.slice(-8), `replay: npm run simulate:sets -- --seeds 1 --seed ${seed}`]
+    const lines = [...history.events.slice(-8), `replay: npm run simulate -- sets --seeds 1 --seed ${seed}`]
     throw new Error([`seed ${seed}: ${(error as Error).message}`, ...lines].join('\n  '), { cause: error })
   }
 }

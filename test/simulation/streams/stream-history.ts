@@ -106,7 +106,7 @@ export async function runStreamHistory(seed: number): Promise<Record<string, num
   try {
     return await history.run()
   } catch (error) {
-    const lines = [...history.events.slice(-8), `replay: npm run simulate:streams -- --seeds 1 --seed ${seed}`]
+    const lines = [...history.events.slice(-8), `replay: npm run simulate -- streams --seeds 1 --seed ${seed}`]
     throw new Error([`seed ${seed}: ${(error as Error).message}`, ...lines].join('\n  '), { cause: error })
   }
 }

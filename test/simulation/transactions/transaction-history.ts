@@ -114,7 +114,7 @@ export async function runTransactionHistory(seed: number): Promise<Record<string
   try {
     return await history.run()
   } catch (error) {
-    const lines = [...history.events.slice(-8), `replay: npm run simulate:transactions -- --seeds 1 --seed ${seed}`]
+    const lines = [...history.events.slice(-8), `replay: npm run simulate -- transactions --seeds 1 --seed ${seed}`]
     throw new Error([`seed ${seed}: ${(error as Error).message}`, ...lines].join('\n  '), { cause: error })
   }
 }

@@ -1,6 +1,6 @@
 /**
  * The simulation of consumer groups, in short: some seeds hold, and it finds the mistakes that are put in. The long run
- * is `npm run simulate:groups`.
+ * is `npm run simulate -- groups`.
  * Runs on: the test process.
  */
 import { expect } from 'chai'

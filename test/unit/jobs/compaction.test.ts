@@ -242,7 +242,7 @@ describe('compaction', () => {
   })
 
   for (const [seed, fault] of compactionFaults.entries()) {
-    // npm run chaos:compaction leaves out no call.
+    // npm run chaos -- compaction leaves out no call.
     it(`loses nothing and resumes after ${fault}`, () => expect(faultAtEveryCall(seed, fault, 29)).to.be.at.least(4))
   }
 })
