@@ -4,6 +4,7 @@
  *
  * Whenever the index is in doubt, it is closed and opened again, as after a restart.
  */
+import type { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
@@ -15,7 +16,6 @@ import { DamagedRun } from '../shared/key-runs/run.js'
 import { KeyedRecords } from './keyed-records.js'
 import type { Logs } from './logs.js'
 import { PartitionIndex } from './partition-index.js'
-import type { FairSemaphore } from './fair-semaphore.js'
 import { deleteRun, deleteRunsExcept, findRuns, matchesLog } from './stored-runs.js'
 import type { IndexMaintenance } from './index-maintenance.js'
 import { type RunningQuery, Waiters } from './waiters.js'

@@ -2,6 +2,7 @@
  * What the keys worker does with the messages of main.
  * Runs on: keys worker. Touches: the indexes of all partitions.
  */
+import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -15,7 +16,6 @@ import { writeIfExpected } from './conditional-write.js'
 import { Indexer, type IndexerContext } from './indexer.js'
 import type { Logs } from './logs.js'
 import { emptyAnswer, Queries } from './queries.js'
-import { FairSemaphore } from './fair-semaphore.js'
 import { deleteRunsExcept } from './stored-runs.js'
 import { type Budget, IndexMaintenance } from './index-maintenance.js'
 import type { RunningQuery } from './waiters.js'

@@ -2,6 +2,7 @@
  * Answers the queries that read: the index names offsets, and the log has the last word on what is there.
  * Runs on: keys worker. Touches: indexes, logs (reads).
  */
+import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type KeyAnswer, type KeyQuery, noBytes } from '#core/frontend/keys/key-query.js'
@@ -11,7 +12,6 @@ import type { Indexer } from './indexer.js'
 import type { Logs } from './logs.js'
 import type { PartitionIndex } from './partition-index.js'
 import { type Found, RecordFinder, type WantedRecord, WrongEntry } from './record-finder.js'
-import { FairSemaphore } from './fair-semaphore.js'
 import type { RunningQuery } from './waiters.js'
 
 /** The entries of a page, and the first one that it had no room for. */

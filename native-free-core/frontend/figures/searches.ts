@@ -4,12 +4,11 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
+import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
 
 export class Searches {
-  private readonly waiting = new RoundRobinQueue<() => void>(() => 1)
+  private readonly slot = new FairSemaphore(1)
   private readonly maxWaiting: number
-  private isBusy = false
 
   /** `maxWaiting`: of one sender. */
   constructor(maxWaiting: number = fixedLimits.waitingSearches) {
@@ -18,31 +17,7 @@ export class Searches {
 
   /** `sender` is as `senderOf` returns it. Rejects with THROTTLING_QUOTA_EXCEEDED. */
   async run<Found>(sender: unknown, search: () => Promise<Found>): Promise<Found> {
-    await this.turnOf(sender)
-    try {
-      return await search()
-    } finally {
-      this.isBusy = false
-      this.startNext()
-    }
-  }
-
-  private turnOf(sender: unknown): Promise<void> {
-    if (this.waiting.sizeBytesOf(sender) >= this.maxWaiting) {
-      const what = `${this.maxWaiting} searches of this principal wait already`
-      throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', what)
-    }
-    return new Promise((start) => {
-      this.waiting.push(sender, start)
-      this.startNext()
-    })
-  }
-
-  private startNext(): void {
-    const next = this.waiting.peek()
-    if (this.isBusy || next === undefined) return
-    this.isBusy = true
-    this.waiting.shift()
-    next()
+    if (this.slot.waitingCountOf(sender) < this.maxWaiting) return this.slot.run(sender, search)
+    throw new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `${this.maxWaiting} searches of this principal wait already`)
   }
 }

@@ -8,6 +8,7 @@
  * there is something; beyond half of the ring they wait here and take turns. Clients' own fetches get half as much as
  * that, so that they never keep the feeds of subscriptions waiting.
  */
+import { type QueueEntry, RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import type { JournalReader } from '#core/storage/journal/journal-reader.js'
 import {
@@ -30,7 +31,6 @@ import { type AbortedRange, emptyAborted } from '#core/storage/transactions/abor
 import type { Block, BlockPool } from '../shards/block-pool.js'
 import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
 import { KnownEnds } from '../groups/known-ends.js'
-import { LongPolls } from '../shards/long-polls.js'
 import { type ColdRead, coldReadBytes, type ReadProxy } from './read-proxy.js'
 import type { ReplyHandler, ShardProxy } from '../shards/shard-proxy.js'
 
@@ -89,10 +89,16 @@ export interface FetchResult {
   readonly bytes: Uint8Array
 }
 
+/** Fetches that wait here, by client, for room in a shard's reply ring. */
+class LongPolls extends RoundRobinQueue<Fetch> {
+  /** How much of the reply ring the fetches that wait in the shard have reserved. */
+  parkedBytes = 0
+}
+
 /** The long polls of one shard. */
 interface ShardPolls {
-  readonly feeds: LongPolls<Fetch>
-  readonly clients: LongPolls<Fetch>
+  readonly feeds: LongPolls
+  readonly clients: LongPolls
 }
 
 /** While feeds wait here for their turn, none is parked for longer. */
@@ -120,6 +126,8 @@ export class Fetch implements ReplyHandler, ColdRead {
   mode: Mode = 'now'
   requestId = -1
   isCancelled = false
+  /** Its place among the long polls that wait for room, if it has had to wait. */
+  queueEntry: QueueEntry<Fetch> | undefined = undefined
   highWatermark = -1
   logStartOffset = -1
   path = ''
@@ -221,7 +229,7 @@ export class FetchService {
     if (fetch.isCancelled) return
     fetch.isCancelled = true
     if (fetch.remoteFetch !== undefined) return fetch.remoteFetch.cancel()
-    if (this.pollsOf(fetch).delete(fetch.options.client, fetch)) return
+    if (this.pollsOf(fetch).delete(fetch.queueEntry)) return
     if (fetch.mode !== 'now' && fetch.requestId >= 0) {
       fetch.shard.proxy.tell(RequestType.cancelFetch, fetch.requestId, fetch.partitionId, 8, () => undefined)
       fetch.shard.proxy.flush()
@@ -237,12 +245,12 @@ export class FetchService {
 
   private park(fetch: Fetch): void {
     const polls = this.pollsOf(fetch)
-    const mode = polls.hasWaiting ? undefined : this.modeFor(fetch.shard, polls)
-    if (mode === undefined) polls.add(fetch.options.client, fetch)
+    const mode = polls.isEmpty ? this.modeFor(fetch.shard, polls) : undefined
+    if (mode === undefined) fetch.queueEntry = polls.push(fetch.options.client, fetch)
     else this.send(fetch, mode)
   }
 
-  private pollsOf({ shard, options }: Fetch): LongPolls<Fetch> {
+  private pollsOf({ shard, options }: Fetch): LongPolls {
     const { feeds, clients } = this.shardPolls(shard)
     return options.client === undefined ? feeds : clients
   }
@@ -254,7 +262,7 @@ export class FetchService {
   }
 
   /** How the next of these fetches may wait in the shard; undefined: it has to wait here. */
-  private modeFor(shard: FetchShard, polls: LongPolls<Fetch>): Mode | undefined {
+  private modeFor(shard: FetchShard, polls: LongPolls): Mode | undefined {
     const { feeds, clients } = this.shardPolls(shard)
     const limitBytes = shard.proxy.longPollLimitBytes
     const allBytes = feeds.parkedBytes + clients.parkedBytes
@@ -295,8 +303,8 @@ export class FetchService {
   private waitMsOf(fetch: Fetch): number {
     const left = Math.max(1, Math.round(fetch.deadlineMs - this.nowMs()))
     const polls = this.pollsOf(fetch)
-    if (fetch.options.client === undefined) return polls.hasWaiting ? Math.min(feedTurnMs, left) : left
-    const isCrowded = polls.hasWaiting || 4 * polls.parkedBytes > fetch.shard.proxy.longPollLimitBytes
+    if (fetch.options.client === undefined) return polls.isEmpty ? left : Math.min(feedTurnMs, left)
+    const isCrowded = !polls.isEmpty || 4 * polls.parkedBytes > fetch.shard.proxy.longPollLimitBytes
     return isCrowded ? Math.min(clientTurnMs, left) : left
   }
 
@@ -321,11 +329,11 @@ export class FetchService {
     else if (view.getUint32(at + FetchReply.rangeCountAt, true) > 0) this.onRanges(fetch, mode, replies, at)
     else this.onNothing(fetch, mode)
     const { feeds, clients } = this.shardPolls(fetch.shard)
-    if (feeds.hasWaiting) this.parkNext(fetch.shard, feeds)
-    if (clients.hasWaiting) this.parkNext(fetch.shard, clients)
+    if (!feeds.isEmpty) this.parkNext(fetch.shard, feeds)
+    if (!clients.isEmpty) this.parkNext(fetch.shard, clients)
   }
 
-  private parkNext(shard: FetchShard, polls: LongPolls<Fetch>): void {
+  private parkNext(shard: FetchShard, polls: LongPolls): void {
     for (let mode = this.modeFor(shard, polls); mode !== undefined; mode = this.modeFor(shard, polls)) {
       const next = polls.shift()
       if (next === undefined) return
@@ -336,7 +344,7 @@ export class FetchService {
   private onNothing(fetch: Fetch, mode: Mode): void {
     // Cut short because others wait for their turn too.
     if (mode !== 'now' && this.nowMs() < fetch.deadlineMs - 1) {
-      this.pollsOf(fetch).add(fetch.options.client, fetch)
+      fetch.queueEntry = this.pollsOf(fetch).push(fetch.options.client, fetch)
       return
     }
     fetch.sink.onBatches(undefined, fetch.highWatermark, fetch.logStartOffset)

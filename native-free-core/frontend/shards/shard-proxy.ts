@@ -315,7 +315,7 @@ export class ShardProxy {
 
   private takeBudget(sender: unknown, bodyBytes: number, isNeverThrottled = false): boolean {
     const cost = bodyBytes + waitingOverheadBytes
-    if (!isNeverThrottled && !mayWait(this.budget, this.waiting.sizeBytesOf(sender), cost)) return false
+    if (!isNeverThrottled && !mayWait(this.budget, this.waiting.sizeFor(sender), cost)) return false
     this.budget.usedBytes += cost
     return true
   }

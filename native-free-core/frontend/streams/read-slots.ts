@@ -6,29 +6,23 @@
  */
 import { streamLimits } from '#core/base/config/stream-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { LongPolls } from '../shards/long-polls.js'
+import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
 import type { StreamCaller } from './stream-types.js'
 
-interface Slots {
-  used: number
-  readonly waiting: LongPolls<() => void>
-}
-
 export class ReadSlots {
-  private readonly byPartition = new Map<number, Slots>()
+  private readonly byPartition = new Map<number, FairSemaphore>()
 
   async run<Result>(partitionId: number, caller: StreamCaller, read: () => Promise<Result>): Promise<Result> {
-    const slots = this.byPartition.get(partitionId) ?? { used: 0, waiting: new LongPolls() }
+    const slots = this.byPartition.get(partitionId) ?? new FairSemaphore(streamLimits.readsPerPartition)
     this.byPartition.set(partitionId, slots)
-    if (slots.used < streamLimits.readsPerPartition) slots.used++
-    else await new Promise<void>((resolve) => slots.waiting.add(caller.principal.credential, resolve))
     try {
-      if (caller.isClosed) throw new StreamBusError('NETWORK_EXCEPTION', 'the reader has left')
-      return await read()
+      return await slots.run(caller.principal.credential, () => {
+        if (caller.isClosed) throw new StreamBusError('NETWORK_EXCEPTION', 'the reader has left')
+        return read()
+      })
     } finally {
-      const next = slots.waiting.shift()
-      if (next !== undefined) next()
-      else if (--slots.used === 0) this.byPartition.delete(partitionId)
+      // Another read may have put a new semaphore in its place since this one ended.
+      if (this.byPartition.get(partitionId)?.isIdle === true) this.byPartition.delete(partitionId)
     }
   }
 }

@@ -34,14 +34,34 @@ describe('waiting lines', () => {
     expect(lines.isEmpty).to.equal(true)
   })
 
-  it('know what a sender has waiting', () => {
-    const lines = linesOf(['a', 'a1', 10], ['a', 'a2', 5], ['b', 'b1', 7])
-    expect(['a', 'b', 'c'].map((sender) => lines.sizeBytesOf(sender))).to.deep.equal([15, 7, 0])
-    lines.shift()
-    expect(['a', 'b', 'c'].map((sender) => lines.sizeBytesOf(sender))).to.deep.equal([5, 7, 0])
+  it('delete an item from any place, once, and leave the turns as they are', () => {
+    const queue = new RoundRobinQueue<string>()
+    const names = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'c1', 'd1', 'd2']
+    const entries = new Map(names.map((name) => [name, queue.push(name[0], name)]))
+    const deleted = ['a1', 'a3', 'a5', 'c1', 'a3'].map((name) => queue.delete(entries.get(name)))
+    expect(deleted).to.deep.equal([true, true, true, true, false])
+    queue.push('a', 'a6')
+    expect(queue.sizeFor('a')).to.equal(3)
+    expect(Array.from({ length: 7 }, () => queue.shift())).to.deep.equal([
+      'a2',
+      'b1',
+      'd1',
+      'a4',
+      'd2',
+      'a6',
+      undefined,
+    ])
+    expect([queue.delete(entries.get('a2')), queue.isEmpty]).to.deep.equal([false, true])
   })
 
-  it('keep the order of a line that is cut while it is served', () => {
+  it('know what a sender has waiting', () => {
+    const lines = linesOf(['a', 'a1', 10], ['a', 'a2', 5], ['b', 'b1', 7])
+    expect(['a', 'b', 'c'].map((sender) => lines.sizeFor(sender))).to.deep.equal([15, 7, 0])
+    lines.shift()
+    expect(['a', 'b', 'c'].map((sender) => lines.sizeFor(sender))).to.deep.equal([5, 7, 0])
+  })
+
+  it('keep the order of a long line', () => {
     const names = Array.from({ length: 3000 }, (_, index) => `a${index}`)
     expect(takeAll(linesOf(...names.map((name) => ['a', name] as const)))).to.deep.equal(names)
   })

@@ -5,7 +5,6 @@
 import { expect } from 'chai'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
-import { LongPolls } from '#core/frontend/shards/long-polls.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
 import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { Usage } from '#core/frontend/connections/usage.js'
@@ -79,18 +78,6 @@ describe('limits that clients share', () => {
     expect(await subscribeAtOnce(await fixture.connect())).to.equal(2)
     await first.ask('Unsubscribe', (body) => codecs.writeUnsubscribeRequest(body, { subscriptionId: 0 }))
     expect(await subscribeAtOnce(await fixture.connect())).to.equal(1)
-  })
-})
-
-describe('LongPolls', () => {
-  it('serve one fetch of each client in turn', () => {
-    const polls = new LongPolls<string>()
-    for (const fetch of ['a1', 'a2', 'a3', 'b1', 'c1', 'c2']) polls.add(fetch[0], fetch)
-    expect(polls.delete('a', 'a2')).to.equal(true)
-    expect(polls.delete('a', 'a2')).to.equal(false)
-    const order = Array.from({ length: 6 }, () => polls.shift())
-    expect(order).to.deep.equal(['a1', 'b1', 'c1', 'a3', 'c2', undefined])
-    expect(polls.hasWaiting).to.equal(false)
   })
 })
 
