@@ -2,9 +2,9 @@
  * Has the segments verified now and then, in the job pool.
  * Runs on: main (a timer); the work is done by a job worker. Touches: nothing itself.
  */
-import type { Piscina } from 'piscina'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { Log } from '../process/log-sink.js'
+import { JobPool } from './job-pool.js'
 
 interface ScrubReport {
   readonly segments: number
@@ -18,23 +18,23 @@ const bytesPerSecond = 32 << 20
 export class Scrubber {
   private readonly dataFolder: string
   private readonly log: Log
-  private readonly file: string
+  private readonly pool: JobPool
   private readonly onDamagedSegments: (count: number) => void
   private timer: NodeJS.Timeout | undefined
-  private pool: Piscina | undefined
+  private running: AbortController | undefined
 
   /** `onDamagedSegments` hears after each scrub how many segments it found damaged. */
   constructor(
     config: BrokerConfig,
     dataFolder: string,
-    workerFolder: string,
+    pool: JobPool | string,
     log: Log,
     onDamagedSegments: (count: number) => void,
   ) {
     this.onDamagedSegments = onDamagedSegments
     this.dataFolder = dataFolder
     this.log = log
-    this.file = `${workerFolder}/jobs.js`
+    this.pool = typeof pool === 'string' ? new JobPool(pool) : pool
     this.schedule(config.scrubIntervalMs)
   }
 
@@ -47,15 +47,13 @@ export class Scrubber {
     this.timer.unref()
   }
 
-  /** One scrub; the thread lives only as long as it. */
+  /** Scrubs once, unless a scrub is running. */
   async run(): Promise<ScrubReport | undefined> {
-    if (this.pool !== undefined) return undefined
-    // Loaded with the first scrub: the start does not wait for what is not needed yet.
-    const { Piscina } = await import('piscina')
-    this.pool = new Piscina({ filename: this.file, maxThreads: 1, idleTimeout: 0 })
+    if (this.running !== undefined) return undefined
+    this.running = new AbortController()
     try {
-      const job = { kind: 'scrub', dataFolder: this.dataFolder, bytesPerSecond }
-      const report = (await this.pool.run(job)) as ScrubReport
+      const job = { kind: 'scrub', dataFolder: this.dataFolder, bytesPerSecond } as const
+      const report = await this.pool.run<ScrubReport>(job, { signal: this.running.signal })
       this.say(report)
       this.onDamagedSegments(damagedSegmentsIn(report))
       return report
@@ -63,9 +61,7 @@ export class Scrubber {
       this.log.error(`the scrub did not finish: ${error instanceof Error ? error.message : String(error)}`)
       return undefined
     } finally {
-      const pool = this.pool
-      this.pool = undefined
-      await pool?.destroy()
+      this.running = undefined
     }
   }
 
@@ -78,7 +74,7 @@ export class Scrubber {
 
   stop(): void {
     clearInterval(this.timer)
-    void this.pool?.destroy()
+    this.running?.abort()
   }
 }
 
