@@ -47,6 +47,7 @@ import { MetadataHandle } from './threads/metadata-handle.js'
 import { openFileLimit, PartitionLimit } from './partition-limit.js'
 import { ReloadList } from './config/reload-list.js'
 import { ProducerIds, type ProducerIdBlock } from './producer-ids.js'
+import { JobPool } from './jobs/job-pool.js'
 import { Scrubber } from './jobs/scrubber.js'
 import type { SecurityListener, Security } from './security/security.js'
 import { checkStart } from './start-checks.js'
@@ -112,6 +113,7 @@ export class Broker implements ClusterAccess {
   private kafka: KafkaProxy | undefined
   private partitionLimit: PartitionLimit | undefined
   private scrubber: Scrubber | undefined
+  private readonly jobPool: JobPool
   private readonly compactions: CompactionJobs
   private readonly purger: DeletedTopicPurger
   private readonly caseCollisions: CaseCollisionCheck
@@ -130,7 +132,8 @@ export class Broker implements ClusterAccess {
     this.around = around
     this.clockService = new ClockService(this.config)
     this.caseCollisions = new CaseCollisionCheck(this.dataFolder, () => this.image())
-    this.compactions = new CompactionJobs(around.workerFolder, around.diskModule, this.config.compactionBytesPerSecond)
+    this.jobPool = new JobPool(around.workerFolder)
+    this.compactions = new CompactionJobs(this.jobPool, around.diskModule, this.config.compactionBytesPerSecond)
     this.purger = new DeletedTopicPurger({
       intervalMs: this.clearAfterMs,
       image: () => this.image(),
@@ -185,7 +188,7 @@ export class Broker implements ClusterAccess {
     const openFiles = openFileLimit()
     this.partitionLimit = new PartitionLimit(shardHeapBytes, shardCount, () => this.image())
     const cores = this.mayPin ? coresForShards(shardCount) : undefined
-    const { workerFolder, diskModule, log } = this.around
+    const { diskModule, log } = this.around
     const metadataStart = Promise.resolve(this.metadata ?? this.startMetadata(thread))
     // It is awaited below; one that fails before that is no unhandled rejection.
     metadataStart.catch(() => undefined)
@@ -250,7 +253,7 @@ export class Broker implements ClusterAccess {
     this.gateway.health.clusterSamples = () => [...this.clockService.samples(), ...(member?.samples() ?? [])]
     const { gateway } = this
     if (this.config.kafkaPort >= 0) await this.startKafka(fleet, gateway, security)
-    this.scrubber = new Scrubber(this.config, this.dataFolder, workerFolder, log, (count) => {
+    this.scrubber = new Scrubber(this.config, this.dataFolder, this.jobPool, log, (count) => {
       gateway.health.damagedSegments = count
     })
     const { port, frontEnd, frontEndReason } = this.gateway
@@ -485,7 +488,7 @@ export class Broker implements ClusterAccess {
     this.gateway?.beginStop()
     await noted
     this.keys?.stop()
-    await Promise.all([this.compactions.stop(), this.fleet?.stop()])
+    await Promise.all([this.jobPool.stop(), this.fleet?.stop()])
     await this.gateway?.close()
     await (this.member ?? this.metadata)?.stop()
     this.clockService.stop()
@@ -505,7 +508,7 @@ export class Broker implements ClusterAccess {
     this.security?.stop()
     await this.gateway?.close()
     this.keys?.stop()
-    await Promise.all([this.compactions.stop(), this.fleet?.terminate()])
+    await Promise.all([this.jobPool.stop(), this.fleet?.terminate()])
     await (this.member ?? this.metadata)?.stop()
     this.clockService.stop()
     endedIncarnations.add(this.incarnation)
