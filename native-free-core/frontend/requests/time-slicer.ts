@@ -12,12 +12,11 @@ export class TimeSlicer {
   private readonly loop: EventLoop
   private endsMs = 0
   private isUnderWay = false
-  private readonly waiting = new RoundRobinQueue<() => void>(() => 0)
+  private readonly waiting = new RoundRobinQueue<() => void>()
   private readonly onTurn = (): void => {
     this.isUnderWay = false
-    const next = this.waiting.peek()
+    const next = this.waiting.shift()
     if (next === undefined) return
-    this.waiting.shift()
     this.begin()
     next()
   }
