@@ -4,7 +4,6 @@
  * Runs on: main, the command line. Touches: nothing. Never: YAML, which a broker in a program has no need to load.
  * All errors are found in one go; each names its place, value and what was expected.
  */
-import fastestValidator, { type ValidationSchema } from 'fastest-validator'
 import {
   type BrokerConfig,
   type BrokerConfigKey,
@@ -15,19 +14,16 @@ import { type ConfigRow, quantityExpectationOf } from '#core/base/config/config-
 import { isQuantityUnit, parseQuantity } from '#core/base/config/quantity.js'
 import { ConfigError, type ConfigProblem } from './config-problems.js'
 import { environmentNameOf, readVariables, type Variables } from './config-variables.js'
-import { nearestOf } from '#core/base/errors/nearest.js'
+import { FieldCheck, type Fields, type Values } from './field-check.js'
 import { listenHostOf } from './listen-host.js'
 
 export const configKeys = Object.keys(brokerConfigRows) as BrokerConfigKey[]
-// The package's types speak of a default export inside the default export; what it exports is the class.
-const Validator = fastestValidator as unknown as typeof fastestValidator.default
-const validate = new Validator({ haltOnFirstError: false }).compile(schemaOf())
-
-function schemaOf(): ValidationSchema {
-  const schema: Record<string, unknown> = { $$strict: false }
-  for (const key of configKeys) schema[key] = ruleOf(brokerConfigRows[key])
-  return schema as ValidationSchema
-}
+const fields: Fields = Object.fromEntries(
+  Object.entries(brokerConfigRows).map(([key, row]) => [
+    key,
+    { rule: ruleOf(row), expected: quantityExpectationOf(row) },
+  ]),
+)
 
 function ruleOf(row: ConfigRow): Record<string, unknown> {
   switch (row.type) {
@@ -47,7 +43,6 @@ function ruleOf(row: ConfigRow): Record<string, unknown> {
   }
 }
 
-export type Values = Readonly<Record<string, unknown>>
 type Place = Pick<ConfigProblem, 'place' | 'excerpt'>
 /** Where a key or its value was given, for messages. */
 type PlaceOf = (key: string, part: 'key' | 'value') => Place
@@ -149,20 +144,7 @@ export function valueOfText(text: string, row: ConfigRow): unknown {
 
 /** Finds unknown keys and wrong values of one layer. */
 export function check(values: Values, placeOf: PlaceOf, problems: ConfigProblem[]): void {
-  for (const key of Object.keys(values)) {
-    if (rowOf(key) !== undefined) continue
-    const near = nearestOf(key, configKeys)
-    const hint = near === undefined ? '' : `did you mean ${near}?`
-    const label = near === undefined ? {} : { label: hint }
-    problems.push({ ...placeOf(key, 'key'), message: `${key} is unknown${hint && `; ${hint}`}`, ...label })
-  }
-  const wrong = new Set<string>()
-  const result = validate({ ...values })
-  if (Array.isArray(result)) for (const error of result) wrong.add(String(error.field).split(/[.[]/)[0]!)
-  for (const key of wrong) {
-    const label = `expected ${quantityExpectationOf(brokerConfigRows[key as BrokerConfigKey])}`
-    problems.push({ ...placeOf(key, 'value'), message: `${key} is ${JSON.stringify(values[key])}; ${label}`, label })
-  }
+  new FieldCheck(([key], part) => placeOf(String(key), part), problems).fields([], values, fields)
 }
 
 /** What single rows can't say. */

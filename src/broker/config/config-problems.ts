@@ -51,6 +51,12 @@ export class ConfigError extends StreamBusError {
   }
 }
 
+/** Sorts problems as they stand in the file. What is nowhere in it comes last. */
+export function byPosition(problems: readonly ConfigProblem[]): ConfigProblem[] {
+  const rank = ({ excerpt }: ConfigProblem): number => (excerpt?.line ?? 1e9) * 1e6 + (excerpt?.column ?? 0)
+  return [...problems].sort((one, other) => rank(one) - rank(other))
+}
+
 const red = '31;1'
 const blue = '34;1'
 const bold = '1'

@@ -12,9 +12,9 @@ import {
   type LoadedConfig,
   optionLayer,
   readConfigWithoutFile,
-  type Values,
   withUnit,
 } from './config-layers.js'
+import type { Values } from './field-check.js'
 import type { ConfigProblem } from './config-problems.js'
 import type { Variables } from './config-variables.js'
 

@@ -4,27 +4,59 @@
  */
 import { existsSync } from 'node:fs'
 import { parse } from 'node:path'
-import { faultKinds, faultProblem, faultTable, isFaultKind } from '#core/base/chaos/fault-table.js'
+import { faultKinds, faultProblem, faultTable } from '#core/base/chaos/fault-table.js'
 import { parseQuantity } from '#core/base/config/quantity.js'
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type ConfigFile, readConfigFile } from '#src/broker/config/config-file.js'
-import { ConfigError } from '#src/broker/config/config-problems.js'
+import { ConfigError, type ConfigProblem, byPosition } from '#src/broker/config/config-problems.js'
+import { type Field, FieldCheck, type Fields, type Path } from '#src/broker/config/field-check.js'
 import { builtInScenarios } from './built-in-scenarios.js'
-import { roles, type Scenario, scenarioDefaults, type Step, type Target } from './scenario.js'
+import { roles, type Scenario, scenarioDefaults, type Step } from './scenario.js'
 
-const ranges: Readonly<Record<keyof typeof scenarioDefaults, readonly [number, number]>> = {
-  partitions: [1, 64],
-  recordsPerSecond: [10, 20_000],
-  recordBytes: [8, 4096],
-  p99Ms: [1, 60_000],
-  longestWaitMs: [1, 600_000],
-  recoveryMs: [100, 3_600_000],
-  steadyMs: [200, 600_000],
-}
 const maxSteps = 100
+const timeWords = 'or a time such as 5s'
+const readTime = (given: unknown) => (typeof given === 'string' ? parseQuantity(given, 'ms') : undefined)
 
-type Path = readonly (string | number)[]
+function count(min: number, max: number): Field {
+  return { rule: { type: 'number', integer: true, min, max }, expected: `a whole number of ${min} to ${max}` }
+}
+
+function time(min: number, max: number): Field {
+  return { ...count(min, max), read: readTime, expected: `${min} to ${max} whole milliseconds, ${timeWords}` }
+}
+
+const scenarioFields = {
+  description: { rule: { type: 'string' }, expected: 'a text' },
+  steps: {
+    rule: { type: 'array', min: 1, max: maxSteps },
+    expected: `a list of 1 to ${maxSteps} faults`,
+    isRequired: true,
+  },
+  partitions: count(1, 64),
+  recordsPerSecond: count(10, 20_000),
+  recordBytes: count(8, 4096),
+  p99Ms: time(1, 60_000),
+  longestWaitMs: time(1, 600_000),
+  recoveryMs: time(100, 3_600_000),
+  steadyMs: time(200, 600_000),
+} satisfies Record<Exclude<keyof Scenario, 'name'>, Field>
+
+const whole = { type: 'number', integer: true }
+const target: Field = {
+  rule: { type: 'multi', rules: [whole, { type: 'enum', values: roles }] },
+  expected: `a broker's id, or one of ${roles.join(', ')}`,
+}
+/** Its range depends on the fault, so `faultProblem` checks that. */
+const faultTime: Field = { rule: whole, read: readTime, expected: `whole milliseconds, ${timeWords}` }
+
+const stepFields: Fields = {
+  fault: { rule: { type: 'enum', values: faultKinds }, expected: `one of ${faultKinds.join(', ')}`, isRequired: true },
+  on: { ...target, isRequired: true },
+  peer: target,
+  durationMs: faultTime,
+  amountMs: faultTime,
+}
 
 /** Throws USAGE or INVALID_CONFIG. */
 export function findScenario(name: string, typed: string): Scenario {
@@ -42,66 +74,26 @@ const remedy = 'docs/operating/chaos.md describes scenario files.'
 
 export function scenarioOf(file: ConfigFile, name: string): Scenario {
   if (file.problems.length > 0) throw new ConfigError(file.problems, remedy)
-  const { values } = file
-  checkKeys(file, [], values, ['description', 'steps', ...Object.keys(ranges)])
-  const numbers: Record<string, number> = {}
-  for (const [key, [least, most]] of Object.entries(ranges)) {
-    if (values[key] === undefined) continue
-    const value = numberOf(file, [key], values[key])
-    if (value < least || value > most) refuse(file, [key], `${key} is ${value}; use ${least} to ${most}`)
-    numbers[key] = value
-  }
-  const { steps, description = '' } = values
-  if (typeof description !== 'string') refuse(file, ['description'], 'description must be a text')
-  if (!Array.isArray(steps) || steps.length === 0 || steps.length > maxSteps) {
-    refuse(file, ['steps'], `steps must be a list of 1 to ${maxSteps} faults`)
-  }
-  const read = steps.map((step, index) => stepOf(file, ['steps', index], step))
-  return { ...scenarioDefaults, ...numbers, name, description, steps: read }
+  const problems: ConfigProblem[] = []
+  const check = new FieldCheck((path, part) => file.placeOf(path, part), problems)
+  const { steps: given, ...valid } = check.fields([], file.values, scenarioFields)
+  const steps = (Array.isArray(given) ? given : []).flatMap((step, index) => {
+    return stepOf(check, problems, ['steps', index], step) ?? []
+  })
+  if (problems.length > 0) throw new ConfigError(byPosition(problems), remedy)
+  return { ...scenarioDefaults, name, description: '', ...valid, steps }
 }
 
-function stepOf(file: ConfigFile, path: Path, given: unknown): Step {
-  if (typeof given !== 'object' || given === null) refuse(file, path, 'a step must have the keys fault and on')
-  checkKeys(file, path, given, ['fault', 'on', 'peer', 'durationMs', 'amountMs'])
-  const { fault: kind, on, peer, durationMs = 0, amountMs = 0 } = given as Record<string, unknown>
-  if (typeof kind !== 'string' || !isFaultKind(kind)) {
-    refuse(file, [...path, 'fault'], `fault is ${shown(kind)}; use one of ${faultKinds.join(', ')}`)
-  }
-  if (peer !== undefined && faultTable[kind].direction === undefined) refuse(file, path, `${kind} takes no peer`)
-  const step = {
-    kind,
-    on: targetOf(file, [...path, 'on'], on),
-    peer: peer === undefined ? undefined : targetOf(file, [...path, 'peer'], peer),
-    durationMs: numberOf(file, [...path, 'durationMs'], durationMs),
-    amountMs: numberOf(file, [...path, 'amountMs'], amountMs),
-  }
-  const problem = faultProblem(step)
-  return problem === undefined ? step : refuse(file, path, problem)
-}
-
-function targetOf(file: ConfigFile, path: Path, given: unknown): Target {
-  if (Number.isInteger(given) || roles.some((role) => role === given)) return given as Target
-  return refuse(file, path, `${path.at(-1)} is ${shown(given)}; use a broker's id, or one of ${roles.join(', ')}`)
-}
-
-function numberOf(file: ConfigFile, path: Path, given: unknown): number {
-  const key = String(path.at(-1))
-  const isTime = key.endsWith('Ms')
-  const value = typeof given === 'string' && isTime ? parseQuantity(given, 'ms') : given
-  if (Number.isSafeInteger(value)) return value as number
-  return refuse(file, path, `${key} is ${shown(given)}; use a whole number${isTime ? ', or a time such as 5s' : ''}`)
-}
-
-function checkKeys(file: ConfigFile, path: Path, values: object, known: readonly string[]): void {
-  const unknown = Object.keys(values).find((key) => !known.includes(key))
-  if (unknown !== undefined) refuse(file, [...path, unknown], `there is no key "${unknown}"; use ${known.join(', ')}`)
-}
-
-function shown(value: unknown): string {
-  if (value === undefined) return 'missing'
-  return typeof value === 'object' && value !== null ? 'a list or a map' : JSON.stringify(value)
-}
-
-function refuse(file: ConfigFile, path: Path, message: string): never {
-  throw new ConfigError([{ ...file.placeOf(path, 'value'), message }], remedy)
+/** Returns undefined if the step is no map, or if one of its keys or values is wrong. */
+function stepOf(check: FieldCheck, problems: ConfigProblem[], path: Path, given: unknown): Step | undefined {
+  const problemCount = problems.length
+  const values = check.map(path, given)
+  const { fault: kind, on, peer, durationMs = 0, amountMs = 0 } = values ? check.fields(path, values, stepFields) : {}
+  if (problems.length > problemCount) return undefined
+  // The fields have checked each of these.
+  const step = { kind, on, peer, durationMs, amountMs } as Step
+  const hasSparePeer = peer !== undefined && faultTable[step.kind].direction === undefined
+  const problem = hasSparePeer ? `${step.kind} takes no peer` : faultProblem(step)
+  if (problem !== undefined) check.report(path, 'value', problem)
+  return step
 }

@@ -33,11 +33,19 @@ describe('chaos scenarios', () => {
   })
 
   it('are refused with the place of the mistake', () => {
-    expect(() => parse('steps:\n- {fault: melt, on: 1}')).to.throw('own.yaml:2:11: fault is "melt"')
+    expect(() => parse('steps:\n- {fault: melt, on: 1}')).to.throw(
+      'own.yaml:2:11: steps[0].fault is "melt"; expected one of',
+    )
     expect(() => parse('steps:\n- {fault: freeze, on: 1}')).to.throw('the duration of freeze is 0 ms')
     expect(() => parse('steps:\n- {fault: kill}')).to.throw('on is missing')
-    expect(() => parse('partitions: 0')).to.throw('use 1 to 64')
-    expect(() => parse('rate: 5')).to.throw('there is no key "rate"')
+    expect(() => parse('partitions: 0')).to.throw('own.yaml:1:13: partitions is 0; expected a whole number of 1 to 64')
+    expect(() => parse('rate: 5')).to.throw('own.yaml:1:1: rate is unknown; expected one of description, steps')
+    expect(() => parse('steps:\n- {fault: kill, on: 1, peer: 2}')).to.throw('own.yaml:2:3: kill takes no peer')
+  })
+
+  it('are refused with every mistake at once, whatever the values are', () => {
+    const text = 'description:\np99Ms: &loop [*loop]\nsteps:\n- {fault: kill, on: [{toString: 1}]}\n- 5\n'
+    expect(() => parse(text)).to.throw(/is null.*\n.*is a list or a map.*\n.*\.on is \[.*\n.*steps\[1\] is 5/)
   })
 
   it('may not take the majority of the cluster, or of any topic', () => {

@@ -4,29 +4,28 @@
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import type { ConfigFile, KeyPath } from '#src/broker/config/config-file.js'
+import type { ConfigFile } from '#src/broker/config/config-file.js'
 import { check as checkBrokerKeys, withUnit } from '#src/broker/config/config-layers.js'
 import type { ConfigProblem } from '#src/broker/config/config-problems.js'
-import { nearestOf } from '#core/base/errors/nearest.js'
+import { FieldCheck, type Path, type Values } from '#src/broker/config/field-check.js'
 import type { LoadOptions } from '../load-options.js'
 import type { Bound, Profile, ProfileLoad } from './profile.js'
 import {
   latenciesOf,
   latencyKeys,
-  loadParts,
   loadRows,
   percentileKeys,
   plainFigures,
   profileParts,
-  type ProfileRow,
   profileRows,
   type Rows,
   timingRows,
 } from './profile-table.js'
-import { boundOf, boundWords, expectationOf, valueOf } from './profile-values.js'
+import { boundField, expectationOf, fieldsOf } from './profile-values.js'
 
-type Path = readonly (string | number)[]
-type Values = Readonly<Record<string, unknown>>
+const { name: _name, ...defaultRows } = loadRows
+const objectiveFields = Object.fromEntries(plainFigures.map(({ id, unit }) => [id, boundField(unit)]))
+const percentileFields = Object.fromEntries(percentileKeys.map((key) => [key, boundField('ms')]))
 
 /** Keys that other loads have no use for. */
 const onlyFor: Readonly<Record<string, readonly LoadOptions['kind'][]>> = {
@@ -44,15 +43,16 @@ export function checkProfile(file: ConfigFile, path: string, problems: ConfigPro
 class Check {
   private readonly file: ConfigFile
   private readonly problems: ConfigProblem[]
+  private readonly check: FieldCheck
 
   constructor(file: ConfigFile, problems: ConfigProblem[]) {
     this.file = file
     this.problems = problems
+    this.check = new FieldCheck((path, part) => file.placeOf(path, part), problems)
   }
 
   profile(values: Values, path: string): Profile {
-    this.unknownKeys([], values, [...Object.keys(profileRows), ...Object.keys(profileParts)])
-    const own = this.values([], values, profileRows)
+    const own = this.values([], values, profileRows, Object.keys(profileParts))
     const defaults = this.defaults(values['defaults'])
     const timing = Object.fromEntries(Object.keys(timingRows).map((key) => [key, own[key]]))
     const { calibrationMs } = own as { calibrationMs?: number }
@@ -69,10 +69,7 @@ class Check {
   /** What holds for all loads: none of it is required there. */
   private defaults(given: unknown): Values {
     if (given === undefined) return {}
-    const values = this.map(['defaults'], given)
-    const { name: _name, ...rows } = loadRows
-    this.unknownKeys(['defaults'], values, Object.keys(rows))
-    return this.given(['defaults'], values, rows)
+    return this.check.fields(['defaults'], this.map(['defaults'], given), fieldsOf(defaultRows))
   }
 
   private broker(given: unknown): Partial<BrokerConfig> {
@@ -82,7 +79,7 @@ class Check {
     const config = Object.fromEntries(entries)
     checkBrokerKeys(config, (key, part) => this.file.placeOf(['broker', key], part), this.problems)
     for (const key of ['dataFolder', 'port'].filter((chosen) => chosen in values)) {
-      this.problem(['broker', key], 'key', `${key} is chosen for the broker of a run`, 'leave it out')
+      this.check.report(['broker', key], 'key', `${key} is chosen for the broker of a run`, 'leave it out')
     }
     return config as Partial<BrokerConfig>
   }
@@ -90,7 +87,7 @@ class Check {
   private loads(given: unknown, defaults: Values): ProfileLoad[] {
     if (!Array.isArray(given) || given.length === 0) {
       const words = given === undefined ? 'loads is missing' : 'loads holds none'
-      this.problem(['loads'], 'value', words, 'expected a list of loads, at least one')
+      this.check.report(['loads'], 'value', words, 'expected a list of loads, at least one')
       return []
     }
     const names = new Set<string>()
@@ -98,7 +95,7 @@ class Check {
       const load = this.load(['loads', index], this.map(['loads', index], one), defaults)
       if (load.name !== '' && names.has(load.name)) {
         const message = `two loads are called ${JSON.stringify(load.name)}`
-        this.problem(['loads', index, 'name'], 'value', message, 'expected a name of its own')
+        this.check.report(['loads', index, 'name'], 'value', message, 'expected a name of its own')
       }
       names.add(load.name)
       return load
@@ -106,8 +103,7 @@ class Check {
   }
 
   private load(path: Path, values: Values, defaults: Values): ProfileLoad {
-    this.unknownKeys(path, values, [...Object.keys(loadRows), ...loadParts])
-    const own = this.values(path, values, { ...loadRows, ...timingRows }, defaults)
+    const own = this.values(path, values, { ...loadRows, ...timingRows }, ['objectives'], defaults)
     const { name, warmUp, seconds, repeat, linger, step, maxLateness, ...rest } = own
     const options = {
       ...rest,
@@ -131,108 +127,55 @@ class Check {
   private contradictions(path: Path, values: Values, own: Values, kind: LoadOptions['kind']): void {
     for (const [key, kinds] of Object.entries(onlyFor)) {
       if (!(key in values) || kind === undefined || kinds.includes(kind)) continue
-      this.problem([...path, key], 'key', `${key} is not for a load of kind ${kind}`, `it is for ${kinds.join(', ')}`)
+      this.check.report(
+        [...path, key],
+        'key',
+        `${key} is not for a load of kind ${kind}`,
+        `it is for ${kinds.join(', ')}`,
+      )
     }
     if (own['oneAtATime'] === true && 'rate' in values) {
-      this.problem([...path, 'rate'], 'key', 'rate and oneAtATime contradict each other', 'leave one of them out')
+      this.check.report([...path, 'rate'], 'key', 'rate and oneAtATime contradict each other', 'leave one of them out')
     }
   }
 
   private bounds(path: Path, given: unknown, { kind }: LoadOptions): Bound[] {
     const values = this.map(path, given)
-    this.unknownKeys(path, values, [...plainFigures.map(({ id }) => id), ...latencyKeys])
-    const bounds: Bound[] = []
-    for (const { id, unit } of plainFigures) {
-      if (id in values) this.bound([...path, id], id, values[id], unit, bounds)
-    }
+    const bounds = boundsOf('', this.check.fields(path, values, objectiveFields, latencyKeys))
     for (const latency of latencyKeys.filter((key) => key in values)) {
       const at = [...path, latency]
       const known: readonly string[] | undefined = latenciesOf[kind]
       if (known !== undefined && !known.includes(latency)) {
         const can = known.join(', ')
         const words = can === '' ? 'it measures no latencies' : `it measures ${can}`
-        this.problem(at, 'key', `${latency} is not measured by a load of kind ${kind}`, words)
+        this.check.report(at, 'key', `${latency} is not measured by a load of kind ${kind}`, words)
       }
-      const figures = this.map(at, values[latency])
-      this.unknownKeys(at, figures, percentileKeys)
-      for (const percentile of percentileKeys.filter((key) => key in figures)) {
-        this.bound([...at, percentile], `${latency}.${percentile}`, figures[percentile], 'ms', bounds)
-      }
+      bounds.push(...boundsOf(`${latency}.`, this.check.fields(at, this.map(at, values[latency]), percentileFields)))
     }
     return bounds
   }
 
-  private bound(
-    path: Path,
-    figure: string,
-    given: unknown,
-    unit: Parameters<typeof boundOf>[1],
-    bounds: Bound[],
-  ): void {
-    const bound = boundOf(given, unit)
-    if (bound === undefined) this.wrong(path, given, boundWords(unit))
-    else bounds.push({ figure, bound })
-  }
-
   /** Every row's value: what is given, else what holds for all, else the row's own. */
-  private values(path: Path, given: Values, rows: Rows, defaults: Values = {}): Record<string, unknown> {
+  private values(path: Path, given: Values, rows: Rows, otherKeys: string[], defaults: Values = {}): Values {
+    const valid = this.check.fields(path, given, fieldsOf(rows), otherKeys)
     const found: Record<string, unknown> = {}
     for (const [key, row] of Object.entries(rows)) {
-      const value = (key in given ? this.value([...path, key], given[key], row) : undefined) ?? defaults[key]
+      const value = valid[key] ?? defaults[key] ?? row.defaultValue
       if (value !== undefined) found[key] = value
-      else if (row.defaultValue !== undefined) found[key] = row.defaultValue
       else if (row.isRequired === true && !(key in given)) {
-        this.problem(path, 'value', `${key} is missing`, `expected ${key}: ${expectationOf(row)}`)
+        this.check.report(path, 'value', `${key} is missing`, `expected ${key}: ${expectationOf(row)}`)
       }
     }
     return found
   }
 
-  private given(path: Path, values: Values, rows: Rows): Values {
-    const keys = Object.keys(rows).filter((key) => key in values)
-    const entries = keys.map((key) => [key, this.value([...path, key], values[key], rows[key]!)] as const)
-    return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
-  }
-
-  private value(path: Path, given: unknown, row: ProfileRow): unknown {
-    const value = valueOf(given, row)
-    if (value === undefined) this.wrong(path, given, expectationOf(row))
-    return value
-  }
-
   private map(path: Path, given: unknown): Values {
-    if (typeof given === 'object' && given !== null && !Array.isArray(given)) return given as Values
-    this.wrong(path, given, 'lines of the form "key: value" below it')
-    return {}
-  }
-
-  private unknownKeys(path: Path, values: Values, known: readonly string[]): void {
-    for (const key of Object.keys(values).filter((name) => !known.includes(name))) {
-      const near = nearestOf(key, known)
-      const label = near === undefined ? `expected one of ${known.join(', ')}` : `did you mean ${near}?`
-      this.problem([...path, key], 'key', `${nameOf([...path, key])} is unknown`, label)
-    }
-  }
-
-  private wrong(path: Path, given: unknown, expected: string): void {
-    this.problem(path, 'value', `${nameOf(path)} is ${shown(given)}`, `expected ${expected}`)
-  }
-
-  private problem(path: KeyPath, part: 'key' | 'value', message: string, label: string): void {
-    this.problems.push({ ...this.file.placeOf(path, part), message: `${message}; ${label}`, label })
+    return this.check.map(path, given) ?? {}
   }
 }
 
-const longestShown = 80
-
-function shown(given: unknown): string {
-  const text = JSON.stringify(given) ?? 'nothing'
-  return text.length > longestShown ? `${text.slice(0, longestShown)}...` : text
-}
-
-/** `loads[2].objectives.produce.p99` */
-function nameOf(path: Path): string {
-  return path.map((part, at) => (typeof part === 'number' ? `[${part}]` : `${at === 0 ? '' : '.'}${part}`)).join('')
+function boundsOf(prefix: string, valid: Values): Bound[] {
+  return Object.entries(valid).map(([key, bound]) => ({ figure: prefix + key, bound: Number(bound) }))
 }
 
 function baseName(path: string): string {

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the file.
  */
 import { configFileOf, readConfigFile, type ConfigFile } from '#src/broker/config/config-file.js'
-import { ConfigError, type ConfigProblem } from '#src/broker/config/config-problems.js'
+import { ConfigError, type ConfigProblem, byPosition } from '#src/broker/config/config-problems.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { figureOf } from './figures.js'
 import type { Bound, Profile, ProfileChanges, ProfileLoad } from './profile.js'
@@ -24,14 +24,8 @@ export function parseProfile(text: string, path: string): Profile {
 function profileOf(file: ConfigFile, path: string): Profile {
   const problems: ConfigProblem[] = [...file.problems]
   const profile = problems.length > 0 ? undefined : checkProfile(file, path, problems)
-  if (profile === undefined || problems.length > 0) throw new ConfigError(inOrder(problems), remedy)
+  if (profile === undefined || problems.length > 0) throw new ConfigError(byPosition(problems), remedy)
   return profile
-}
-
-/** As they stand in the file; what is nowhere in it comes last. */
-function inOrder(problems: readonly ConfigProblem[]): ConfigProblem[] {
-  const rank = ({ excerpt }: ConfigProblem): number => (excerpt?.line ?? 1e9) * 1e6 + (excerpt?.column ?? 0)
-  return [...problems].sort((one, other) => rank(one) - rank(other))
 }
 
 /** Throws USAGE when no load is left. */

@@ -165,9 +165,6 @@ export const loadRows = {
   },
 } as const satisfies Rows
 
-/** Keys of a load that are not of the load itself. */
-export const loadParts = ['objectives', ...Object.keys(timingRows)] as const
-
 /** Keys of the whole file that hold something else than a value. */
 export const profileParts = {
   defaults: "Keys for all loads that don't set them.",

@@ -1,48 +1,52 @@
 /**
- * Single values of a profile: what is written, made a number or a text, and what is expected in words.
+ * Single values of a profile: the rule of each, how its text becomes a number, and what is expected in words.
  * Runs on: main. Touches: nothing.
  */
 import { countText } from '#src/terminal/quantities.js'
 import { parseQuantity } from '#core/base/config/quantity.js'
+import type { Field, Fields } from '#src/broker/config/field-check.js'
 import type { FigureUnit } from './figures.js'
-import type { ProfileRow } from './profile-table.js'
+import type { ProfileRow, Rows } from './profile-table.js'
 
 const msOf: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
 
-/** `500us`, `1.5 ms`, `2s`; a plain number counts `unit`. Fractions are as they stand, unlike in a broker's keys. */
-export function timeIn(given: unknown, unit: 'ms' | 's'): number | undefined {
-  if (typeof given === 'number') return Number.isFinite(given) ? given : undefined
+/** Converts `500us`, `1.5 ms` or `2s` to `unit`. Fractions are as they stand, unlike in a broker's keys. */
+function timeIn(given: unknown, unit: 'ms' | 's'): number | undefined {
   const parts = typeof given === 'string' ? /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(given) : null
   if (parts === null || !Object.hasOwn(msOf, parts[2]!)) return undefined
   return (Number(parts[1]) * msOf[parts[2]!]!) / msOf[unit]!
 }
 
-/** What a row makes of it; undefined when it is wrong. */
-export function valueOf(given: unknown, row: ProfileRow): unknown {
-  switch (row.type) {
-    case 'text':
-      return typeof given === 'string' && given.trim() !== '' ? given : undefined
-    case 'switch':
-      return typeof given === 'boolean' ? given : undefined
-    case 'choice':
-      return typeof given === 'string' && row.choices!.includes(given) ? given : undefined
-    case 'time':
-      return within(timeIn(given, row.unit === 's' ? 's' : 'ms'), row)
-    case 'number':
-      return within(typeof given === 'number' ? given : undefined, row)
-    case 'count':
-      return within(Number.isSafeInteger(given) ? (given as number) : undefined, row)
-    case 'size': {
-      if (typeof given === 'string' && row.orText?.form.test(given) === true) return given
-      const bytes = typeof given === 'string' ? parseQuantity(given, 'bytes') : given
-      return within(Number.isSafeInteger(bytes) ? (bytes as number) : undefined, row)
-    }
-  }
+function bytesIn(given: unknown): number | undefined {
+  return typeof given === 'string' ? parseQuantity(given, 'bytes') : undefined
 }
 
-function within(value: number | undefined, { min, max }: ProfileRow): number | undefined {
-  if (value === undefined || !Number.isFinite(value)) return undefined
-  return value >= (min ?? 0) && value <= (max ?? Number.MAX_SAFE_INTEGER) ? value : undefined
+export function fieldsOf(rows: Rows): Fields {
+  const entries = Object.entries(rows).map(([key, row]) => [key, { ...ruleOf(row), expected: expectationOf(row) }])
+  return Object.fromEntries(entries)
+}
+
+function ruleOf(row: ProfileRow): Pick<Field, 'rule' | 'read'> {
+  const number = { type: 'number', min: row.min ?? 0, max: row.max ?? Number.MAX_SAFE_INTEGER }
+  const whole = { ...number, integer: true }
+  switch (row.type) {
+    case 'text':
+      return { rule: { type: 'string', pattern: /\S/ } }
+    case 'switch':
+      return { rule: { type: 'boolean' } }
+    case 'choice':
+      return { rule: { type: 'enum', values: row.choices } }
+    case 'time':
+      return { rule: number, read: (given) => timeIn(given, row.unit === 's' ? 's' : 'ms') }
+    case 'number':
+      return { rule: number }
+    case 'count':
+      return { rule: whole }
+    case 'size': {
+      const rules = row.orText === undefined ? [whole] : [whole, { type: 'string', pattern: row.orText.form }]
+      return { rule: { type: 'multi', rules }, read: bytesIn }
+    }
+  }
 }
 
 /** In words, after "expected". */
@@ -70,15 +74,15 @@ function grouped(value = 0): string {
   return value < 10_000 ? String(value) : countText(value)
 }
 
-/** A bound of a figure of this unit; undefined when it is none. */
-export function boundOf(given: unknown, unit: FigureUnit): number | undefined {
-  const value = unit === 'ms' ? timeIn(given, 'ms') : unit === 'MiB' ? mebibytesOf(given) : given
-  return typeof value === 'number' && Number.isFinite(value) && value >= 0 ? value : undefined
+/** The field for a bound of a figure in this unit. */
+export function boundField(unit: FigureUnit): Field {
+  const field = { rule: { type: 'number', min: 0 }, expected: boundWords(unit) }
+  if (unit === 'ms') return { ...field, read: (given) => timeIn(given, 'ms') }
+  return unit === 'MiB' ? { ...field, read: mebibytesIn } : field
 }
 
-function mebibytesOf(given: unknown): unknown {
-  if (typeof given !== 'string') return given
-  const bytes = parseQuantity(given, 'bytes')
+function mebibytesIn(given: unknown): number | undefined {
+  const bytes = bytesIn(given)
   return bytes === undefined ? undefined : bytes / (1024 * 1024)
 }
 
