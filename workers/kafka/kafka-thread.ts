@@ -25,7 +25,7 @@ import type { MetadataImage, PartitionPlace } from '#core/cluster/metadata/metad
 import { isPowerOfTwo } from '#core/threads/metrics/repeat-counter.js'
 import { eventLoop } from '../shared/event-loop.js'
 import type { KafkaBroker, KafkaCaller, KafkaNode } from './api.js'
-import { ClusterMirror } from './cluster-mirror.js'
+import { ClusterMirror } from '../shared/front-end/cluster-mirror.js'
 import { CommitConnections } from './commit-connections.js'
 import { KafkaConnection } from './connection.js'
 import { Credentials } from './credentials.js'

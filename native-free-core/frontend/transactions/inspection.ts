@@ -9,7 +9,7 @@ import type { CoordinatorCaller } from '../groups/group-proxy.js'
 import type { BaseServices } from '../requests/front-end-services.js'
 import type { ProducerFacts } from '#core/storage/log/producer-state.js'
 import { producerFields, ProducersReply, producersReplyBytes, RequestType } from '#core/threads/mailbox/shard-frames.js'
-import { brokerCaller, writeMarker } from './marker-writer.js'
+import { brokerCaller, writeMarker } from '#src/broker/jobs/transaction-marker-writer.js'
 import type { TransactionDescription } from '#core/coordinators/transaction/messages.js'
 import type { ProducerEpoch } from '#core/coordinators/transaction/transaction.js'
 import type {

@@ -50,8 +50,8 @@ import { shuttingDown, rejectConnection } from './reject-connection.js'
 import { codecs } from './unpackers.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import type { CoordinatorCall } from '#core/frontend/workers/kafka-messages.js'
-import { SweepTimer } from '#core/frontend/streams/sweep-timer.js'
-import { brokerCaller, MarkerWriter } from '#core/frontend/transactions/marker-writer.js'
+import { SweepTimer } from '../jobs/stream-expiry-timer.js'
+import { brokerCaller, MarkerWriter } from '../jobs/transaction-marker-writer.js'
 import {
   type Acceptance,
   isApiPath,

@@ -22,7 +22,7 @@ import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { SendToCoordinator } from '#core/frontend/transactions/transaction-proxy.js'
-import type { KafkaCaller, KafkaNode } from './api.js'
+import type { KafkaCaller, KafkaNode } from '../../kafka/api.js'
 
 type News = Extract<ToKafka, { kind: 'changes' | 'image' | 'view' | 'answer' | 'refusal' }>
 

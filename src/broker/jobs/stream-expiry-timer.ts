@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the metadata (reads).
  */
 import { holdsStreams } from '#core/base/config/topic-kind.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
 
 export class SweepTimer {
   private readonly services: FrontEndServices

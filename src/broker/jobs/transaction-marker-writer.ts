@@ -3,14 +3,14 @@
  * each coordinator until it has decided something.
  * Runs on: main. Touches: the rings, and other brokers through the forwarder.
  */
-import type { CoordinatorCaller } from '../groups/group-proxy.js'
-import type { BaseServices } from '../requests/front-end-services.js'
-import { partitionInfoOf } from '../requests/partition-leaders.js'
-import { theBroker } from '../auth/principal.js'
+import type { CoordinatorCaller } from '#core/frontend/groups/group-proxy.js'
+import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import { partitionInfoOf } from '#core/frontend/requests/partition-leaders.js'
+import { theBroker } from '#core/frontend/auth/principal.js'
 import { MarkerRequest, RequestType } from '#core/threads/mailbox/shard-frames.js'
 import type { Marker } from '#core/storage/transactions/marker.js'
 import type { PendingMarkers } from '#core/coordinators/transaction/messages.js'
-import { type SendToCoordinator, transactionTopic } from './transaction-proxy.js'
+import { type SendToCoordinator, transactionTopic } from '#core/frontend/transactions/transaction-proxy.js'
 
 const retryMs = 100
 export const brokerCaller: CoordinatorCaller = {
