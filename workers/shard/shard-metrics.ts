@@ -77,7 +77,7 @@ export class ShardMetrics {
       this.writer.index('streambus_produce_stage_seconds', stageLabels.indexOf(name))
     this.stageAt = { ring: stage('ring'), gather: stage('gather'), commit: stage('commit') }
     for (const [label, name] of syncTaskLabels.entries()) {
-      this.syncTaskAt[SyncType[name]] = this.writer.index('streambus_sync_errand_seconds', label)
+      this.syncTaskAt[SyncType[name]] = this.writer.index('streambus_sync_task_seconds', label)
     }
     this.writer.set(this.at['capacity']!, journalCapacityBytes)
   }

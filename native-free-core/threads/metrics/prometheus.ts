@@ -19,14 +19,30 @@ export interface ScrapedSample {
   readonly value: number
 }
 
+/** A row under one of its names. `source` names the slots that have its values. */
+interface Family extends MetricRow {
+  readonly name: string
+  readonly source: MetricName
+}
+
+// The table's keys are the names of its metrics.
+const families = (Object.keys(metricRows) as MetricName[]).flatMap(familiesOf)
+
+function familiesOf(source: MetricName): Family[] {
+  const family = { ...metricRows[source], name: source, source }
+  const { alias } = family
+  if (alias === undefined) return [family]
+  const labels = [alias.label, ...family.labels.slice(1)]
+  return [family, { ...family, name: alias.name, labels, help: `The older name of ${source}.` }]
+}
+
 export function renderPrometheus(threads: readonly ThreadMetrics[], samples: readonly ScrapedSample[]): string {
   const lines: string[] = []
   const values = threads
     .filter(({ owner }) => owner !== 'frontEnd')
     .map((thread) => ({ blocks: blocksOf(thread), slots: slotsOfThread(thread, threads) }))
-  for (const name of Object.keys(metricRows) as MetricName[]) {
-    const row = metricRows[name]
-    lines.push(`# HELP ${name} ${row.help}\n# TYPE ${name} ${row.type}`)
+  for (const { name, help, type } of families) {
+    lines.push(`# HELP ${name} ${help}\n# TYPE ${name} ${type}`)
     for (const { blocks, slots } of values) {
       for (const block of blocks.get(name) ?? []) renderBlock(lines, block, slots)
     }
@@ -64,29 +80,30 @@ interface Block {
  * By kind of thread and shard. Nobody is answered while a scrape is written, and what stands before the values is most
  * of the text and always the same (80 KiB, measured: 1.5 ms when it is made anew, the first time 3.3; so 0.15).
  */
-const knownBlocks = new Map<string, ReadonlyMap<MetricName, readonly Block[]>>()
+const knownBlocks = new Map<string, ReadonlyMap<string, readonly Block[]>>()
 
-function blocksOf(thread: ThreadMetrics): ReadonlyMap<MetricName, readonly Block[]> {
+function blocksOf(thread: ThreadMetrics): ReadonlyMap<string, readonly Block[]> {
   const key = `${thread.owner} ${thread.shard ?? ''}`
   let blocks = knownBlocks.get(key)
   if (blocks === undefined) {
-    blocks = new Map(metricNamesOf(thread.owner).map((name) => [name, blocksOfRow(name, metricRows[name], thread)]))
+    const counted = families.filter(({ owners }) => owners.includes(thread.owner))
+    blocks = new Map(counted.map((family) => [family.name, blocksOfFamily(family, thread)]))
     knownBlocks.set(key, blocks)
   }
   return blocks
 }
 
-function blocksOfRow(name: MetricName, row: MetricRow, thread: ThreadMetrics): Block[] {
+function blocksOfFamily({ name, source, ...row }: Family, thread: ThreadMetrics): Block[] {
   const own = threadLabels(row, thread)
   return (row.labelValues ?? [undefined]).map((value, index) => {
     const labels = value === undefined ? own : { [row.labels[0]!]: value, ...own }
     const isHistogram = row.type === 'histogram'
     const heads = isHistogram ? histogramHeads(name, row, labels) : [`${name}${labelText(labels)} `]
-    return { first: metricIndex(thread.owner, name, index), isHistogram, heads }
+    return { first: metricIndex(thread.owner, source, index), isHistogram, heads }
   })
 }
 
-function histogramHeads(name: MetricName, row: MetricRow, labels: Readonly<Record<string, string>>): string[] {
+function histogramHeads(name: string, row: MetricRow, labels: Readonly<Record<string, string>>): string[] {
   const bounds = [...row.buckets!.map(String), '+Inf']
   const ofBuckets = bounds.map((bound) => `${name}_bucket${labelText({ ...labels, le: bound })} `)
   const text = labelText(labels)
