@@ -20,7 +20,10 @@ export interface ClusterAccess {
   /** Undefined: the broker is on its own. */
   readonly leaders?: Leaders | undefined
   readonly management?: ClusterManagement | undefined
-  /** The metadata in force; a new object with every change. */
+  /**
+   * The metadata in force. A change usually updates the object in place, and a snapshot replaces it. So call this again
+   * after an `await`, and compare `version` to detect a change.
+   */
   image(): MetadataImage
   /** Changes metadata; resolves when every shard has applied it. Throws StreamBusError. */
   change(command: MetadataCommand): Promise<CommandValue>

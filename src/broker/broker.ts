@@ -38,7 +38,8 @@ import type { FaultInjector } from './fault-injector.js'
 import { startFilterWorker } from './threads/filter-worker.js'
 import { purgeAfterMs, DeletedTopicPurger } from './jobs/deleted-topic-purger.js'
 import { KeysProxy } from './threads/keys-proxy.js'
-import type { KafkaProxy } from './threads/kafka-proxy.js'
+import type { FrontEndHost, FrontEndProxy } from './threads/front-end-proxy.js'
+import type { LeaderJobs } from './jobs/leader-jobs.js'
 import { LiveConfig } from './config/live-config.js'
 import type { LoadedConfig } from './config/config-layers.js'
 import { auditSinkOf, type Log } from './process/log-sink.js'
@@ -110,7 +111,9 @@ export class Broker implements ClusterAccess {
   private metadata: MetadataProxy | undefined
   private gateway: Gateway | undefined
   private keys: KeysProxy | undefined
-  private kafka: KafkaProxy | undefined
+  /** The front ends in workers. */
+  private readonly frontEnds: FrontEndProxy[] = []
+  private leaderJobs: LeaderJobs | undefined
   private partitionLimit: PartitionLimit | undefined
   private scrubber: Scrubber | undefined
   private readonly jobPool: JobPool
@@ -145,7 +148,7 @@ export class Broker implements ClusterAccess {
   private reconfigure(config: BrokerConfig): void {
     this.gateway?.reconfigure()
     this.fleet?.reconfigure(config)
-    this.kafka?.post({ kind: 'config', config })
+    for (const frontEnd of this.frontEnds) frontEnd.post({ kind: 'config', config })
     this.clockService.clock.limitHold(config.maxExpiryHoldMs)
     this.scrubber?.schedule(config.scrubIntervalMs)
     this.compactions.throttle(config.compactionBytesPerSecond)
@@ -194,7 +197,10 @@ export class Broker implements ClusterAccess {
     metadataStart.catch(() => undefined)
     // The largest part of main's code is loaded while that worker starts. It is on the critical path: the shards, which
     // have time until it is ready, are spawned after.
-    const { Gateway } = await import('./gateway/gateway.js')
+    const [{ Gateway }, { LeaderJobs }] = await Promise.all([
+      import('./gateway/gateway.js'),
+      import('./jobs/leader-jobs.js'),
+    ])
     const fleet = new WorkerFleet({
       cluster: member?.forFleet,
       config: this.config,
@@ -241,18 +247,23 @@ export class Broker implements ClusterAccess {
       otherFrontEnds: () => fleet.frontEndMetrics,
       startFilters: (listener, router) => startFilterWorker(fleet, this.config, this.dataFolder, listener, router),
       localKeys: this.keys,
-      startForwarding: (guard) => member?.startForwarding(guard),
+      startForwarding: (services) => member?.startForwarding(services),
       consoleFiles: consolePages(),
       makeTransport: this.around.testHooks?.makeTransport,
       historyIntervalMs: this.around.testHooks?.historyIntervalMs,
     })
+    this.leaderJobs = new LeaderJobs(this.gateway.services, {
+      warn: (message) => log.warn(message),
+      historyIntervalMs: this.around.testHooks?.historyIntervalMs,
+    })
+    this.gateway.onTick = () => this.leaderJobs?.tick()
     for (const [shard, error] of this.offline) this.gateway.health.becomeUnready(error, shard)
     security.start(this.securedWith(this.gateway))
     if (member === undefined) await this.register(metadata)
     else this.gateway.health.catchingUp = () => member.notReady()
     this.gateway.health.clusterSamples = () => [...this.clockService.samples(), ...(member?.samples() ?? [])]
     const { gateway } = this
-    if (this.config.kafkaPort >= 0) await this.startKafka(fleet, gateway, security)
+    const kafkaAddresses = this.config.kafkaPort < 0 ? undefined : await this.startKafka(gateway)
     this.scrubber = new Scrubber(this.config, this.dataFolder, this.jobPool, log, (count) => {
       gateway.health.damagedSegments = count
     })
@@ -263,7 +274,7 @@ export class Broker implements ClusterAccess {
       port,
       url: `${security.tls === undefined ? 'ws' : 'wss'}://${urlHost(this.config.host)}:${port}`,
       advertisedUrl: advertisedUrlOf(this.config, port, security.tls),
-      kafkaAddresses: this.kafka?.addresses,
+      kafkaAddresses,
       clusterId: metadata.image.clusterId,
       brokerId: this.config.brokerId,
       clusterBrokers: member && metadata.image.brokers.map(({ brokerId }) => brokerId),
@@ -288,30 +299,40 @@ export class Broker implements ClusterAccess {
     return {
       replaceTokens: (table) => {
         gateway.replaceTokens(table)
-        this.kafka?.post({ kind: 'tokens', tokens: table.entries })
+        for (const frontEnd of this.frontEnds) frontEnd.post({ kind: 'tokens', tokens: table.entries })
       },
       replaceTls: async (material) => {
         await gateway.replaceTls(material)
-        this.kafka?.replaceTls(material)
+        for (const frontEnd of this.frontEnds) frontEnd.replaceTls(material)
       },
     }
   }
 
-  private async startKafka(fleet: WorkerFleet, gateway: Gateway, security: Security): Promise<void> {
+  private async startKafka(gateway: Gateway): Promise<readonly string[]> {
     const { KafkaProxy } = await import('./threads/kafka-proxy.js')
-    this.kafka = new KafkaProxy({
+    const kafka = await this.startFrontEnd((host) => new KafkaProxy(host, this.around.testHooks?.everyKafkaCheck))
+    gateway.health.kafkaAddresses = kafka.addresses
+    return kafka.addresses
+  }
+
+  /**
+   * Starts a front end in a worker, and keeps it up to date until the broker stops. The gateway must be open.
+   * @internal
+   */
+  async startFrontEnd<Proxy extends FrontEndProxy>(create: (host: FrontEndHost) => Proxy): Promise<Proxy> {
+    const proxy = create({
       broker: this,
-      fleet,
-      gateway,
-      security,
+      fleet: this.fleet!,
+      gateway: this.gateway!,
+      security: this.security!,
       control: this.member?.control,
       describeQuorum: () => (this.member ?? this.running()).describeQuorum(),
       log: this.around.log,
-      every: this.around.testHooks?.everyKafkaCheck,
       onFatal: (error) => this.fatal(error),
     })
-    await this.kafka.start()
-    gateway.health.kafkaAddresses = this.kafka.addresses
+    this.frontEnds.push(proxy)
+    await proxy.start()
+    return proxy
   }
 
   private async enterCluster(thread: MetadataHandle, wantedShards: number): Promise<void> {
@@ -395,13 +416,13 @@ export class Broker implements ClusterAccess {
         ...(this.member === undefined ? {} : { cluster: { electionTimeoutMs: this.config.electionTimeoutMs } }),
       },
       {
-        // The Kafka thread comes first: a reader must learn of a deletion before a shard moves the files.
+        // Front ends come first: a reader must learn of a deletion before a shard moves the files.
         onChanges: (changes) => {
-          this.kafka?.post({ kind: 'changes', changes })
+          for (const frontEnd of this.frontEnds) frontEnd.post({ kind: 'changes', changes })
           this.imageChanged((fleet) => fleet.sendChanges(changes))
         },
         onImage: () => {
-          this.kafka?.post({ kind: 'image', image: this.running().shareImage() })
+          for (const frontEnd of this.frontEnds) frontEnd.post({ kind: 'image', image: this.running().shareImage() })
           this.imageChanged((fleet) => fleet.sendImage())
         },
         onQuorum: (message) => this.member?.takeFromQuorum(message),
@@ -414,7 +435,7 @@ export class Broker implements ClusterAccess {
   private imageChanged(send: (fleet: WorkerFleet) => void): void {
     if (this.haveShardsStarted) send(this.fleet!)
     this.keys?.imageChanged()
-    this.gateway?.imageChanged()
+    this.leaderJobs?.imageChanged()
     this.member?.imageChanged()
   }
 
@@ -483,9 +504,10 @@ export class Broker implements ClusterAccess {
     this.purger.stop()
     this.security?.stop()
     if (this.member !== undefined) await this.member.leave()
-    if (this.kafka !== undefined) await this.kafka.stop()
+    for (const frontEnd of this.frontEnds) await frontEnd.stop()
     const noted = this.gateway?.noteStop()
     this.gateway?.beginStop()
+    this.leaderJobs?.stop()
     await noted
     this.keys?.stop()
     await Promise.all([this.jobPool.stop(), this.fleet?.stop()])
@@ -501,11 +523,12 @@ export class Broker implements ClusterAccess {
    */
   async abandon(): Promise<void> {
     this.closing ??= Promise.resolve()
-    this.kafka?.abandon()
+    for (const frontEnd of this.frontEnds) frontEnd.abandon()
     this.faults?.stop()
     this.scrubber?.stop()
     this.purger.stop()
     this.security?.stop()
+    this.leaderJobs?.stop()
     await this.gateway?.close()
     this.keys?.stop()
     await Promise.all([this.jobPool.stop(), this.fleet?.terminate()])

@@ -1,20 +1,10 @@
 /**
- * The tokens in force. Tickets are for browsers, and this listener accepts none.
+ * The tokens in force, as SASL looks them up.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { Authenticator } from '#core/frontend/auth/authenticator.js'
+import type { Authenticator } from '#core/frontend/auth/authenticator.js'
 import type { Principal } from '#core/frontend/auth/principal.js'
-import { type TokenEntry, type TokenHashing, TokenTable } from '#core/frontend/auth/token-table.js'
-import { eventLoop } from '../shared/event-loop.js'
-
-const key = randomBytes(32)
-
-const hashing: TokenHashing = {
-  hashOf: (token) => createHash('sha256').update(token).digest(),
-  tagOf: (hash) => createHmac('sha256', key).update(hash).digest('hex'),
-  isEqual: timingSafeEqual,
-}
+import type { TokenTable } from '#core/frontend/auth/token-table.js'
 
 export interface ScramAccount {
   readonly principal: Principal
@@ -22,19 +12,18 @@ export interface ScramAccount {
 }
 
 export class Credentials {
-  readonly authenticator = new Authenticator(undefined, eventLoop.timeMs)
+  readonly authenticator: Authenticator
   private readonly accounts = new Map<string, ScramAccount[]>()
 
-  /** Undefined: clients need no token. */
-  constructor(entries: readonly TokenEntry[] | undefined) {
-    if (entries !== undefined) this.replace(entries)
+  /** `table` is undefined if clients need no token. */
+  constructor(authenticator: Authenticator, table: TokenTable | undefined) {
+    this.authenticator = authenticator
+    if (table !== undefined) this.replace(table)
   }
 
-  replace(entries: readonly TokenEntry[]): void {
-    const table = new TokenTable(entries, hashing)
-    this.authenticator.replace(table)
+  replace(table: TokenTable): void {
     this.accounts.clear()
-    for (const { name, tokenHash = '', scramKeys } of entries) {
+    for (const { name, tokenHash = '', scramKeys } of table.entries) {
       const principal = table.byTokenHash(tokenHash)
       if (principal === undefined || scramKeys === undefined) continue
       const accounts = this.accounts.get(name) ?? []

@@ -8,7 +8,8 @@ import { type SecureContextOptions, Server as TlsServer } from 'node:tls'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { UnauthenticatedConnections } from '#core/frontend/connections/unauthenticated-connections.js'
-import type { KafkaPorts, KafkaTls } from '#core/frontend/workers/kafka-messages.js'
+import type { FrontEndTls } from '#core/frontend/workers/front-end-messages.js'
+import type { KafkaPorts } from '#core/frontend/workers/kafka-messages.js'
 
 type ListenerName = keyof KafkaPorts
 
@@ -21,7 +22,7 @@ export interface Origin {
 
 interface ServersOptions {
   readonly host: string
-  readonly tls: KafkaTls | undefined
+  readonly tls: FrontEndTls | undefined
   readonly maxHandshakes: number
   accept(socket: Socket, origin: Origin): void
   refused(address: string, why: string): void
@@ -51,7 +52,7 @@ export class Servers {
     return { internal: await this.open('internal', internal), external: await this.open('external', external) }
   }
 
-  replaceTls(tls: KafkaTls): void {
+  replaceTls(tls: FrontEndTls): void {
     for (const server of Object.values(this.servers)) {
       if (server instanceof TlsServer) server.setSecureContext(contextOf(tls))
     }
@@ -120,7 +121,7 @@ export class Servers {
 }
 
 /** The core, which declares the message, lacks the types of Node.js. */
-function contextOf(tls: KafkaTls): SecureContextOptions {
+function contextOf(tls: FrontEndTls): SecureContextOptions {
   return tls as SecureContextOptions
 }
 

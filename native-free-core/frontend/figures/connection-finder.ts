@@ -53,8 +53,8 @@ export const connectionsQuery: BrokerQuery<Wanted, BrokerConnections> = {
 export class ConnectionFinder {
   /** The HTTP API sets this when it is loaded. */
   httpCalls: () => Iterable<ListedConnection> = () => []
-  /** Set if there is a Kafka listener. Resolves with undefined if its thread doesn't answer. */
-  askKafka: (search: ConnectionSearch) => Promise<ConnectionsFound | undefined> = () => Promise.resolve(nothing)
+  /** One for each front end in a worker. It resolves with undefined if the thread doesn't answer. */
+  readonly workers: ((search: ConnectionSearch) => Promise<ConnectionsFound | undefined>)[] = []
   /** Apart from the searches for topics, which must not wait for a broker that doesn't answer. */
   readonly searches = new Searches()
   private readonly services: FrontEndServices
@@ -86,13 +86,13 @@ export class ConnectionFinder {
     if (ticket !== undefined) return { ...nothing, isWhole: true, timeMs: loop.timeMs() }
     const count = Math.min(wanted.count, fixedLimits.foundConnections)
     const search = { ...wanted, count, viewer: { name, isAdmin }, brokerId: cluster.brokerId }
-    const askingKafka = this.askKafka(search)
+    const askingWorkers = Promise.all(this.workers.map((ask) => ask(search)))
     await figures.topics.refresh()
     const sockets = await figures.connections.search(search, lags)
     const http = await figures.connections.search(search, lags, this.httpCalls())
-    const kafka = await askingKafka
-    const all = merged([sockets, http, kafka ?? nothing], count)
-    return { ...all, isWhole: kafka !== undefined, timeMs: loop.timeMs() }
+    const ofWorkers = await askingWorkers
+    const all = merged([sockets, http, ...ofWorkers.map((found) => found ?? nothing)], count)
+    return { ...all, isWhole: !ofWorkers.includes(undefined), timeMs: loop.timeMs() }
   }
 }
 

@@ -4,9 +4,10 @@
  */
 import { PlacementIndex } from '#core/cluster/placement/placement-index.js'
 import { ListedBrokers } from '#core/cluster/reports/listed-brokers.js'
-import type { ClusterView } from '#core/frontend/workers/kafka-messages.js'
+import type { KafkaClusterView } from '#core/frontend/workers/kafka-messages.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { ClusterControl } from './cluster-control.js'
+import { clusterViewOf } from './cluster-view.js'
 
 const subject = 'kafkaAddresses'
 const maxAsked = 3
@@ -39,15 +40,10 @@ export class KafkaView {
     queryNewPeers()
   }
 
-  of(image: MetadataImage): ClusterView {
+  of(image: MetadataImage): KafkaClusterView {
     const { control, brokerId: self } = this
-    const { minority } = control.leaders
-    const brokers = image.brokers.map(({ brokerId }) => ({
-      brokerId,
-      isUp: control.isUp(brokerId),
-      kafka: control.kafkaAddressesOf(brokerId),
-    }))
-    const sets = (image.cluster?.sets ?? []).map(({ setId }) => control.leaders.of(setId))
+    const { brokers: known, sets, minority } = clusterViewOf(control, image)
+    const brokers = known.map((broker) => ({ ...broker, kafka: control.kafkaAddressesOf(broker.brokerId) }))
     const leadsNothing = (): boolean =>
       sets.every(({ brokerId }) => brokerId !== self) && PlacementIndex.of(image).at({ brokerId: self }).length === 0
     return {

@@ -36,7 +36,7 @@ import { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import { Backlog } from '#core/frontend/http/backlog.js'
 import { Observer } from './observer.js'
 import { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
-import { Principal } from '#core/frontend/auth/principal.js'
+import type { Principal } from '#core/frontend/auth/principal.js'
 import { ProduceStages } from '#core/frontend/shards/produce-stages.js'
 import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
 import { Router } from '#core/frontend/shards/router.js'
@@ -49,9 +49,6 @@ import { type TunnelOrigin, TunnelSession } from './tunnel-session.js'
 import { shuttingDown, rejectConnection } from './reject-connection.js'
 import { codecs } from './unpackers.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
-import type { CoordinatorCall } from '#core/frontend/workers/kafka-messages.js'
-import { SweepTimer } from '../jobs/stream-expiry-timer.js'
-import { brokerCaller, MarkerWriter } from '../jobs/transaction-marker-writer.js'
 import {
   type Acceptance,
   isApiPath,
@@ -79,6 +76,7 @@ export interface GatewayOptions {
   readonly log: GatewayLog
   /** How many files the system lets this process have open; undefined: any number. */
   readonly openFiles?: number | undefined
+  /** In place of `authorizeByRole`; tests only. It reaches neither streams nor front ends in workers. */
   readonly authorize?: Authorize
   /** Who may connect; undefined: everybody, as an admin. */
   readonly tokens?: TokenTable | undefined
@@ -115,6 +113,8 @@ const gonePollMs = 10
 export class Gateway {
   readonly metrics: FrontEndMetrics
   readonly health: Health
+  /** The broker's jobs, and the calls of front ends in workers, use them too. */
+  readonly services: FrontEndServices
   /** How many the limit of open files leaves to this listener. The one for Kafka clients gets as many. */
   readonly maxSockets: number
   /** Writes an entry to the audit log and the history. */
@@ -122,15 +122,15 @@ export class Gateway {
   readonly frontEnd: 'uws' | 'ws'
   /** Why that front end was chosen. */
   readonly frontEndReason: string
+  /** Called about once a second while the gateway is open, so that the broker needs no timer of its own. */
+  onTick: () => void = () => undefined
   private readonly config: BrokerConfig
-  private readonly historyIntervalMs: number | undefined
   private readonly originPolicy: OriginPolicy
   private readonly api: LazyApi
   private readonly transport: Transport
   private readonly router: Router
   private readonly filters: Filters
   private readonly context: GatewayContext
-  private readonly services: FrontEndServices
   private readonly authenticator: Authenticator
   private readonly failures: AuthenticationFailures
   private readonly connections: Connections<Session>
@@ -138,7 +138,6 @@ export class Gateway {
   private readonly observer: Observer
   private readonly tunnelBacklog = new Backlog()
   private connectionsOpened = 0
-  private markerWriter: MarkerWriter | undefined
   private sweep: NodeJS.Timeout | undefined
   private isStopping = false
   private listeningPort = 0
@@ -159,7 +158,6 @@ export class Gateway {
     const { config } = options
     const { nowMs } = eventLoop
     this.config = config
-    this.historyIntervalMs = options.historyIntervalMs
     const memory = createMetricsMemory('main')
     this.metrics = new FrontEndMetrics(memory, 'main')
     this.gauges = new MainGauges(this.metrics.writer)
@@ -342,10 +340,6 @@ export class Gateway {
     return this.router.subscriptions.count
   }
 
-  get connectionFinder(): FrontEndServices['connections'] {
-    return this.services.connections
-  }
-
   get port(): number {
     return this.listeningPort
   }
@@ -365,19 +359,6 @@ export class Gateway {
     return (await this.services.questions.describe(partitionId)).highWatermark
   }
 
-  imageChanged(): void {
-    this.markerWriter?.review()
-  }
-
-  /** Passes a message of the Kafka thread to a coordinator, wherever it is. The thread has checked the rights. */
-  coordinate({ principal: name, partitionId, api, body }: CoordinatorCall): Promise<Uint8Array> {
-    // Closed, so that nobody keeps it for events.
-    const caller = { ...brokerCaller, isClosed: true, principal: new Principal({ name, roles: [], topics: [] }, '') }
-    const answer = this.services.groups.send(caller, partitionId, api, body)
-    this.router.flushShards()
-    return answer
-  }
-
   /** The values of the configuration, which everybody here shares, have changed. */
   reconfigure(): void {
     this.originPolicy.reconfigure()
@@ -389,17 +370,12 @@ export class Gateway {
     this.gauges.start()
     this.observer.start()
     this.router.start()
-    const streamSweeps = new SweepTimer(this.services, (message) => this.context.warn(message))
-    this.markerWriter = new MarkerWriter(this.services)
-    this.markerWriter.review()
     const cutOffCloser = new CutOffSessionCloser()
     this.sweep = setInterval(() => {
-      this.markerWriter?.review()
       endSilentSessions(this.connections.all, performance.now())
       cutOffCloser.sweep(this.services, this.connections.all, performance.now())
       this.endExpired()
-      void streamSweeps.tick()
-      this.services.lagSampler.tick(this.historyIntervalMs)
+      this.onTick()
     }, sweepIntervalMs)
   }
 
@@ -418,7 +394,6 @@ export class Gateway {
   /** Accepts nothing new and answers SHUTTING_DOWN to what would change anything; what is under way goes on. */
   beginStop(): void {
     this.isStopping = true
-    this.markerWriter?.stop()
     this.transport.stopListening()
   }
 

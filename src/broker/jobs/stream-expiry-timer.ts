@@ -1,11 +1,12 @@
 /**
- * Starts a sweep of all topics of streams every retentionCheckIntervalMs. Without such a topic it loads no more code.
+ * Expires the streams that nobody asks for: it sweeps all topics of streams every retentionCheckIntervalMs. Without
+ * such a topic it loads no more code.
  * Runs on: main. Touches: the metadata (reads).
  */
 import { holdsStreams } from '#core/base/config/topic-kind.js'
 import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
 
-export class SweepTimer {
+export class StreamExpiryTimer {
   private readonly services: FrontEndServices
   private readonly warn: (message: string) => void
   /** Infinity while a sweep runs. */
@@ -23,7 +24,7 @@ export class SweepTimer {
     if (loop.nowMs() - this.endedMs < config.retentionCheckIntervalMs) return
     this.endedMs = Number.POSITIVE_INFINITY
     for (const topic of cluster.image().topics.filter(({ configs }) => holdsStreams(configs))) {
-      const { sweepStreams } = await import('./sweep-streams.js')
+      const { sweepStreams } = await import('#core/frontend/streams/sweep-streams.js')
       await sweepStreams(this.services, topic, this.warn)
     }
     this.endedMs = loop.nowMs()

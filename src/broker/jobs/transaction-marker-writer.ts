@@ -3,40 +3,16 @@
  * each coordinator until it has decided something.
  * Runs on: main. Touches: the rings, and other brokers through the forwarder.
  */
-import type { CoordinatorCaller } from '#core/frontend/groups/group-proxy.js'
+import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
 import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
 import { partitionInfoOf } from '#core/frontend/requests/partition-leaders.js'
-import { theBroker } from '#core/frontend/auth/principal.js'
-import { MarkerRequest, RequestType } from '#core/threads/mailbox/shard-frames.js'
-import type { Marker } from '#core/storage/transactions/marker.js'
 import type { PendingMarkers } from '#core/coordinators/transaction/messages.js'
 import { type SendToCoordinator, transactionTopic } from '#core/frontend/transactions/transaction-proxy.js'
+import { writeMarker } from '#core/frontend/transactions/write-marker.js'
 
 const retryMs = 100
-export const brokerCaller: CoordinatorCaller = {
-  principal: theBroker,
-  remoteAddress: '',
-  isClosed: false,
-  groupChanged: () => undefined,
-}
 
-/** `firstOffset`: see MarkerRequest. */
-export function writeMarker(
-  services: BaseServices,
-  partitionId: number,
-  marker: Marker,
-  firstOffset = -1,
-): Promise<unknown> {
-  return services.questions.offsets(RequestType.marker, partitionId, MarkerRequest.sizeBytes, (view, at) => {
-    view.setFloat64(at + MarkerRequest.producerIdAt, marker.producerId, true)
-    view.setInt32(at + MarkerRequest.epochAt, marker.epoch, true)
-    view.setInt32(at + MarkerRequest.serialAt, marker.serial, true)
-    view.setUint32(at + MarkerRequest.isCommitAt, Number(marker.isCommit), true)
-    view.setFloat64(at + MarkerRequest.firstOffsetAt, firstOffset, true)
-  })
-}
-
-export class MarkerWriter {
+export class TransactionMarkerWriter {
   private readonly services: BaseServices
   /** Partitions of __transaction_state that have a request of ours. */
   private readonly awaited = new Set<number>()
@@ -73,7 +49,7 @@ export class MarkerWriter {
         for (const pendingMarkers of dueMarkers) void this.run(partitionId, pendingMarkers)
       }
     } catch {
-      // The coordinator has moved or is not ready. Whoever leads next hands out the same errands.
+      // The coordinator has moved or is not ready. Whoever leads next hands out the same markers.
       context.loop.after(retryMs, () => {
         this.awaited.delete(partitionId)
         this.review()

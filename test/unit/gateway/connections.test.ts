@@ -88,7 +88,7 @@ describe('connections', () => {
       openedMs: 0,
       protocol: 'HTTP',
     } as const
-    fixture.gateway.connectionFinder.httpCalls = () =>
+    fixture.gateway.services.connections.httpCalls = () =>
       Array.from({ length: count }, (_, connectionId) => ({ ...call, connectionId, traffic: new ConnectionTraffic(0) }))
   }
 
@@ -116,7 +116,7 @@ describe('connections', () => {
   })
 
   it('say so if the Kafka thread does not answer', async () => {
-    fixture.gateway.connectionFinder.askKafka = () => Promise.resolve(undefined)
+    fixture.gateway.services.connections.workers.push(() => Promise.resolve(undefined))
     expect((await find(await open('mara'))).missingBrokers).to.have.length(1)
   })
 

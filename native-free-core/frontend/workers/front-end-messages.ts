@@ -1,0 +1,87 @@
+/**
+ * What main and a front end in a worker send each other, whatever protocol the front end serves.
+ * Runs on: main, front-end workers. Touches: types only.
+ */
+import type { Minority, SetLeader } from '#core/cluster/reports/leaders.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import type { AuditEntry } from '../auth/audit.js'
+import type { ConnectionSearch, ConnectionsFound } from '../figures/connection-list.js'
+import type { ReadCount } from '../figures/read-counters.js'
+import type { ReadRings } from '../reads/read-proxy.js'
+import type { TokenEntry } from '../auth/token-table.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
+import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
+import type { ShardChannel } from '#core/threads/mailbox/control.js'
+
+/** The options of a secure context in Node.js. With `ca`, every client needs a certificate. */
+export interface FrontEndTls {
+  readonly ca?: unknown
+}
+
+/** Which brokers are up, and which of them lead. A front end may add fields of its own. */
+export interface ClusterView {
+  readonly brokers: readonly { readonly brokerId: number; readonly isUp: boolean }[]
+  /** By set id. */
+  readonly sets: readonly SetLeader[]
+  readonly minority?: Minority | undefined
+}
+
+/** The worker's `workerData`. A front end may add fields of its own. */
+export interface FrontEndSettings<View extends ClusterView = ClusterView> {
+  readonly doorbell: SharedArrayBuffer
+  readonly shards: readonly ShardChannel[]
+  readonly reader: ReadRings
+  readonly metrics: SharedArrayBuffer
+  readonly config: BrokerConfig
+  /** Absolute. */
+  readonly dataFolder: string
+  readonly maxSockets: number
+  readonly image: SharedArrayBuffer
+  /** Undefined: the broker is on its own. */
+  readonly view: View | undefined
+  readonly tokens: readonly TokenEntry[] | undefined
+  readonly tls: FrontEndTls | undefined
+}
+
+/** For a coordinator that may be on another broker, which only main can reach. */
+export interface CoordinatorCall {
+  readonly type: 'coordinate'
+  readonly principal: string
+  readonly partitionId: number
+  readonly api: number
+  readonly body: Uint8Array
+}
+
+/** What a worker asks main to do. The worker has checked the client's rights. */
+export type MainCall = MetadataCommand | CoordinatorCall | 'producerId' | 'quorum'
+export type MainCallResult = CommandValue | Uint8Array | number | QuorumProgress
+
+export type ToFrontEnd =
+  | { readonly kind: 'changes'; readonly changes: string }
+  | { readonly kind: 'image'; readonly image: SharedArrayBuffer }
+  | { readonly kind: 'view'; readonly view: ClusterView }
+  | { readonly kind: 'config'; readonly config: BrokerConfig }
+  | { readonly kind: 'tokens'; readonly tokens: readonly TokenEntry[] }
+  | { readonly kind: 'tls'; readonly tls: FrontEndTls }
+  | { readonly kind: 'answer'; readonly id: number; readonly value: MainCallResult }
+  | { readonly kind: 'refusal'; readonly id: number; readonly code: number; readonly message: string }
+  | { readonly kind: 'connections'; readonly id: number; readonly search: ConnectionSearch }
+  | { readonly kind: 'stop' }
+
+/** `Listening` is what the front end reports once it accepts clients, such as its ports. */
+export type FromFrontEnd<Listening = unknown> =
+  | { readonly kind: 'listening'; readonly listening: Listening }
+  | { readonly kind: 'failed'; readonly code: number; readonly message: string; readonly remedy: string }
+  | { readonly kind: 'question'; readonly id: number; readonly question: MainCall }
+  | { readonly kind: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly message: string }
+  | { readonly kind: 'audit'; readonly entry: AuditEntry }
+  /** Once a second, with the console's figures since the last one. */
+  | {
+      readonly kind: 'alive'
+      readonly reads: ReadonlyMap<number, ReadCount>
+      readonly refusedWrites: ReadonlyMap<ErrorName, number>
+    }
+  | { readonly kind: 'connections'; readonly id: number; readonly found: ConnectionsFound }
+  | { readonly kind: 'stopped' }

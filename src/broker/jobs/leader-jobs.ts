@@ -1,0 +1,46 @@
+/**
+ * The background work for the partitions that this broker leads: it writes the markers of transactions, expires
+ * streams, and samples the lag of groups. The jobs reach the shards through main's rings, as requests of clients do.
+ * Runs on: main. Touches: the rings, and other brokers through the forwarder.
+ */
+import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
+import { StreamExpiryTimer } from './stream-expiry-timer.js'
+import { TransactionMarkerWriter } from './transaction-marker-writer.js'
+
+export interface LeaderJobsOptions {
+  readonly warn: (message: string) => void
+  /** In place of the usual time between two samples of lag; tests only. */
+  readonly historyIntervalMs: number | undefined
+}
+
+export class LeaderJobs {
+  private readonly services: FrontEndServices
+  private readonly historyIntervalMs: number | undefined
+  private readonly streamExpiry: StreamExpiryTimer
+  private readonly markers: TransactionMarkerWriter
+
+  /** Starts the jobs. The router must be running. */
+  constructor(services: FrontEndServices, { warn, historyIntervalMs }: LeaderJobsOptions) {
+    this.services = services
+    this.historyIntervalMs = historyIntervalMs
+    this.streamExpiry = new StreamExpiryTimer(services, warn)
+    this.markers = new TransactionMarkerWriter(services)
+    this.markers.review()
+  }
+
+  /** Call it about once a second. The jobs have no timer of their own, so that an idle broker wakes less often. */
+  tick(): void {
+    this.markers.review()
+    void this.streamExpiry.tick()
+    this.services.lagSampler.tick(this.historyIntervalMs)
+  }
+
+  imageChanged(): void {
+    this.markers.review()
+  }
+
+  /** Takes no more markers to write. The other two jobs end when the gateway begins to stop. */
+  stop(): void {
+    this.markers.stop()
+  }
+}

@@ -1,0 +1,251 @@
+/**
+ * A front end in a worker, as main sees it. The proxy starts the worker, keeps it up to date, serves its calls, and
+ * replaces it if it crashes or hangs. The worker holds nothing but connections, so the broker goes on meanwhile.
+ * Runs on: main. Touches: the worker's port, a timer. The other side is in workers/shared/front-end.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
+import { Principal } from '#core/frontend/auth/principal.js'
+import type { ClusterAccess } from '#core/frontend/cluster-access.js'
+import type { ConnectionSearch, ConnectionsFound } from '#core/frontend/figures/connection-list.js'
+import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
+import type {
+  ClusterView,
+  CoordinatorCall,
+  FromFrontEnd,
+  FrontEndSettings,
+  MainCall,
+  MainCallResult,
+  ToFrontEnd,
+} from '#core/frontend/workers/front-end-messages.js'
+import type { ClusterControl } from '../cluster/cluster-control.js'
+import { clusterViewOf } from '../cluster/cluster-view.js'
+import { eventLoop } from '../gateway/event-loop.js'
+import type { Gateway } from '../gateway/gateway.js'
+import type { TlsMaterial } from '../gateway/transport.js'
+import { secureContextOf } from '../gateway/ws-transport.js'
+import type { Log } from '../process/log-sink.js'
+import type { Security } from '../security/security.js'
+import type { FrontEndChannel, FrontEndRings, FrontEndWorker, WorkerFleet } from './worker-fleet.js'
+
+/** What the broker gives to the proxy of each front end. */
+export interface FrontEndHost {
+  readonly broker: ClusterAccess & { readonly config: BrokerConfig; readonly dataFolder: string }
+  readonly fleet: WorkerFleet
+  readonly gateway: Gateway
+  readonly security: Security
+  /** Undefined: the broker is on its own. */
+  readonly control: ClusterControl | undefined
+  readonly log: Log
+  describeQuorum(): Promise<QuorumProgress>
+  onFatal(error: StreamBusError): void
+}
+
+export interface FrontEndProxyOptions {
+  /** The protocol's name in the log, such as "Kafka". */
+  readonly name: string
+  /** The worker's built file, without its ending. */
+  readonly file: string
+  /** A thread that sends no sign of life for this long is replaced. */
+  readonly stuckSeconds: number
+  /** In place of a timer; tests only. */
+  readonly every?: typeof eventLoop.every | undefined
+}
+
+const stopTimeoutMs = 5000
+/** Another broker that asks for the connections waits for a second. */
+const searchTimeoutMs = 700
+
+export abstract class FrontEndProxy<Listening = unknown> {
+  protected readonly host: FrontEndHost
+  private readonly options: FrontEndProxyOptions
+  private worker: FrontEndWorker | undefined
+  private starting: { resolve(): void; reject(error: StreamBusError): void } | undefined
+  private onStopped: (() => void) | undefined
+  private stopChecks: (() => void) | undefined
+  /** Checks are counted, not time: a paused process must not look like a stuck thread. */
+  private silentChecks = 0
+  private sentView = ''
+  private readonly searches = new Map<number, (found: ConnectionsFound | undefined) => void>()
+  private lastSearchId = 0
+
+  constructor(host: FrontEndHost, options: FrontEndProxyOptions) {
+    this.host = host
+    this.options = options
+  }
+
+  /** Returns the sizes of the rings and of the heap for the next thread. */
+  protected abstract rings(): FrontEndRings
+
+  /** Adds the front end's own settings for the next thread. A replacement must get the ports of its predecessor. */
+  protected abstract settingsOf(common: FrontEndSettings): FrontEndSettings
+
+  /** Called whenever a thread has begun to accept clients. */
+  protected abstract onListening(listening: Listening): void
+
+  /** Called before a thread that has ended is replaced. */
+  protected abstract onRestart(): void
+
+  protected viewOf(control: ClusterControl): ClusterView {
+    return clusterViewOf(control, this.host.broker.image())
+  }
+
+  /** Resolves when the front end accepts clients. Rejects with the worker's error, such as ADDRESS_IN_USE. */
+  async start(): Promise<void> {
+    const { control, gateway } = this.host
+    const { every = eventLoop.every } = this.options
+    control?.onReport(() => this.sendView(control))
+    control?.leaders.onChange(() => this.sendView(control))
+    await this.spawn()
+    gateway.services.connections.workers.push((search) => this.findConnections(search))
+    this.stopChecks = every(1000, () => this.check())
+  }
+
+  /** Drops the message while no thread runs. The next thread starts with the current state. */
+  post(message: ToFrontEnd): void {
+    this.worker?.post(message)
+  }
+
+  replaceTls(material: TlsMaterial): void {
+    this.post({ kind: 'tls', tls: secureContextOf(material) })
+  }
+
+  /** Resolves when producers have their answers and all connections are closed. The fleet ends the thread. */
+  async stop(): Promise<void> {
+    this.abandon()
+    if (this.worker === undefined) return
+    const stopped = new Promise<void>((resolve) => (this.onStopped = resolve))
+    this.post({ kind: 'stop' })
+    await Promise.race([stopped, delay(stopTimeoutMs, undefined, { ref: false })])
+  }
+
+  /** The thread is not replaced any more. */
+  abandon(): void {
+    this.stopChecks?.()
+  }
+
+  /** Resolves with undefined if the thread does not answer in time. */
+  private findConnections(search: ConnectionSearch): Promise<ConnectionsFound | undefined> {
+    const id = ++this.lastSearchId
+    return new Promise((resolve) => {
+      const finish = (found?: ConnectionsFound): void => {
+        clearTimeout(timer)
+        this.searches.delete(id)
+        resolve(found)
+      }
+      const timer = setTimeout(finish, searchTimeoutMs).unref()
+      this.searches.set(id, finish)
+      this.post({ kind: 'connections', id, search })
+    })
+  }
+
+  private spawn(): Promise<void> {
+    this.silentChecks = 0
+    this.sentView = ''
+    const settingsOf = (channel: FrontEndChannel) => this.settingsOf(this.commonSettingsOf(channel))
+    return new Promise((resolve, reject) => {
+      this.starting = { resolve, reject }
+      this.worker = this.host.fleet.startFrontEnd(this.options.file, this.rings(), settingsOf, {
+        received: (message: FromFrontEnd<Listening>) => this.receive(message),
+        ended: () => this.ended(),
+      })
+    })
+  }
+
+  private commonSettingsOf(channel: FrontEndChannel): FrontEndSettings {
+    const { broker, control, security, gateway } = this.host
+    return {
+      ...channel,
+      config: broker.config,
+      dataFolder: broker.dataFolder,
+      maxSockets: gateway.maxSockets,
+      image: broker.image().share(),
+      view: control && this.viewOf(control),
+      tokens: security.tokens?.entries,
+      tls: security.tls && secureContextOf(security.tls),
+    }
+  }
+
+  private ended(): void {
+    this.worker = undefined
+    this.onStopped?.()
+    const message = `the ${this.options.name} thread ended before it listened`
+    this.starting?.reject(new StreamBusError('UNKNOWN_SERVER_ERROR', message))
+  }
+
+  private check(): void {
+    const { log, onFatal } = this.host
+    const { name, stuckSeconds } = this.options
+    if (this.worker === undefined) {
+      log.error(`the ${name} thread has ended; starting a new one. Its clients connect again by themselves`)
+      this.onRestart()
+      this.spawn().catch((error: unknown) => onFatal(StreamBusError.from(error)))
+    } else if (++this.silentChecks === stuckSeconds) {
+      log.error(`the ${name} thread has not answered for ${stuckSeconds} seconds; ending it`)
+      this.worker.kill()
+    }
+  }
+
+  private receive(message: FromFrontEnd<Listening>): void {
+    const { log, gateway } = this.host
+    switch (message.kind) {
+      case 'listening':
+        this.onListening(message.listening)
+        return this.starting?.resolve()
+      case 'failed':
+        return this.starting?.reject(StreamBusError.fromCode(message.code, message.message, message.remedy))
+      case 'question':
+        return void this.answer(message.id, message.question)
+      case 'log':
+        return log[message.level](message.message)
+      case 'audit':
+        return gateway.audited(message.entry)
+      case 'connections':
+        return this.searches.get(message.id)?.(message.found)
+      case 'stopped':
+        return this.onStopped?.()
+      case 'alive':
+        this.silentChecks = 0
+        for (const [id, { records, bytes }] of message.reads) gateway.metrics.reads.add(id, records, bytes)
+        for (const [error, count] of message.refusedWrites) gateway.metrics.refusedWrite(error, count)
+    }
+  }
+
+  private async answer(id: number, call: MainCall): Promise<void> {
+    // The answer goes to the thread that asked, because its successor uses the same ids for other calls.
+    const { worker } = this
+    try {
+      const value = await this.resultOf(call)
+      worker?.post({ kind: 'answer', id, value } satisfies ToFrontEnd)
+    } catch (error) {
+      const { code, message } = StreamBusError.from(error)
+      worker?.post({ kind: 'refusal', id, code, message } satisfies ToFrontEnd)
+    }
+  }
+
+  private resultOf(call: MainCall): Promise<MainCallResult> {
+    const { broker } = this.host
+    if (call === 'producerId') return broker.nextProducerId()
+    if (call === 'quorum') return this.host.describeQuorum()
+    return call.type === 'coordinate' ? this.coordinate(call) : broker.change(call)
+  }
+
+  /** Passes a message to a coordinator, wherever it is. The worker has checked the rights. */
+  private coordinate({ principal: name, partitionId, api, body }: CoordinatorCall): Promise<Uint8Array> {
+    const { groups, context } = this.host.gateway.services
+    // The caller counts as closed, so that nobody keeps it for events.
+    const caller = { ...brokerCaller, isClosed: true, principal: new Principal({ name, roles: [], topics: [] }, '') }
+    const answer = groups.send(caller, partitionId, api, body)
+    context.router.flushShards()
+    return answer
+  }
+
+  private sendView(control: ClusterControl): void {
+    const view = this.viewOf(control)
+    const text = JSON.stringify(view)
+    if (text !== this.sentView) this.post({ kind: 'view', view })
+    this.sentView = text
+  }
+}
