@@ -33,6 +33,7 @@ function loop() {
       router: { shardFor: () => ({ proxy }), flushShards: nothing, fetches: { startHere: nothing } },
       cluster: { image: () => ({ partitionById: (id: number) => ({ topic: { isInternal: id === 1 } }) }) },
     },
+    admission: { ruleAgainst: nothing },
     groups: {
       sendHere: (sender: GroupSender) => new Promise(() => senders.push(sender)),
       notify: (...event: unknown[]) => events.push(event),
