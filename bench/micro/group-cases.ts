@@ -4,6 +4,7 @@
  * Runs on: the process that measures.
  */
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
+import { Grant } from '#core/coordinators/common/grant.js'
 import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
@@ -34,7 +35,7 @@ class Bench {
       principal: 'p',
       address: '',
       owner: 1,
-      readable: ['*'],
+      readable: Grant.all,
     }
     this.coordinator.step(request, nowMs, 0)
     if (this.sent % requestsPerTurn === 0) this.coordinator.takeEffects()
