@@ -15,7 +15,7 @@ import { Router } from '#core/frontend/shards/router.js'
 import type { ProducedBatch, ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
 import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
-import { MarkerWriter } from '#core/frontend/transactions/marker-writer.js'
+import { TransactionMarkerWriter } from '#src/broker/jobs/transaction-marker-writer.js'
 import { transactionMessages } from '#core/coordinators/transaction/messages.js'
 import type { InlineBroker } from '../inline-shard.js'
 import type { SetBroker } from '../sets/set-broker.js'
@@ -30,7 +30,7 @@ export class SimulatedMain {
   readonly router: Router
   readonly services: BaseServices
   private readonly cluster: TransactionCluster
-  private readonly markerWriter: MarkerWriter
+  private readonly markerWriter: TransactionMarkerWriter
   private readonly unanswered = new Set<(error: Error) => void>()
 
   constructor(cluster: TransactionCluster, broker: SetBroker, run: InlineBroker) {
@@ -73,7 +73,7 @@ export class SimulatedMain {
       router: this.router,
       cluster: access,
     } as unknown as BaseOperationContext)
-    this.markerWriter = new MarkerWriter(this.services)
+    this.markerWriter = new TransactionMarkerWriter(this.services)
   }
 
   get isAlive(): boolean {
