@@ -86,3 +86,10 @@ export function failureOf(thrown: unknown, area: ErrorArea): KafkaOutcome {
   const { code, message } = StreamBusError.from(thrown)
   return { errorCode: kafkaCodeOf(code, area), errorMessage: message.slice(0, messageCharacters) }
 }
+
+export function outcomeOf(work: Promise<unknown>): Promise<KafkaOutcome> {
+  return work.then(
+    () => success,
+    (error: unknown) => failureOf(error, 'admin'),
+  )
+}

@@ -5,7 +5,8 @@
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type MessageRow, messageRows } from '#core/wire/protocol/message-table.js'
-import { type Operation, type Principal, rightBits } from './principal.js'
+import { covers, type StreamRight } from '#core/wire/protocol/ticket-claims.js'
+import { type Operation, type Principal, rightBits, topicOperationOf } from './principal.js'
 
 export type Resource = MessageRow['resource']
 
@@ -19,6 +20,19 @@ export type Authorize = (principal: Principal, operation: Operation, resource: R
 export const authorizeByRole: Authorize = (principal, operation, resource, name) => {
   if (principal.isAdmin || operation === 'none') return true
   return (rightsTo(principal, resource, name) & rightBits[operation]) !== 0
+}
+
+/** A ticket gives what it names, and never more than its signer has. */
+export function mayUseStream(
+  principal: Principal,
+  topic: string,
+  path: string,
+  right: StreamRight,
+  authorize = authorizeByRole,
+): boolean {
+  const { ticket } = principal
+  if (ticket !== undefined && !(ticket.may.includes(right) && covers(ticket, topic, path))) return false
+  return authorize(ticket?.signer ?? principal, topicOperationOf(right), 'topic', topic)
 }
 
 function rightsTo(principal: Principal, resource: Resource, name: string | undefined): number {

@@ -18,7 +18,7 @@ import { anybody, nobodyKnown } from '#core/coordinators/common/shared-budget.js
 import { Grant, wildcard } from '#core/coordinators/common/grant.js'
 import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import type { Ticket } from './read-ticket.js'
-import { covers, type StreamRight } from '#core/wire/protocol/ticket-claims.js'
+import type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
 
 export type Operation = MessageRow['operation']
 
@@ -142,12 +142,6 @@ export class Principal {
     return name === '' && !this.groupGrant.allows(name) ? 0 : this.ofGroups.of(name ?? '')
   }
 
-  mayUseStream(topic: string, path: string, right: StreamRight): boolean {
-    const { ticket } = this
-    if (ticket === undefined) return (this.topicRights(topic) & rightBits[right === 'read' ? 'read' : 'write']) !== 0
-    return ticket.may.includes(right) && covers(ticket, topic, path) && ticket.signer.mayUseStream(topic, path, right)
-  }
-
   /** The holder of a ticket that this principal has signed. */
   holderOf(ticket: Ticket): Principal {
     const expiresAtMs = Math.min(ticket.exp * 1000, this.expiresAtMs ?? Number.POSITIVE_INFINITY)
@@ -164,9 +158,14 @@ export class Principal {
   }
 }
 
+/** The right to a stream's topic that a use of the stream takes. */
+export function topicOperationOf(right: StreamRight): Operation {
+  return right === 'read' ? 'read' : 'write'
+}
+
 function describeTicket({ sub, may, prefix, stream, topic, signer }: HeldTicket): string {
   const scope = prefix === undefined ? `"${stream}"` : `below "${prefix}"`
-  const lacking = may.filter((right) => !signer.mayUseStream(topic, '', right))
+  const lacking = may.filter((right) => (signer.topicRights(topic) & rightBits[topicOperationOf(right)]) === 0)
   const caveat = lacking.length === 0 ? '' : `, whose own token may not ${lacking.join(' or ')} there`
   return `the ticket of ${sub} (${may.join(', ')} ${scope} in topic ${topic}; signed by ${signer.name}${caveat})`
 }

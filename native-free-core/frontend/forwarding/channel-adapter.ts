@@ -1,12 +1,16 @@
 /**
  * Serves the requests that come through one channel, on this broker's own shards only: nothing is forwarded twice.
- * The other broker has checked the client's rights.
+ * The other broker has checked the client's rights. Writes pass this broker's rules too, because its metadata or its
+ * release may be newer.
  * Runs on: main. Touches: the router, the group proxy.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { RequestType } from '#core/threads/mailbox/shard-frames.js'
+import { type BatchBytes, wholeBatch, type WriteKind } from '../admission/write-rules.js'
+import { batchToWrite } from '../keys/key-query.js'
 import type { Fetch } from '../reads/fetch.js'
 import type { GroupSender } from '../groups/group-proxy.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
@@ -69,8 +73,7 @@ export class ChannelAdapter implements ProduceOwner {
     if (type === MessageType.fetch) return this.fetch(id, message)
     if (type === MessageType.keys) return this.askKeys(id, message)
     if (type === MessageType.coordinate) return this.coordinate(id, message)
-    if (type === MessageType.question)
-      return queryLocalShard(context.router, message, (answer) => this.answer(id, answer))
+    if (type === MessageType.question) return this.askShard(id, message)
     if (type === MessageType.stream) return this.askStream(id, message)
     throw malformed(`a message of type ${type}`)
   }
@@ -110,8 +113,25 @@ export class ChannelAdapter implements ProduceOwner {
     if (topic?.isInternal === true) throw malformed(`a batch for ${topic.name}`)
     if (acks !== 0 && acks !== 1 && acks !== -1) throw malformed(`a batch with acks ${acks}`)
     const batch = { token, partitionId, acks, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
-    const code = router.shardFor(partitionId).proxy.produce(this, batch)
+    const refusal = this.writeRefusal('produce', partitionId, batch)
+    const code = refusal?.code ?? router.shardFor(partitionId).proxy.produce(this, batch)
     if (code !== 0 && acks !== 0) this.answer(token, answerOf(code))
+  }
+
+  /** The shard answers for a partition that this broker doesn't know. */
+  private writeRefusal(kind: WriteKind, partitionId: number, batch?: BatchBytes): StreamBusError | undefined {
+    const { admission, context } = this.services
+    const topic = context.cluster.image().partitionById(partitionId)?.topic
+    if (topic === undefined) return undefined
+    const write = { kind, topic, principal: undefined, batch }
+    return admission.ruleAgainst(write)?.error(write)
+  }
+
+  private askShard(id: number, message: Message): void {
+    const isWrite = message.first === RequestType.deleteRecords
+    const refusal = isWrite ? this.writeRefusal('deleteRecords', message.subject) : undefined
+    if (refusal !== undefined) return this.answer(id, answerOf(refusal.code))
+    queryLocalShard(this.services.context.router, message, (answer) => this.answer(id, answer))
   }
 
   private fetch(id: number, message: Message): void {
@@ -136,6 +156,9 @@ export class ChannelAdapter implements ProduceOwner {
   }
 
   private askKeys(id: number, message: Message): void {
+    const batch = batchToWrite(message.bytes)
+    const refusal = batch && this.writeRefusal('putKey', message.subject, wholeBatch(batch))
+    if (refusal !== undefined) return this.answer(id, answerOf(refusal.code, -1, -1, encodeUtf8(refusal.message)))
     const cancel = queryLocalKeys(this.services, message, (answer) => {
       this.keyQueries.delete(id)
       // The other broker doesn't take what it asks for: large answers must not pile up here.

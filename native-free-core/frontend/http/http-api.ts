@@ -119,7 +119,7 @@ export class HttpApi implements CallOwner {
     const refusal = this.pageRefusal(call)
     if (call.method === 'OPTIONS') return call.answer(204, this.cors.preflightHeaders)
     if (refusal !== undefined) throw refusal
-    this.services.refuseWhenStopping()
+    this.services.admission.capacity.requireRunning()
     const found = this.finder.find(call.path)
     if (found === undefined) throw new StreamBusError('UNKNOWN_ROUTE', `there is nothing at ${shown(call.path)}`)
     const route = found.byMethod.get(call.method)
@@ -192,7 +192,7 @@ function requireRight(call: Call, { right }: Route): void {
   const row = rowOf(right)
   if (call.principal.ticket !== undefined && row.operation === 'none')
     throw refusal(call.principal, rowOf('ClusterStatus'), '')
-  call.services.requireRight(call, row, call.params[row.resource])
+  call.services.admission.rights.require(call, row, call.params[row.resource])
 }
 
 function refuseMethod(call: Call, allow: string): void {

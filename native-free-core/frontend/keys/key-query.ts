@@ -84,6 +84,11 @@ export function decodeQuery(bytes: Uint8Array): KeyQuery {
   }
 }
 
+/** Returns the batch of an encoded write, or undefined for any other query. */
+export function batchToWrite(query: Uint8Array): Uint8Array | undefined {
+  return query[0] === kinds.indexOf('write') ? decodeQuery(query).key : undefined
+}
+
 function within(value: number | undefined, most: number): number {
   return Math.max(1, Math.min(value ?? most, most))
 }

@@ -3,7 +3,6 @@
  * Runs on: front-end threads. Touches: the connection.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import { codecBits } from '../compression/plain-batches.js'
 import { type Operation, writeNothing } from './operation.js'
 
@@ -12,7 +11,7 @@ export const acceptCodecs: Operation<codecs.AcceptCodecsRequest, Record<string, 
   read: codecs.readAcceptCodecsRequest,
   write: writeNothing,
   run(services, caller, { codecs: names }) {
-    services.requireRight(caller, rowOf('AcceptCodecs'))
+    services.admission.admit(caller, 'AcceptCodecs')
     caller.readableCodecs = codecBits(names)
     return {}
   },

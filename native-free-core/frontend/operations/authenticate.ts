@@ -4,13 +4,10 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import { text } from '../requests/json-rules.js'
 import { unknownMechanism } from '../requests/operation-texts.js'
 import type { Principal } from '../auth/principal.js'
 import type { Operation } from './operation.js'
-
-const row = rowOf('Authenticate')
 
 export const authenticate: Operation<codecs.AuthenticateRequest, codecs.AuthenticateResponse> = {
   name: 'Authenticate',
@@ -23,7 +20,7 @@ export const authenticate: Operation<codecs.AuthenticateRequest, codecs.Authenti
   },
   /** Throws SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM. Without configured tokens it accepts any. */
   run(services, caller, { mechanism, token }) {
-    services.requireRight(caller, row)
+    services.admission.admit(caller, 'Authenticate')
     if (mechanism !== 'TOKEN') throw unknownMechanism(mechanism)
     const principal = services.context.authenticator.authenticate(token)
     // The holder has its signer's name, which would show it the signer's connections.

@@ -4,7 +4,6 @@
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
-import { rowOf } from '../auth/authorize.js'
 import { configs, configsOf, list, optional, text } from '../requests/json-rules.js'
 import { shownConfigs } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
@@ -17,9 +16,7 @@ export const initProducerId: Operation<codecs.InitProducerIdRequest, codecs.Init
   write: codecs.writeInitProducerIdResponse,
   json: { rules: {}, read: () => ({}), write: (identity) => identity },
   async run(services, caller) {
-    services.requireRight(caller, rowOf('InitProducerId'))
-    services.refuseTooMany(caller)
-    services.refuseWhenStopping()
+    services.admission.admit(caller, 'InitProducerId')
     return { producerId: await services.context.cluster.nextProducerId(), producerEpoch: 0 }
   },
 }
@@ -34,7 +31,7 @@ export const clusterStatus: Operation<codecs.ClusterStatusRequest, codecs.Cluste
     write: ({ json }) => ({ status: JSON.parse(json) as object }),
   },
   async run(services, caller) {
-    services.requireRight(caller, rowOf('ClusterStatus'))
+    services.admission.admit(caller, 'ClusterStatus')
     const { cluster } = services.context
     // Names and addresses of others are not for scrapers.
     const slowestSubscriptions = caller.principal.isAdmin ? await services.context.slowestSubscriptions() : undefined
@@ -53,7 +50,7 @@ export const describeBrokerConfig: Operation<codecs.DescribeBrokerConfigRequest,
       write: (response) => response,
     },
     run(services, caller, { keys }) {
-      services.requireRight(caller, rowOf('DescribeBrokerConfig'))
+      services.admission.admit(caller, 'DescribeBrokerConfig')
       return { entries: services.context.cluster.describeConfig(Array.from(new Set(keys))) }
     },
   }
@@ -71,7 +68,7 @@ export const alterBrokerConfig: Operation<codecs.AlterBrokerConfigRequest, codec
     const details = { configs: shownConfigs(request.configs), reset: request.reset.slice(0, 20) }
     const what = { operation: 'AlterBrokerConfig', resource: 'cluster', resourceName: '', details } as const
     return audited(services.context.audit, caller, what, () => {
-      services.requireRight(caller, rowOf('AlterBrokerConfig'))
+      services.admission.admit(caller, 'AlterBrokerConfig')
       const reset = Array.from(new Set(request.reset))
       return services.context.cluster.alterConfig({ ...request, reset }, caller.principal.describe())
     })

@@ -5,7 +5,6 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
-import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
 import type { SeenConnection } from '../figures/connection-state.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
@@ -20,7 +19,7 @@ export const listConnections: Operation<codecs.ListConnectionsRequest, codecs.Li
   read: codecs.readListConnectionsRequest,
   write: codecs.writeListConnectionsResponse,
   async run(services, caller, request) {
-    services.requireRight(caller, rowOf('ListConnections'))
+    services.admission.admit(caller, 'ListConnections')
     checkLimit(request.limit)
     const { connections, searches, topics } = services.context.figures
     await topics.refresh()
@@ -33,7 +32,7 @@ export const findConnections: Operation<codecs.FindConnectionsRequest, codecs.Fi
   read: codecs.readFindConnectionsRequest,
   write: codecs.writeFindConnectionsResponse,
   async run(services, caller, request) {
-    services.requireRight(caller, rowOf('FindConnections'))
+    services.admission.admit(caller, 'FindConnections')
     checkLimit(request.limit)
     return services.connections.searches.run(senderOf(caller), () =>
       services.connections.page(caller.principal, request),
@@ -46,8 +45,7 @@ export const describeConnection: Operation<codecs.DescribeConnectionRequest, cod
   read: codecs.readDescribeConnectionRequest,
   write: codecs.writeDescribeConnectionResponse,
   async run(services, caller, { connectionId }) {
-    services.requireRight(caller, rowOf('DescribeConnection'))
-    services.refuseTooMany(caller)
+    services.admission.admit(caller, 'DescribeConnection')
     const { connections, topics } = services.context.figures
     await topics.refresh()
     return connections.describe(connectionOf(services, caller, connectionId), services.lags)
@@ -65,7 +63,7 @@ export const attachConnection: Operation<codecs.AttachConnectionRequest, Nothing
         attachments.attach(caller, connection),
       )
     }
-    services.requireRight(caller, rowOf('AttachConnection'))
+    services.admission.admit(caller, 'AttachConnection')
     attachments.detach(caller)
     return {}
   },
@@ -85,7 +83,7 @@ export const closeConnection: Operation<codecs.CloseConnectionRequest, Nothing> 
 async function administer(
   services: FrontEndServices,
   caller: Caller,
-  operation: string,
+  operation: codecs.ApiName,
   connectionId: number,
   act: (connection: SeenConnection) => void,
 ): Promise<Nothing> {
@@ -93,7 +91,7 @@ async function administer(
   const details = { connectionId, of: found?.principal.name, address: found?.remoteAddress }
   const what = { operation, resource: 'cluster', resourceName: '', details } as const
   await audited(services.context.audit, caller, what, () => {
-    services.requireRight(caller, rowOf(operation))
+    services.admission.admit(caller, operation)
     act(connectionOf(services, caller, connectionId))
   })
   return {}

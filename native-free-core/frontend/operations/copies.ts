@@ -21,7 +21,7 @@ export const describeCopies: Operation<codecs.DescribeCopiesRequest, codecs.Desc
   read: codecs.readDescribeCopiesRequest,
   write: codecs.writeDescribeCopiesResponse,
   run(services, caller, { names }) {
-    services.requireRight(caller, copiesRow)
+    services.admission.admit(caller, 'DescribeCopies')
     if (names.length > fixedLimits.listItems) {
       const what = `names has ${names.length} topics; expected at most ${fixedLimits.listItems}`
       throw new StreamBusError('INVALID_REQUEST', what)
@@ -39,10 +39,10 @@ export const listPartitions: Operation<codecs.ListPartitionsRequest, codecs.List
   read: codecs.readListPartitionsRequest,
   write: codecs.writeListPartitionsResponse,
   async run(services, caller, { name, skip, limit }) {
-    services.requireRight(caller, rowOf('ListPartitions'), name)
+    services.admission.rights.require(caller, rowOf('ListPartitions'), name)
     const topic = services.topicNamed(caller, name)
     checkLimit(limit)
-    services.refuseTooMany(caller)
+    services.admission.capacity.require(caller, 'ListPartitions')
     const items = topic.partitions.slice(skip, skip + limit).map(async (one): Promise<codecs.PartitionSummary> => {
       const { partition, partitionId } = one
       const { leader, copies } = copiesOf(services.context.cluster, topic, one)

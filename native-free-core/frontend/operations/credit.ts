@@ -4,14 +4,11 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import { integer, u32 } from '../requests/json-rules.js'
 import type { Subscription } from '../reads/subscriptions.js'
 import { type Operation, writeNothing } from './operation.js'
-
-const row = rowOf('Credit')
 
 export const credit: Operation<codecs.CreditRequest, Record<string, never>> = {
   name: 'Credit',
@@ -26,7 +23,7 @@ export const credit: Operation<codecs.CreditRequest, Record<string, never>> = {
     write: (response) => response,
   },
   run(services, caller, { subscriptionId, creditBytes }) {
-    services.requireRight(caller, row)
+    services.admission.admit(caller, 'Credit')
     const subscription = subscriptionOf(caller, subscriptionId)
     // Below 0 after a batch that was larger: a grant of its size must pass, though it is more than the maximum.
     checkCredit(services, creditBytes, subscription.creditBytes)

@@ -3,7 +3,6 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import { everyTopic } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 
@@ -15,7 +14,7 @@ export const describeSession: Operation<codecs.DescribeSessionRequest, codecs.De
   read: codecs.readDescribeSessionRequest,
   write: codecs.writeDescribeSessionResponse,
   run(services, caller) {
-    services.requireRight(caller, rowOf('DescribeSession'))
+    services.admission.admit(caller, 'DescribeSession')
     const { authorize, cluster, figures } = services.context
     const { principal, connectionId } = caller
     return {

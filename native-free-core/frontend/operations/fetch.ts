@@ -27,7 +27,7 @@ export function endForbiddenFetches(services: FrontEndServices, caller: Caller, 
   for (const one of fetches) {
     const name = cluster.image().partitionById(one.partitionId)?.topic.name ?? ''
     if (authorize(caller.principal, row.operation, row.resource, name)) continue
-    services.logRefusal(caller, row, name)
+    services.admission.rights.logRefusal(caller, row, name)
     router.fetches.cancel(one)
     one.sink.onFetchError(errorTable.TOPIC_AUTHORIZATION_FAILED.code, -1, -1)
   }
@@ -69,8 +69,7 @@ export const fetch = {
 
   /** Throws StreamBusError; later errors reach the sink as codes. */
   start(services: FrontEndServices, caller: Caller, request: codecs.FetchRequest, sink: FetchSink): Fetch {
-    const place = services.placeOf(caller, row, request.partitionId)
-    services.refuseTooMany(caller)
+    const place = services.admission.admitToPartition(caller, 'Fetch', request.partitionId)
     const { config, router } = services.context
     if (caller.usage.isFull('fetches', config.maxFetches)) throw services.throttled('maxFetches', config.maxFetches)
     if (request.offset < 0) {

@@ -5,7 +5,6 @@
 import { shown } from '#core/coordinators/common/names.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import { partialLagOf } from '../groups/group-lag.js'
 import type { Operation } from './operation.js'
 
@@ -14,9 +13,7 @@ export const partialGroupLag: Operation<codecs.PartialGroupLagRequest, codecs.Pa
   read: codecs.readPartialGroupLagRequest,
   write: codecs.writePartialGroupLagResponse,
   async run(services, caller, { group }) {
-    services.requireRight(caller, rowOf('PartialGroupLag'), group)
-    services.refuseTooMany(caller)
-    services.refuseWhenStopping()
+    services.admission.admit(caller, 'PartialGroupLag', group)
     if (services.groups.isEmpty) throw new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group ${shown(group)}`)
     return { partitions: await partialLagOf(services, caller, group) }
   },
@@ -27,8 +24,7 @@ export const getGroupHistory: Operation<codecs.GetGroupHistoryRequest, codecs.Ge
   read: codecs.readGetGroupHistoryRequest,
   write: codecs.writeGetGroupHistoryResponse,
   async run(services, caller, { group }) {
-    services.requireRight(caller, rowOf('GetGroupHistory'), group)
-    services.refuseTooMany(caller)
+    services.admission.admit(caller, 'GetGroupHistory', group)
     const { agesMs, lagRecords, lagMs } = await services.lagSampler.past(caller.principal, group)
     const timeMs = Math.round(services.context.loop.timeMs())
     return { timesMs: agesMs.map((ageMs) => timeMs - ageMs), lagRecords, lagMs }

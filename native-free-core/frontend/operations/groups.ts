@@ -20,9 +20,10 @@ import type { FrontEndServices } from '../requests/front-end-services.js'
 import { integer, type JsonFields, optional, partition, string, topic, u32 } from '../requests/json-rules.js'
 import { lagOf } from '../groups/group-lag.js'
 import { listPage } from '../groups/group-list.js'
-import { validateAgainstLogEnd, unauthorizedOffsets, ignoreUnavailablePartition } from '../groups/offset-checks.js'
+import { unauthorizedOffsets } from '../groups/offset-checks.js'
 import { senderOf } from '../auth/principal.js'
 import type { Operation } from './operation.js'
+import { checkLogEnds } from '../admission/commit-rules.js'
 
 interface OfGroup {
   readonly group: string
@@ -79,9 +80,7 @@ function ofOneGroup<Request extends OfGroup>(
     },
     write: (body, answer) => body.raw(answer),
     run(services, caller, { request, body }) {
-      services.requireRight(caller, row, request.group)
-      services.refuseTooMany(caller)
-      services.refuseWhenStopping()
+      services.admission.admit(caller, name, request.group)
       return prepare(services, caller, request) ?? services.groups.askInOrder(caller, row.api, request.group, body)
     },
   }
@@ -128,7 +127,7 @@ const { DeleteOffsets, DescribeGroup, DeleteGroup } = codecs.codecs
 /** A member gets partitions of topics that it may read. Those that a pattern finds are the coordinator's to check. */
 export const joinGroup = ofMember(
   ofOneGroup('JoinGroup', JoinGroup.request, (services, caller, { topics }) => {
-    for (const topic of topics) services.requireRight(caller, rowOf('Subscribe'), topic)
+    for (const topic of topics) services.admission.rights.require(caller, rowOf('Subscribe'), topic)
     return undefined
   }),
 )
@@ -162,15 +161,10 @@ function committing(name: 'CommitOffsets' | 'AdvanceOffsets'): GroupOperation<co
   return {
     ...ofOneGroup(name, CommitOffsets.request),
     run(services, caller, { request, body }) {
-      services.requireRight(caller, row, request.group)
-      services.refuseTooMany(caller)
-      services.refuseWhenStopping()
-      const isMember = request.memberId !== ''
+      services.admission.admit(caller, name, request.group)
+      const committer = request.memberId === '' ? 'standalone' : 'member'
       const commit = (offsets: readonly codecs.OffsetToCommit[], encodedBody: Uint8Array): Promise<Answer> => {
-        const checks = validateAgainstLogEnd(services, offsets).map((one) =>
-          isMember ? one.catch(ignoreUnavailablePartition) : one,
-        )
-        const check = checks.length === 0 ? undefined : Promise.all(checks)
+        const check = checkLogEnds(services, committer, offsets)
         return services.groups.askInOrder(caller, row.api, request.group, encodedBody, check)
       }
       const hidden = unauthorizedOffsets(services, caller, request.offsets)
@@ -245,9 +239,7 @@ const describeRow = rowOf('DescribeGroup')
 export const describeGroup: GroupOperation<codecs.DescribeGroupRequest> = {
   ...ofOneGroup('DescribeGroup', DescribeGroup.request),
   run(services, caller, { request, body }) {
-    services.requireRight(caller, describeRow, request.group)
-    services.refuseTooMany(caller)
-    services.refuseWhenStopping()
+    services.admission.admit(caller, 'DescribeGroup', request.group)
     refuseUnknownGroup(services, caller, request)
     // A large group takes milliseconds of its shard. One at a time: requests of others come in between.
     return services.descriptions.run(senderOf(caller), () => {
@@ -279,8 +271,6 @@ export const deleteGroup: GroupOperation<codecs.DeleteGroupRequest> = {
   },
 }
 
-const lagRow = rowOf('GroupLag')
-
 export const groupLag: Operation<codecs.GroupLagRequest, codecs.GroupLagResponse> = {
   name: 'GroupLag',
   read: codecs.readGroupLagRequest,
@@ -291,9 +281,7 @@ export const groupLag: Operation<codecs.GroupLagRequest, codecs.GroupLagResponse
     write: (response) => response,
   },
   async run(services, caller, request) {
-    services.requireRight(caller, lagRow, request.group)
-    services.refuseTooMany(caller)
-    services.refuseWhenStopping()
+    services.admission.admit(caller, 'GroupLag', request.group)
     refuseUnknownGroup(services, caller, request)
     return { partitions: await lagOf(services, caller, request.group) }
   },
@@ -311,7 +299,7 @@ export const groupLags: Operation<codecs.GroupLagsRequest, codecs.GroupLagsRespo
     write: (response) => response,
   },
   run(services, caller, { prefix, limit }) {
-    services.requireRight(caller, lagsRow)
+    services.admission.admit(caller, 'GroupLags')
     const { authorize } = services.context
     const isWanted = (group: string): boolean =>
       group.startsWith(prefix) && authorize(caller.principal, lagsRow.operation, lagsRow.resource, group)
@@ -320,8 +308,6 @@ export const groupLags: Operation<codecs.GroupLagsRequest, codecs.GroupLagsRespo
     return { groups, isWhole: services.lags.isWhole || services.groups.isEmpty }
   },
 }
-
-const listRow = rowOf('ListGroups')
 
 export const listGroups: Operation<codecs.ListGroupsRequest, codecs.ListGroupsResponse> = {
   name: 'ListGroups',
@@ -337,9 +323,7 @@ export const listGroups: Operation<codecs.ListGroupsRequest, codecs.ListGroupsRe
     write: (response) => response,
   },
   async run(services, caller, request) {
-    services.requireRight(caller, listRow)
-    services.refuseTooMany(caller)
-    services.refuseWhenStopping()
+    services.admission.admit(caller, 'ListGroups')
     return listPage(services.groups, caller, request)
   },
 }

@@ -6,12 +6,9 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { protocolVersion } from '#core/wire/protocol/message-table.js'
 import { releaseVersion } from '#core/version.js'
-import { rowOf } from '../auth/authorize.js'
 import { integer, optional, text } from '../requests/json-rules.js'
 import { identityOf } from './authenticate.js'
 import type { Operation } from './operation.js'
-
-const row = rowOf('Hello')
 
 export const hello: Operation<codecs.HelloRequest, codecs.HelloResponse> = {
   name: 'Hello',
@@ -28,7 +25,7 @@ export const hello: Operation<codecs.HelloRequest, codecs.HelloResponse> = {
       fields['token'] === undefined ? response : { ...response, ...identityOf(caller.principal) },
   },
   run(services, caller, request) {
-    services.requireRight(caller, row)
+    services.admission.admit(caller, 'Hello')
     if (request.protocolVersion < 1) {
       const what = `protocol version is ${request.protocolVersion}; this broker speaks 1 to ${protocolVersion}`
       throw new StreamBusError('UNSUPPORTED_VERSION', what)

@@ -3,7 +3,6 @@
  * Runs on: front-end threads. Touches: the history, the totals.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import type { EventLoop } from '../event-loop.js'
 import type { BrokerEvent } from '../figures/events.js'
 import type { Figures } from '../figures/figures.js'
@@ -15,8 +14,7 @@ export const getHistory: Operation<codecs.GetHistoryRequest, codecs.GetHistoryRe
   read: codecs.readGetHistoryRequest,
   write: codecs.writeGetHistoryResponse,
   async run(services, caller, { sinceMs }) {
-    services.requireRight(caller, rowOf('GetHistory'))
-    services.refuseTooMany(caller)
+    services.admission.admit(caller, 'GetHistory')
     const { authorize, cluster, figures } = services.context
     const { history } = figures
     await figures.recall()
@@ -66,7 +64,7 @@ export const getTopicHistory: Operation<codecs.GetTopicHistoryRequest, codecs.Ge
   write: codecs.writeGetTopicHistoryResponse,
   async run(services, caller, { name, sinceMs }) {
     const topic = services.topicNamed(caller, name)
-    services.refuseTooMany(caller)
+    services.admission.capacity.require(caller, 'GetTopicHistory')
     await services.context.figures.recall()
     return services.context.figures.history.topicSince(topic.name, sinceMs)
   },
@@ -77,8 +75,7 @@ export const getBrokerFigures: Operation<codecs.GetBrokerFiguresRequest, codecs.
   read: codecs.readGetBrokerFiguresRequest,
   write: codecs.writeGetBrokerFiguresResponse,
   async run(services, caller) {
-    services.requireRight(caller, rowOf('GetBrokerFigures'))
-    services.refuseTooMany(caller)
+    services.admission.admit(caller, 'GetBrokerFigures')
     const { authorize, cluster, figures } = services.context
     const { total, brokers, missing } = await figures.totals.now()
     const isWhole = authorize(caller.principal, 'describe', 'cluster', '')

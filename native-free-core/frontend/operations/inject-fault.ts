@@ -5,7 +5,6 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
-import { rowOf } from '../auth/authorize.js'
 import { type Operation, writeNothing } from './operation.js'
 
 export const injectFault: Operation<codecs.InjectFaultRequest, Record<string, never>> = {
@@ -16,7 +15,7 @@ export const injectFault: Operation<codecs.InjectFaultRequest, Record<string, ne
     const details = { ...request, kind: request.kind.slice(0, 40), peers: request.peers.slice(0, 20) }
     const what = { operation: 'InjectFault', resource: 'cluster', resourceName: '', details } as const
     return audited(services.context.audit, caller, what, () => {
-      services.requireRight(caller, rowOf('InjectFault'))
+      services.admission.admit(caller, 'InjectFault')
       const { faults, brokerId } = services.context.cluster
       if (faults === undefined) {
         throw new StreamBusError('INVALID_CONFIG', `broker ${brokerId} takes no faults: chaos is false`, {

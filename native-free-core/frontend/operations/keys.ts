@@ -12,8 +12,8 @@ import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { rowOf } from '../auth/authorize.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
-import { writeToInternalTopic } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
+import { wholeBatch } from '../admission/write-rules.js'
 
 const requestCounts = new WeakMap<Caller, number>()
 
@@ -25,11 +25,10 @@ export async function withKeys<Result>(
   partitionId: number,
   act: (place: PartitionPlace) => Promise<Result>,
 ): Promise<Result> {
-  const place = services.placeOf(caller, rowOf(message), partitionId)
+  const place = services.admission.admitToPartition(caller, message, partitionId)
   const { usage } = caller
   const { maxFetches } = services.context.config
   const count = requestCounts.get(caller) ?? 0
-  services.refuseTooMany(caller)
   if (usage.isFull('fetches', maxFetches)) throw services.throttled('maxFetches', maxFetches)
   if (count >= fixedLimits.keyRequestsPerConnection) throw services.throttled('the limit of key requests', count)
   // During an upgrade, the leader may be too old to understand the query.
@@ -38,7 +37,7 @@ export async function withKeys<Result>(
   requestCounts.set(caller, count + 1)
   try {
     const result = await act(place)
-    if (message !== 'PutKey') services.placeOf(caller, rowOf(message), partitionId)
+    if (message !== 'PutKey') services.admission.rights.requireForPartition(caller, rowOf(message), partitionId)
     return result
   } finally {
     usage.addFetches(-1)
@@ -62,12 +61,13 @@ export const putKey: Operation<codecs.PutKeyRequest, codecs.PutKeyResponse> = {
   read: codecs.readPutKeyRequest,
   write: codecs.writePutKeyResponse,
   run: (services, caller, { partitionId, expectedOffset, batch }) =>
-    withKeys(services, caller, 'PutKey', partitionId, async (place) => {
-      if (place.topic.isInternal === true) throw writeToInternalTopic(place)
+    withKeys(services, caller, 'PutKey', partitionId, async ({ topic }) => {
+      const { admission } = services
+      admission.requireWritable({ kind: 'putKey', topic, principal: caller.principal, batch: wholeBatch(batch) })
       if (expectedOffset < -3) {
         throw new StreamBusError('INVALID_REQUEST', `expectedOffset is ${expectedOffset}; expected -3 or more`)
       }
-      services.refuseWhenStopping()
+      admission.capacity.requireRunning()
       const offset = await services.keys.write(partitionId, batch, expectedOffset)
       services.context.router.fetches.knownEnds.saw(partitionId, offset + 1)
       caller.traffic.writtenRecords++

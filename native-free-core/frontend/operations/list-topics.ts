@@ -17,7 +17,7 @@ export const listTopics: Operation<codecs.ListTopicsRequest, codecs.ListTopicsRe
   read: codecs.readListTopicsRequest,
   write: codecs.writeListTopicsResponse,
   async run(services, caller, request) {
-    services.requireRight(caller, row)
+    services.admission.admit(caller, 'ListTopics')
     checkLimit(request.limit)
     if (request.points > samplesPerHour) {
       throw new StreamBusError('INVALID_REQUEST', `points is ${request.points}; expected 0 to ${samplesPerHour}`)

@@ -3,7 +3,6 @@
  * Runs on: front-end threads. Touches: the metadata's image.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import type { Operation } from './operation.js'
 
 export const locateTopic: Operation<codecs.LocateTopicRequest, codecs.LocateTopicResponse> = {
@@ -11,7 +10,7 @@ export const locateTopic: Operation<codecs.LocateTopicRequest, codecs.LocateTopi
   read: codecs.readLocateTopicRequest,
   write: codecs.writeLocateTopicResponse,
   run(services, caller, { name }) {
-    services.requireRight(caller, rowOf('LocateTopic'), name)
+    services.admission.admit(caller, 'LocateTopic', name)
     const { partitions } = services.topicNamed(caller, name)
     return {
       placementVersion: services.context.cluster.image().cluster?.placementVersion ?? 0,

@@ -5,7 +5,6 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
-import { rowOf } from '../auth/authorize.js'
 import type { Operation } from './operation.js'
 
 export const manageCluster: Operation<codecs.ManageClusterRequest, codecs.ManageClusterResponse> = {
@@ -17,9 +16,7 @@ export const manageCluster: Operation<codecs.ManageClusterRequest, codecs.Manage
     const details = { ...request, action: request.action.slice(0, 20), names }
     const what = { operation: 'ManageCluster', resource: 'cluster', resourceName: '', details } as const
     return audited(services.context.audit, caller, what, async () => {
-      services.requireRight(caller, rowOf('ManageCluster'))
-      services.refuseTooMany(caller)
-      services.refuseWhenStopping()
+      services.admission.admit(caller, 'ManageCluster')
       const { management } = services.context.cluster
       if (management === undefined) {
         throw new StreamBusError('INVALID_REQUEST', 'this broker runs on its own; set clusterPeers to start a cluster')

@@ -2,21 +2,17 @@
  * Messages about a partition's offsets: ListOffsets finds one by time, DeleteRecords moves the log start.
  * Runs on: front-end threads. Touches: the rings through the guard.
  */
-import { holdsStreams } from '#core/base/config/topic-kind.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as frames from '#core/threads/mailbox/shard-frames.js'
-import type { InternalTopicName } from '#core/cluster/metadata/internal-topics.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { audited, type Requester } from '../auth/audit.js'
-import { rowOf } from '../auth/authorize.js'
+import { audited } from '../auth/audit.js'
 import type { Caller } from '../requests/caller.js'
 import type { BaseServices, FrontEndServices } from '../requests/front-end-services.js'
 import { either, integer, type JsonFields, oneOf, partition, topic } from '../requests/json-rules.js'
 import { offsetForTime } from '../reads/offset-for-time.js'
-import { writeToInternalTopic, writeToStreamsTopic } from '../requests/operation-texts.js'
 import type { Operation } from './operation.js'
+import type { AdmittedCaller } from '../admission/capacity.js'
 
-const coordinatorTopics: readonly string[] = ['__consumer_offsets', '__transaction_state'] satisfies InternalTopicName[]
 const timestamps: Readonly<Record<string, number>> = { latest: -1, earliest: -2, max: -3 }
 
 function partitionIdOf(fields: JsonFields, services: FrontEndServices, caller: Caller): number {
@@ -37,8 +33,7 @@ export const listOffsets: Operation<codecs.ListOffsetsRequest, codecs.ListOffset
     write: ({ offset, timestampMs }) => ({ offset, timestamp: timestampMs }),
   },
   run(services, caller, { partitionId, timestampMs }) {
-    services.placeOf(caller, rowOf('ListOffsets'), partitionId)
-    services.refuseTooMany(caller)
+    services.admission.admitToPartition(caller, 'ListOffsets', partitionId)
     if (timestampMs < -3) {
       throw new StreamBusError('INVALID_REQUEST', `timestampMs is ${timestampMs}; expected -3 or more`)
     }
@@ -64,7 +59,7 @@ export const deleteRecords: Operation<codecs.DeleteRecordsRequest, codecs.Delete
 
 export function deleteRecordsOf(
   services: BaseServices,
-  caller: Requester & Pick<Caller, 'inFlightRequests'>,
+  caller: AdmittedCaller,
   { partitionId, beforeOffset }: codecs.DeleteRecordsRequest,
 ): Promise<codecs.DeleteRecordsResponse> {
   const known = services.context.cluster.image().partitionById(partitionId)
@@ -75,13 +70,7 @@ export function deleteRecordsOf(
     details: { partition: known?.partition.partition, partitionId, beforeOffset },
   } as const
   return audited(services.context.audit, caller, what, async () => {
-    const place = services.placeOf(caller, rowOf('DeleteRecords'), partitionId)
-    // The shard knows whether a coordinator can't read its records any more: then an operator may drop them.
-    const mayBeDamaged = coordinatorTopics.includes(place.topic.name)
-    if (place.topic.isInternal === true && !mayBeDamaged) throw writeToInternalTopic(place)
-    if (holdsStreams(place.topic.configs)) throw writeToStreamsTopic(place)
-    services.refuseTooMany(caller)
-    services.refuseWhenStopping()
+    services.admission.admitToPartition(caller, 'DeleteRecords', partitionId)
     const { beforeOffsetAt, sizeBytes } = frames.DeleteRecordsRequest
     const fill = (view: DataView, at: number): void => view.setFloat64(at + beforeOffsetAt, beforeOffset, true)
     const { offset } = await services.questions.offsets(frames.RequestType.deleteRecords, partitionId, sizeBytes, fill)

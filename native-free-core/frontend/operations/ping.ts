@@ -3,10 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import type { Operation } from './operation.js'
-
-const row = rowOf('Ping')
 
 export const ping: Operation<codecs.PingRequest, codecs.PingResponse> = {
   name: 'Ping',
@@ -14,7 +11,7 @@ export const ping: Operation<codecs.PingRequest, codecs.PingResponse> = {
   write: codecs.writePingResponse,
   json: { rules: {}, read: () => ({}), write: (response) => response },
   run(services, caller) {
-    services.requireRight(caller, row)
+    services.admission.admit(caller, 'Ping')
     return { brokerTimeMs: services.context.loop.timeMs() }
   },
 }

@@ -2,27 +2,15 @@
  * Produce: hands a record batch to the shard that owns its partition.
  * Runs on: front-end threads. Touches: the shard's ring.
  */
-import { isMigrating } from '#core/base/config/topic-config.js'
-import { holdsStreams } from '#core/base/config/topic-kind.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { BatchLayout, batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import { isTransactional } from '../transactions/transactional-writes.js'
-import { rowOf } from '../auth/authorize.js'
-import { isFarTooLarge } from '../requests/batch-size.js'
 import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import { oneOf, optional, partition, topic } from '../requests/json-rules.js'
-import {
-  nameOf,
-  stopping,
-  writeToInternalTopic,
-  writeToMigratingTopic,
-  writeToStreamsTopic,
-} from '../requests/operation-texts.js'
+import { nameOf } from '../requests/operation-texts.js'
 import type { ProducedBatch } from '../shards/shard-proxy.js'
-
-const row = rowOf('Produce')
 
 /** In a body: partition id u32, acks i16, length u32, then the batch. */
 const headBytes = 10
@@ -78,26 +66,10 @@ export const produce = {
   },
 
   handOver(services: FrontEndServices, caller: Caller, produced: ProducedBatch): StreamBusError | undefined {
-    const { authorize, cluster, config, router } = services.context
+    const refusal = services.admission.produceRefusal(caller, produced)
+    if (refusal !== undefined) return refusal
+    const { cluster, config, router } = services.context
     const { partitionId, acks, length } = produced
-    const place = cluster.image().partitionById(partitionId)
-    if (place === undefined || !authorize(caller.principal, row.operation, row.resource, place.topic.name)) {
-      return services.refusedPartition(caller, row, partitionId, place)
-    }
-    if (place.topic.isInternal === true) return writeToInternalTopic(place)
-    if (holdsStreams(place.topic.configs)) return writeToStreamsTopic(place)
-    if (isMigrating(place.topic.configs)) return writeToMigratingTopic(place)
-    if (acks !== 1 && acks !== -1 && acks !== 0) {
-      return new StreamBusError('INVALID_REQUIRED_ACKS', `acks is ${acks}; expected 0, 1 or -1`)
-    }
-    if (services.context.isStopping()) return stopping()
-    if (isFarTooLarge(place.topic, length)) return services.errorOf(errorTable.MESSAGE_TOO_LARGE.code, partitionId)
-    if (caller.inFlightBytes + length > config.maxInFlightBytesPerConnection && caller.inFlightBytes > 0) {
-      return services.throttled('maxInFlightBytesPerConnection', config.maxInFlightBytesPerConnection)
-    }
-    if (caller.inFlightRequests >= config.maxInFlightRequestsPerConnection) {
-      return services.throttled('maxInFlightRequestsPerConnection', config.maxInFlightRequestsPerConnection)
-    }
     const proxy = router.forwarder ?? router.shardFor(partitionId).proxy
     const code = isTransactional(produced)
       ? confirmAndSend(services, caller, produced)
@@ -110,6 +82,7 @@ export const produce = {
       return undefined
     }
     if (code === errorTable.MESSAGE_TOO_LARGE.code) {
+      const place = cluster.image().partitionById(partitionId)!
       const what = `a record batch of ${length} bytes for ${nameOf(place)}; at most ${proxy.largestBatchBytes}`
       return new StreamBusError('MESSAGE_TOO_LARGE', what)
     }

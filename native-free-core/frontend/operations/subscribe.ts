@@ -107,7 +107,7 @@ export async function addSubscription(
   openSource: (place: PartitionPlace, offset: number, endOffset: number) => SourceToCome,
 ): Promise<Subscribed> {
   const { subscriptionId: id, partitionId, creditBytes, isAutomatic = false, label } = request
-  const place = services.placeOf(caller, row, partitionId)
+  const place = services.admission.admitToPartition(caller, 'Subscribe', partitionId)
   checkCredit(services, creditBytes, 0)
   refuseSubscription(services, caller, id)
   const state = await (place.partition.setId === undefined
@@ -119,7 +119,7 @@ export async function addSubscription(
   try {
     if (caller.isClosed) throw new StreamBusError('NETWORK_EXCEPTION', 'the connection ended')
     // Rights may have been taken away meanwhile, and other requests may have come first.
-    services.placeOf(caller, row, partitionId)
+    services.admission.rights.requireForPartition(caller, row, partitionId)
     refuseSubscription(services, caller, id)
   } catch (error) {
     source?.remove()

@@ -2,13 +2,10 @@
  * Messages that create, change, delete and describe a topic.
  * Runs on: front-end threads. Touches: metadata through ClusterAccess, the rings through the guard.
  */
-import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
-import { effectiveTopicConfig, plainTopicEntries } from '#core/base/config/topic-config.js'
-import { checkCommand } from '#core/cluster/metadata/metadata-command.js'
-import { growthOf } from '#core/cluster/metadata/topic-growth.js'
+import { effectiveTopicConfig } from '#core/base/config/topic-config.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { configs, configsOf, integer, optional, topic } from '../requests/json-rules.js'
-import { recordOf, shownConfigs } from '../requests/operation-texts.js'
+import { recordOf } from '../requests/operation-texts.js'
 import { partitionInfosOf } from '../requests/partition-leaders.js'
 import { type Operation, writeNothing } from './operation.js'
 
@@ -33,19 +30,9 @@ export const createTopic: Operation<codecs.CreateTopicRequest, codecs.CreateTopi
     }),
     write: (response) => response,
   },
-  run(services, caller, request) {
-    const { name, partitions } = request
-    const { cluster } = services.context
-    const replicationFactor =
-      request.replicationFactor === -1 ? defaultFactor(cluster.image()) : request.replicationFactor
-    const details = { partitions, replicationFactor, configs: shownConfigs(request.configs) }
-    return services.administer(caller, this.name, name, details, async () => {
-      const topicId = cluster.newTopicId()
-      const plain = plainTopicEntries(recordOf(request.configs))
-      const given = { name, topicId, partitions, replicationFactor, configs: plain }
-      await cluster.change({ type: 'createTopic', version: 1, ...given })
-      return { topicId }
-    })
+  async run(services, caller, request) {
+    const { topicId } = await services.topicAdmin.create(caller, request)
+    return { topicId }
   },
 }
 
@@ -58,11 +45,9 @@ export const deleteTopic: Operation<codecs.DeleteTopicRequest, Nothing> = {
     read: (fields) => ({ name: fields['topic'] as string }),
     write: (response) => response,
   },
-  run(services, caller, { name }) {
-    return services.administer(caller, this.name, name, {}, async () => {
-      await services.context.cluster.change({ type: 'deleteTopic', version: 1, name })
-      return {}
-    })
+  async run(services, caller, { name }) {
+    await services.topicAdmin.delete(caller, { name })
+    return {}
   },
 }
 
@@ -75,13 +60,9 @@ export const alterTopicConfig: Operation<codecs.AlterTopicConfigRequest, Nothing
     read: (fields) => ({ name: fields['topic'] as string, configs: configsOf(fields) }),
     write: (response) => response,
   },
-  run(services, caller, request) {
-    const { name } = request
-    return services.administer(caller, this.name, name, { configs: shownConfigs(request.configs) }, async () => {
-      const plain = plainTopicEntries(recordOf(request.configs))
-      await services.context.cluster.change({ type: 'alterTopicConfig', version: 1, name, configs: plain })
-      return {}
-    })
+  async run(services, caller, request) {
+    await services.topicAdmin.alterConfigs(caller, request)
+    return {}
   },
 }
 
@@ -98,15 +79,9 @@ export const addPartitions: Operation<codecs.AddPartitionsRequest, Nothing> = {
     }),
     write: (response) => response,
   },
-  run(services, caller, { name, partitions, validateOnly }) {
-    return services.administer(caller, this.name, name, { partitions, validateOnly }, async () => {
-      const { cluster } = services.context
-      const command = { type: 'addPartitions', version: 1, name, partitions } as const
-      checkCommand(command)
-      if (validateOnly) growthOf(cluster.image(), command)
-      else await cluster.change(command)
-      return {}
-    })
+  async run(services, caller, request) {
+    await services.topicAdmin.addPartitions(caller, request)
+    return {}
   },
 }
 
@@ -128,7 +103,7 @@ export const describeTopic: Operation<codecs.DescribeTopicRequest, codecs.Descri
     const found = services.topicNamed(caller, request.name)
     const { name, topicId, configs: changed } = found
     const partitions = partitionInfosOf(services.context.cluster, found)
-    services.refuseTooMany(caller)
+    services.admission.capacity.require(caller, 'DescribeTopic')
     const details = partitions.map(async ({ partition, partitionId, leader }): Promise<codecs.PartitionDetail> => {
       const shard = services.context.router.shardNumberOf(partitionId)
       const state = await services.questions.describe(partitionId)

@@ -6,25 +6,16 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import * as inspection from '../transactions/inspection.js'
 import { audited } from '../auth/audit.js'
-import { rowOf } from '../auth/authorize.js'
-import type { Caller } from '../requests/caller.js'
-import type { FrontEndServices } from '../requests/front-end-services.js'
 import { senderOf } from '../auth/principal.js'
 import { checkOffsets } from '../groups/offset-checks.js'
 import { type Operation, writeNothing } from './operation.js'
-
-function admit(services: FrontEndServices, caller: Caller, message: codecs.ApiName, name = ''): void {
-  services.requireRight(caller, rowOf(message), name)
-  services.refuseTooMany(caller)
-  services.refuseWhenStopping()
-}
 
 export const initTransactions: Operation<codecs.InitTransactionsRequest, codecs.InitTransactionsResponse> = {
   name: 'InitTransactions',
   read: codecs.readInitTransactionsRequest,
   write: codecs.writeInitTransactionsResponse,
   async run(services, caller, { transactionalId: id, timeoutMs, producerId, producerEpoch: epoch }) {
-    admit(services, caller, 'InitTransactions', id)
+    services.admission.admit(caller, 'InitTransactions', id)
     const next = await services.transactions.init(caller, { id, timeoutMs, producerId, epoch })
     return { producerId: next.producerId, producerEpoch: next.epoch }
   },
@@ -35,7 +26,7 @@ export const commitInTransaction: Operation<codecs.CommitInTransactionRequest, c
   read: codecs.readCommitInTransactionRequest,
   write: codecs.writeCommitInTransactionResponse,
   async run(services, caller, { producerId, producerEpoch: epoch, ...commit }) {
-    admit(services, caller, 'CommitInTransaction', commit.group)
+    services.admission.admit(caller, 'CommitInTransaction', commit.group)
     await checkOffsets(services, caller, commit.offsets)
     const { transactions } = services
     const { partitionId, serial } = await transactions.joinGroup(caller, { producerId, epoch }, commit.group, true)
@@ -54,7 +45,7 @@ export const endTransaction: Operation<codecs.EndTransactionRequest, codecs.EndT
   read: codecs.readEndTransactionRequest,
   write: codecs.writeEndTransactionResponse,
   async run(services, caller, { transactionalId: id, producerId, producerEpoch: epoch, commit: isCommit }) {
-    admit(services, caller, 'EndTransaction', id)
+    services.admission.admit(caller, 'EndTransaction', id)
     const next = await services.transactions.end(caller, { id, producerId, epoch, isCommit, raisesEpoch: true })
     return { producerId: next.producerId, producerEpoch: next.epoch }
   },
@@ -65,7 +56,7 @@ export const listTransactions: Operation<codecs.ListTransactionsRequest, codecs.
   read: codecs.readListTransactionsRequest,
   write: codecs.writeListTransactionsResponse,
   async run(services, caller, { transactionalId }) {
-    admit(services, caller, 'ListTransactions')
+    services.admission.admit(caller, 'ListTransactions', '')
     // It asks every partition.
     const list = await services.inspections.run(senderOf(caller), () =>
       inspection.listTransactions(services, caller, transactionalId),
@@ -86,7 +77,7 @@ export const abortTransaction: Operation<codecs.AbortTransactionRequest, Record<
       details: { ...request },
     } as const
     return audited(services.context.audit, caller, what, async () => {
-      admit(services, caller, 'AbortTransaction')
+      services.admission.admit(caller, 'AbortTransaction')
       await inspection.abortTransaction(services, caller, {
         producerId: request.producerId,
         epoch: request.producerEpoch,

@@ -3,12 +3,9 @@
  * Runs on: front-end threads. Touches: the caller's subscriptions.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
-import { rowOf } from '../auth/authorize.js'
 import { integer, u32 } from '../requests/json-rules.js'
 import { subscriptionOf } from './credit.js'
 import { type Operation, writeNothing } from './operation.js'
-
-const row = rowOf('Unsubscribe')
 
 export const unsubscribe: Operation<codecs.UnsubscribeRequest, Record<string, never>> = {
   name: 'Unsubscribe',
@@ -20,7 +17,7 @@ export const unsubscribe: Operation<codecs.UnsubscribeRequest, Record<string, ne
     write: (response) => response,
   },
   run(services, caller, { subscriptionId }) {
-    services.requireRight(caller, row)
+    services.admission.admit(caller, 'Unsubscribe')
     const subscription = subscriptionOf(caller, subscriptionId)
     caller.subscriptions.delete(subscriptionId)
     caller.usage.addSubscriptions(-1)

@@ -1,6 +1,5 @@
 /**
- * What every operation asks before it does anything: whether the caller has the right, whether its topic or partition
- * exists, and whether there is room for one request more.
+ * The services that operations use: admission, topics by name, and the proxies for shards and coordinators.
  * Runs on: front-end threads. Touches: the audit log, counters.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -10,13 +9,14 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { KeyIndex, type KeyTarget } from '../keys/key-index.js'
 import { errorCodeIn, problemIn, refusalDetail } from '#core/storage/log/batch-refusal.js'
 import { batchError } from '#core/storage/log/record-batch.js'
-import type { PartitionImage, PartitionPlace, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import { TransactionProxy } from '../transactions/transaction-proxy.js'
 import { TransactionalWrites } from '../transactions/transactional-writes.js'
-import { audited, auditRefusal, type AuditSink, type Requester } from '../auth/audit.js'
-import { type Authorize, messageNameOf, partitionRefusal, refusal, rowOf } from '../auth/authorize.js'
-import type { Caller } from './caller.js'
+import { Admission } from '../admission/admission.js'
+import { TopicAdmin } from '../admission/topic-admin.js'
+import type { AuditSink, Requester } from '../auth/audit.js'
+import { type Authorize, rowOf } from '../auth/authorize.js'
 import type { ClusterAccess, TopicAccess } from '../cluster-access.js'
 import type { EventLoop } from '../event-loop.js'
 import { ConnectionFinder } from '../figures/connection-finder.js'
@@ -28,7 +28,7 @@ import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
 import { GroupLags } from '../groups/group-lags.js'
 import { GroupProxy } from '../groups/group-proxy.js'
 import { batchTooLarge } from './batch-size.js'
-import { nameOf, stopping, unknownPartition } from './operation-texts.js'
+import { nameOf } from './operation-texts.js'
 import { type Codecs, PackedBatches } from '../compression/packed-batches.js'
 import type { Principal } from '../auth/principal.js'
 import type { Router } from '../shards/router.js'
@@ -69,6 +69,8 @@ export interface OperationContext {
 
 export class BaseServices<Context extends BaseOperationContext = BaseOperationContext> {
   readonly context: Context
+  readonly admission: Admission
+  readonly topicAdmin: TopicAdmin
   readonly questions: ShardQueries
   readonly packed: PackedBatches
   readonly groups: GroupProxy
@@ -77,6 +79,8 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
 
   constructor(context: Context) {
     this.context = context
+    this.admission = new Admission(context)
+    this.topicAdmin = new TopicAdmin(context, this.admission)
     this.questions = new ShardQueries(context, {
       errorOf: (code, partitionId) => this.errorOf(code, partitionId),
       throttled: (key, limit) => this.throttled(key, limit),
@@ -89,70 +93,13 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     this.packed = new PackedBatches(loop, router.waitingBudget, () => router.flushShards(), codecs, needsKeys)
   }
 
-  /** Throws TOPIC_, GROUP_, TRANSACTIONAL_ID_ or CLUSTER_AUTHORIZATION_FAILED, and logs the refusal. */
-  requireRight(requester: Requester, row: MessageRow, name?: string): void {
-    const { principal } = requester
-    if (this.context.authorize(principal, row.operation, row.resource, name)) return
-    throw this.refused(requester, row, name ?? '', refusal(principal, row, name ?? ''))
-  }
-
-  /** Logs that a part of a request was refused, while the rest is carried out. */
-  logRefusal(requester: Requester, row: MessageRow, name: string): void {
-    this.refused(requester, row, name, refusal(requester.principal, row, name))
-  }
-
-  private refused(requester: Requester, row: MessageRow, name: string, error: StreamBusError): StreamBusError {
-    const resource = row.resource === 'none' ? 'cluster' : row.resource
-    const what = { operation: messageNameOf(row), resource, resourceName: name, details: {} } as const
-    auditRefusal(this.context.audit, requester, what, error)
-    return error
-  }
-
-  /**
-   * The error for a partition that does not exist, and for one that the caller may not use. Both are the same, so that
-   * callers can't find out which ids exist.
-   */
-  refusedPartition(
-    caller: Requester,
-    row: MessageRow,
-    partitionId: number,
-    place: PartitionPlace | undefined,
-  ): StreamBusError {
-    const image = this.context.cluster.image()
-    // Another broker may have named it a moment before this one learns of it.
-    if (image.cluster !== undefined && partitionId >= image.nextPartitionId) {
-      return new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this broker doesn't know partition id ${partitionId} yet`)
-    }
-    const { principal } = caller
-    const mayUseOthers = this.context.authorize(principal, row.operation, row.resource, '')
-    const error = mayUseOthers ? unknownPartition(partitionId) : partitionRefusal(principal, row, partitionId)
-    const isUnknown = mayUseOthers && place === undefined
-    return isUnknown ? error : this.refused(caller, row, place?.topic.name ?? '', error)
-  }
-
-  /** What changes a topic: asked for its right, refused while the broker stops, and written down. */
-  administer<Result>(
-    caller: Requester & Pick<Caller, 'inFlightRequests'>,
-    operation: string,
-    topic: string,
-    details: Readonly<Record<string, unknown>>,
-    act: () => Promise<Result>,
-  ): Promise<Result> {
-    return audited(this.context.audit, caller, { operation, resource: 'topic', resourceName: topic, details }, () => {
-      this.requireRight(caller, rowOf(operation), topic)
-      // Unlike SHUTTING_DOWN, this promises that nothing was done: the client may ask the next broker.
-      if (this.context.isStopping() && this.context.cluster.leaders !== undefined) {
-        throw new StreamBusError('NOT_CONTROLLER', 'this broker is shutting down')
-      }
-      this.refuseWhenStopping()
-      this.refuseTooMany(caller)
-      return act()
-    })
+  requireRight(requester: Requester, row: MessageRow): void {
+    this.admission.rights.require(requester, row)
   }
 
   /** Of what the caller may not see it is not said whether it exists. */
   topicNamed(caller: Requester, name: string): TopicImage {
-    this.requireRight(caller, rowOf('DescribeTopic'), name)
+    this.admission.rights.require(caller, rowOf('DescribeTopic'), name)
     const topic = this.context.cluster.image().topicByName(name)
     if (topic !== undefined) return topic
     throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name.slice(0, 300)}"`)
@@ -186,26 +133,8 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
       : batchError(problem, `${this.placeName(partitionId)}: the batch`, detail)
   }
 
-  placeOf(caller: Requester, row: MessageRow, partitionId: number): PartitionPlace {
-    const { authorize, cluster } = this.context
-    const place = cluster.image().partitionById(partitionId)
-    if (place !== undefined && authorize(caller.principal, row.operation, row.resource, place.topic.name)) return place
-    throw this.refusedPartition(caller, row, partitionId, place)
-  }
-
   throttled(key: string, limit: number): StreamBusError {
-    this.context.metrics.throttled()
-    return new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `more than ${key} (${limit}) is in flight`)
-  }
-
-  refuseTooMany(caller: Pick<Caller, 'inFlightRequests'>): void {
-    const { maxInFlightRequestsPerConnection } = this.context.config
-    if (caller.inFlightRequests < maxInFlightRequestsPerConnection) return
-    throw this.throttled('maxInFlightRequestsPerConnection', maxInFlightRequestsPerConnection)
-  }
-
-  refuseWhenStopping(): void {
-    if (this.context.isStopping()) throw stopping()
+    return this.admission.capacity.throttled(key, limit)
   }
 
   /** Throws UNKNOWN_TOPIC_OR_PARTITION. */

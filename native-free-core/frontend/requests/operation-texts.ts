@@ -17,24 +17,6 @@ export function stopping(): StreamBusError {
   return new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped')
 }
 
-export function writeToInternalTopic({ topic }: PartitionPlace): StreamBusError {
-  return new StreamBusError('TOPIC_AUTHORIZATION_FAILED', `only the broker writes to its topic ${topic.name}`, {
-    remedy: 'Produce to a topic of your own.',
-  })
-}
-
-export function writeToStreamsTopic({ topic }: PartitionPlace): StreamBusError {
-  const how = `create, append to and delete them at /v1/topics/${topic.name}/stream/PATH`
-  return new StreamBusError('INVALID_REQUEST', `topic ${topic.name} holds streams: ${how}`)
-}
-
-export function writeToMigratingTopic({ topic }: PartitionPlace): StreamBusError {
-  return new StreamBusError(
-    'TOPIC_MIGRATING',
-    `topic ${topic.name} is being migrated, and is not open to producers yet`,
-  )
-}
-
 export function unknownPartition(partitionId: number): StreamBusError {
   return new StreamBusError('UNKNOWN_TOPIC_ID', `there is no partition with the id ${partitionId}`)
 }

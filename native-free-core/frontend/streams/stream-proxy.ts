@@ -65,7 +65,11 @@ export class StreamProxy {
 
   /** Serves what the forwarder has routed to this broker. */
   async queryLocalShard(partitionId: number, request: Uint8Array): Promise<Uint8Array> {
-    const { key } = unpack(requestLayout, request)
+    const { key, command } = unpack(requestLayout, request)
+    if (command.kind === 'create' || command.kind === 'append' || command.kind === 'delete') {
+      const { admission, context } = this.services
+      admission.requireStreamWritable(context.cluster.image().partitionById(partitionId)?.topic, undefined)
+    }
     return pack(replyLayout, await this.loader.ask(partitionId, key, request)).slice()
   }
 

@@ -8,7 +8,6 @@ import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CreateStream, StreamVerdict } from '#core/coordinators/streams/stream-commands.js'
 import { mediaTypeOf, type StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
-import { auditRefusal } from '../auth/audit.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import { senderOf } from '../auth/principal.js'
 import { TimeSlicer } from '../requests/time-slicer.js'
@@ -31,9 +30,6 @@ import type {
 } from './stream-types.js'
 import { WriteBudget } from './write-budget.js'
 
-const operations = { read: 'ReadStream', append: 'AppendToStream', create: 'CreateStream', delete: 'DeleteStream' }
-/** Browsers and proxies resolve such segments, so the stream that was checked might not be the one that was meant. */
-const dotSegment = /(^|[/\\])\.\.?($|[/\\])/
 const streamServices = new WeakMap<FrontEndServices, StreamService>()
 
 export function streamsOf(services: FrontEndServices): StreamService {
@@ -59,18 +55,6 @@ export class StreamService {
     this.readers = new LiveReaders(loop, router, (change) => metrics.writer.add(readersAt, change))
   }
 
-  requireRight(caller: StreamCaller, { topic, path }: StreamName, right: StreamRight): void {
-    if (dotSegment.test(path)) throw invalid(`the path ${quoted(path)} has a "." or ".." segment`, 'Leave it out.')
-    if (caller.principal.mayUseStream(topic, path, right)) return
-    const wish = `${right === 'append' ? 'append to' : right} stream ${quoted(path)} in topic ${quoted(topic)}`
-    const message = `${caller.principal.describe()} lacks the right to ${wish}`
-    const advice = caller.principal.ticket && { remedy: 'Check the path, or sign a ticket that allows this.' }
-    const error = new StreamBusError('TOPIC_AUTHORIZATION_FAILED', message, advice)
-    const what = { operation: operations[right], resource: 'topic', resourceName: topic, details: {} } as const
-    auditRefusal(this.services.context.audit, caller, what, error)
-    throw error
-  }
-
   /** The topic's max.message.bytes. An append has to fit into it together with the path and the stream's state. */
   largestAppendBytes({ topic }: StreamName): number {
     const setting = 'max.message.bytes'
@@ -80,7 +64,7 @@ export class StreamService {
 
   /** The outcome is `created`, or `found` if the same stream exists. */
   async create(caller: StreamCaller, name: StreamName, options: CreateOptions): Promise<StreamVerdict> {
-    this.requireRight(caller, name, 'create')
+    this.services.admission.rights.requireForStream(caller, name, 'create')
     if (/^__ds($|\/)/.test(name.path)) throw invalid('the protocol reserves paths below __ds', 'Use another path.')
     const { fork, body, closes, ttlSeconds, expiresAtMs, contentType = 'application/octet-stream' } = options
     const settings =
@@ -189,9 +173,7 @@ export class StreamService {
   }
 
   private open(caller: StreamCaller, name: StreamName, right: StreamRight): StoredStream {
-    this.requireRight(caller, name, right)
-    this.services.refuseWhenStopping()
-    const topic = this.topicNamed(name.topic)
+    const topic = this.services.admission.admitToStream(caller, name, right)
     if (topic !== undefined) return new StoredStream(this.services, caller, topic, name.path)
     if (name.topic === defaultTopic && right !== 'create') throw notFound(name.path)
     const remedy = 'Check the name, or create the topic with the setting kind=streams.'

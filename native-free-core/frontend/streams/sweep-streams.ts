@@ -47,7 +47,7 @@ function sweepOf(services: FrontEndServices, { topic, partition: { partitionId }
     async rest() {
       await new Promise<void>((resolve) => loop.after(Math.min(longestRestMs, 2 * (loop.nowMs() - restedMs)), resolve))
       restedMs = loop.nowMs()
-      services.refuseWhenStopping()
+      services.admission.capacity.requireRunning()
     },
   })
 }

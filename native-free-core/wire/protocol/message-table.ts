@@ -479,7 +479,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       'OUT_OF_ORDER_SEQUENCE_NUMBER', 'INVALID_PRODUCER_EPOCH', 'DUPLICATE_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCER_ID',
       'TOO_MANY_PRODUCERS', 'INVALID_TIMESTAMP', ...noLeader, 'NOT_ENOUGH_REPLICAS',
       'UNSUPPORTED_COMPRESSION_TYPE', 'UNSUPPORTED_FOR_MESSAGE_FORMAT', 'THROTTLING_QUOTA_EXCEEDED',
-      'DISK_RESERVE_REACHED', 'KAFKA_STORAGE_ERROR', 'SHUTTING_DOWN', ...ofTransactions],
+      'DISK_RESERVE_REACHED', 'KAFKA_STORAGE_ERROR', 'SHUTTING_DOWN', 'TOPIC_MIGRATING', ...ofTransactions],
   },
   Fetch: {
     api: 10, kind: 'request', since: 1, operation: 'read', resource: 'topic',
@@ -1001,7 +1001,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     ],
     response: [field('offset', 'i64', 'The record\'s offset.')],
     errors: ['KEY_CHANGED', 'CORRUPT_MESSAGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP', 'NOT_ENOUGH_REPLICAS',
-      ...keyErrors],
+      'TOPIC_MIGRATING', ...keyErrors],
   },
   ListKeys: {
     api: 112, kind: 'request', since: 3, operation: 'read', resource: 'topic',

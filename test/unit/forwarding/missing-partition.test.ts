@@ -29,9 +29,7 @@ const context = {
 function commit(memberId: string, failure: ErrorName): Promise<unknown> {
   const services = {
     context,
-    requireRight: nothing,
-    refuseTooMany: nothing,
-    refuseWhenStopping: nothing,
+    admission: { admit: nothing },
     lags: { spokeFor: nothing },
     questions: { describe: () => Promise.reject(new StreamBusError(failure, 'far-0')) },
     groups: { askInOrder: (...given: unknown[]) => given.at(-1) },

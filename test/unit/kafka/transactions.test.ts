@@ -117,6 +117,14 @@ describe("transactions in Kafka's protocol", () => {
     expect((await client.offsetAt('moving', -1)).offset).to.equal(0)
   })
 
+  it('keeps transactions and their markers out of a topic of streams', async () => {
+    await client.createTopic('of-streams', 1, { kind: 'streams' })
+    const producer = await new RawProducer(client, 'of-streams').init()
+    expect(await producer.add()).to.deep.equal(['INVALID_TOPIC_EXCEPTION'])
+    await producer.end(3, true)
+    expect((await client.offsetAt('of-streams', -1)).offset).to.equal(0)
+  })
+
   it('leave no marker in a topic whose migration began after it was added', async () => {
     const producer = await start('moving-later')
     await producer.add()

@@ -8,7 +8,7 @@ import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { ConnectionLimits } from '#core/frontend/connections/connection-limits.js'
 import { Authenticator } from '#core/frontend/auth/authenticator.js'
-import { authorizeByRole } from '#core/frontend/auth/authorize.js'
+import { authorizeByRole, mayUseStream } from '#core/frontend/auth/authorize.js'
 import { WriteBudget } from '#core/frontend/streams/write-budget.js'
 import { type TokenEntry, TokenTable } from '#core/frontend/auth/token-table.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
@@ -48,9 +48,9 @@ describe('tickets', () => {
   it('cover the paths below their prefix, or one stream, in one topic', async () => {
     const paths = ['users/1', 'users/1/a', 'users/1/a/b', 'users/1/ab', 'users/12/a', 'x/users/1/a']
     const [below, one] = [await holderOf(), await holderOf({ prefix: undefined, stream: 'users/1/a' })]
-    expect(paths.filter((path) => below.mayUseStream('streams', path, 'read'))).to.deep.equal(paths.slice(1, 4))
-    expect(paths.filter((path) => one.mayUseStream('streams', path, 'read'))).to.deep.equal(['users/1/a'])
-    expect(below.mayUseStream('streams2', 'users/1/a', 'read')).to.equal(false)
+    expect(paths.filter((path) => mayUseStream(below, 'streams', path, 'read'))).to.deep.equal(paths.slice(1, 4))
+    expect(paths.filter((path) => mayUseStream(one, 'streams', path, 'read'))).to.deep.equal(['users/1/a'])
+    expect(mayUseStream(below, 'streams2', 'users/1/a', 'read')).to.equal(false)
   })
 
   it('give each user a share of the memory for writes, in which tiny messages count too', async () => {
@@ -69,7 +69,7 @@ describe('tickets', () => {
   it('allow the rights that they name and nothing else, even if an admin signed them', async () => {
     for (const right of streamRights) {
       const holder = await holderOf({ may: [right] })
-      expect(streamRights.filter((it) => holder.mayUseStream('streams', 'users/1/a', it))).to.deep.equal([right])
+      expect(streamRights.filter((it) => mayUseStream(holder, 'streams', 'users/1/a', it))).to.deep.equal([right])
       for (const { operation, resource } of Object.values(messageRows)) {
         expect(authorizeByRole(holder, operation, resource, 'streams')).to.equal(operation === 'none')
       }
@@ -80,9 +80,9 @@ describe('tickets', () => {
     const holder = await holderOf({ may: streamRights })
     authenticator.replace(tableWith({ roles: ['consume'], topics: ['streams'] }))
     const narrowed = authenticator.again(holder)!
-    expect(streamRights.filter((it) => narrowed.mayUseStream('streams', 'users/1/a', it))).to.deep.equal(['read'])
+    expect(streamRights.filter((it) => mayUseStream(narrowed, 'streams', 'users/1/a', it))).to.deep.equal(['read'])
     expect(narrowed.describe()).to.contain('signed by app, whose own token may not append')
-    expect((await holderOf({ topic: 'other' })).mayUseStream('other', 'users/1/a', 'read')).to.equal(false)
+    expect(mayUseStream(await holderOf({ topic: 'other' }), 'other', 'users/1/a', 'read')).to.equal(false)
   })
 
   const endings: readonly (readonly [message: string, end: () => void])[] = [
@@ -103,7 +103,7 @@ describe('tickets', () => {
   }
 
   it('can be signed without our code', () => {
-    expect(authenticator.authenticate(signByHand({})).mayUseStream('streams', 'a/b', 'read')).to.equal(true)
+    expect(mayUseStream(authenticator.authenticate(signByHand({})), 'streams', 'a/b', 'read')).to.equal(true)
   })
 
   it('are refused when forged, too long, or valid for too long', () => {

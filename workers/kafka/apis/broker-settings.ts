@@ -46,7 +46,7 @@ export function checkBrokerEdits(
   { broker, caller }: ListenerCall,
   edits: readonly { readonly name: string; readonly configOperation?: number }[],
 ): void {
-  broker.services.requireRight(caller, rowOf('AlterBrokerConfig'))
+  broker.services.admission.admit(caller, 'AlterBrokerConfig')
   const edit = edits.find(({ configOperation }) => configOperation !== deleteOperation)
   if (edit === undefined) return
   const how = edit.name.endsWith('.throttled.rate')
@@ -101,7 +101,7 @@ export function brokerSettings(thread: KafkaThread): DescribedSetting[] {
 
 /** All groups have the same, whether they exist or not. */
 export function groupSettings({ broker, caller }: ListenerCall, groupId: string): DescribedSetting[] {
-  broker.services.requireRight(caller, rowOf('DescribeGroup'), groupId)
+  broker.services.admission.rights.require(caller, rowOf('DescribeGroup'), groupId)
   const value = String(fixedLimits.consumerSessionMs)
   return [{ name: 'consumer.session.timeout.ms', value, isDefault: true, type: 'int', documentation: '' }]
 }

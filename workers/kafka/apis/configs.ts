@@ -4,18 +4,16 @@
  */
 import { describeKafkaSettings, type DescribedSetting } from '#core/base/config/kafka-topic-config.js'
 import { kafkaSettingOf, kafkaTopicSettings } from '#core/base/config/kafka-topic-settings.js'
-import { plainTopicEntries, topicRowOf } from '#core/base/config/topic-config.js'
+import { topicRowOf } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
-import { recordOf, shownConfigs } from '#core/frontend/requests/operation-texts.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { checkTopicName } from '#core/cluster/metadata/topic-name.js'
 import type { ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
-import { failureOf, success } from '../kafka-errors.js'
+import { failureOf, success, outcomeOf } from '../kafka-errors.js'
 import { brokerSettings, checkBrokerEdits, groupSettings } from './broker-settings.js'
-import { changeTopic, outcomeOf } from './change-topic.js'
 import { distinct, mapWithYields } from './lookup.js'
 
 type Described = kafka.DescribeConfigsResponseDescribeConfigsResourceResult
@@ -70,7 +68,7 @@ function configOf(call: ListenerCall, resource: Resource): Described[] {
   }
   if (resource.resourceType !== ResourceType.broker) return describedConfig(call, topicOf(call, resource).configs)
   const { broker, caller } = call
-  broker.services.requireRight(caller, rowOf('DescribeBrokerConfig'))
+  broker.services.admission.admit(caller, 'DescribeBrokerConfig')
   // The empty name asks for what was set for all brokers at once.
   if (resource.resourceName === '') return []
   const id = String(broker.config.brokerId)
@@ -105,18 +103,15 @@ async function alter<Asked extends Resource & { configs: { name: string }[] }>(
   { resources, validateOnly }: { resources: Asked[]; validateOnly: boolean },
   entriesOf: (asked: Asked, topic: TopicImage) => ConfigEntry[],
 ): Promise<kafka.AlterConfigsResponse> {
-  const operation = 'AlterTopicConfig'
+  const { admission, topicAdmin } = call.broker.services
   const alterOne = async (asked: Asked): Promise<void> => {
     if (asked.resourceType === ResourceType.broker) return checkBrokerEdits(call, asked.configs)
     const topic = topicOf(call, asked)
-    call.broker.services.requireRight(call.caller, rowOf(operation), topic.name)
+    admission.rights.require(call.caller, rowOf('AlterTopicConfig'), topic.name)
     if (distinct(asked.configs, ({ name }) => name).length < asked.configs.length) {
       throw new StreamBusError('INVALID_REQUEST', `the request names a setting of ${topic.name} twice; name each once`)
     }
-    const entries = entriesOf(asked, topic)
-    const configs = plainTopicEntries(recordOf(entries))
-    const command = { type: 'alterTopicConfig', version: 1, name: topic.name, configs } as const
-    await changeTopic(call, { operation, command, details: { configs: shownConfigs(entries) }, validateOnly })
+    await topicAdmin.alterConfigs(call.caller, { name: topic.name, configs: entriesOf(asked, topic), validateOnly })
   }
   const responses = await mapWithYields(call, resources, async (one) => ({
     ...one,

@@ -4,7 +4,6 @@
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { authorizeByRole } from '#core/frontend/auth/authorize.js'
 import { senderOf } from '#core/frontend/auth/principal.js'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -18,14 +17,14 @@ export const unknownTopic = errorTable.UNKNOWN_TOPIC_OR_PARTITION.code
 const refusedCalls = new WeakSet<KafkaCall>()
 const itemsAtOnce = 64
 
-export function isAuthorized({ caller }: KafkaCall, row: MessageRow, name = ''): boolean {
-  return authorizeByRole(caller.principal, row.operation, row.resource, name)
+export function isAuthorized({ broker, caller }: KafkaCall, row: MessageRow, name = ''): boolean {
+  return broker.services.admission.rights.allows(caller, row, name)
 }
 
 /** Undefined: the caller has that right to the cluster. A refusal goes to the audit log. */
 export function clusterRefusal(call: KafkaCall, row: MessageRow): KafkaOutcome | undefined {
   if (isAuthorized(call, row)) return undefined
-  call.broker.services.logRefusal(call.caller, row, '')
+  call.broker.services.admission.rights.logRefusal(call.caller, row, '')
   const errorMessage = `the token lacks the right to ${row.operation} the cluster`
   return { errorCode: errorTable.CLUSTER_AUTHORIZATION_FAILED.code, errorMessage }
 }
@@ -44,7 +43,7 @@ export function findTopic(call: KafkaCall, row: MessageRow, name: string, topicI
   // Principals remember the names that they were asked about. No topic has a longer one.
   const checked = topic?.name ?? (name.length > 249 ? '' : name)
   if (isAuthorized(call, row, checked)) return topic ?? unknownTopic
-  if (!refusedCalls.has(call)) broker.services.logRefusal(caller, row, checked)
+  if (!refusedCalls.has(call)) broker.services.admission.rights.logRefusal(caller, row, checked)
   refusedCalls.add(call)
   return errorTable.TOPIC_AUTHORIZATION_FAILED.code
 }

@@ -2,17 +2,17 @@
  * Produce, and the ids of idempotent producers.
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
-import { holdsStreams } from '#core/base/config/topic-kind.js'
 import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { kafkaErrorOf, wholeBatch, type Write } from '#core/frontend/admission/write-rules.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import { isFarTooLarge } from '#core/frontend/requests/batch-size.js'
-import { writeToInternalTopic, writeToStreamsTopic } from '#core/frontend/requests/operation-texts.js'
 import { recordsIn } from '#core/frontend/operations/produce.js'
 import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
+import { isCopied } from '#core/storage/log/copied-batch.js'
 import { BatchLayout } from '#core/storage/log/record-batch.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { listenerApi, type ListenerCall } from '../api.js'
@@ -21,7 +21,6 @@ import { failureOf, kafkaOnly } from '../kafka-errors.js'
 import { codeInProduce } from '../transactions/codes.js'
 import { initTransactions } from '../transactions/producing.js'
 import { findTopic, unknownTopic } from './lookup.js'
-import { refusalWhileMigrating } from './migrating.js'
 import { clearUnusedSequence } from './plain-producer.js'
 
 type Answer = kafka.ProduceResponsePartitionProduceResponse
@@ -87,13 +86,8 @@ class Production {
   private send(topic: TopicImage, batch: Uint8Array, answer: Answer): Refusal | undefined {
     const partition = topic.partitions[answer.index]
     if (partition === undefined) return { code: unknownTopic }
-    if (topic.isInternal === true || holdsStreams(topic.configs)) {
-      const errorOf = topic.isInternal === true ? writeToInternalTopic : writeToStreamsTopic
-      return { code: errorTable.INVALID_TOPIC_EXCEPTION.code, explain: () => errorOf({ topic, partition }).message }
-    }
-    if ((batch[BatchLayout.magicAt] ?? 2) < 2) return oldFormat
-    const closed = refusalWhileMigrating(this.caller, { topic, partition }, batch)
-    if (closed !== undefined) return closed
+    const refusal = this.writeRefusal(topic, batch)
+    if (refusal !== undefined) return refusal
     if (isFarTooLarge(topic, batch.length)) {
       const { code } = errorTable.MESSAGE_TOO_LARGE
       return { code, explain: () => this.broker.services.errorOf(code, partition.partitionId).message }
@@ -111,6 +105,17 @@ class Production {
     this.caller.traffic.writtenRecords += recordsIn({ bytes: batch, start: 0, length: batch.length })
     this.caller.batches.send(partition.partitionId, batch, onOutcome, this.version)
     return undefined
+  }
+
+  private writeRefusal(topic: TopicImage, bytes: Uint8Array): Refusal | undefined {
+    const isCopy = isCopied(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length)
+    const { principal } = this.caller
+    const write: Write = { kind: isCopy ? 'copy' : 'produce', topic, principal, batch: wholeBatch(bytes) }
+    const rule = this.broker.services.admission.ruleAgainst(write)
+    // A migration ends, but the client's format would still be refused.
+    if ((bytes[BatchLayout.magicAt] ?? 2) < 2 && (rule === undefined || rule.name === 'migrating')) return oldFormat
+    if (rule === undefined) return undefined
+    return { code: errorTable[kafkaErrorOf(rule, write.kind)].code, explain: () => rule.error(write).message }
   }
 
   private refusalOf(outcome: ProduceOutcome): Refusal {
@@ -149,7 +154,7 @@ export const initProducerId = listenerApi(kafka.initProducerIdMessage, {
     const none = { ...kafka.defaultInitProducerIdResponse(), producerEpoch: -1 }
     if (request.transactionalId !== null) return { ...none, ...(await initTransactions(request, call)) }
     try {
-      broker.services.requireRight(caller, rowOf('InitProducerId'))
+      broker.services.admission.admit(caller, 'InitProducerId')
       return { ...none, producerId: await broker.cluster.nextProducerId(), producerEpoch: 0 }
     } catch (error) {
       // Clients give up on most other codes.

@@ -10,8 +10,7 @@ import { rowOf } from '#core/frontend/auth/authorize.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import type { MetadataImage, PartitionImage, PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import { listenerApi, type ListenerCall } from '../api.js'
-import { failureOf, kafkaOnly, type KafkaOutcome, success } from '../kafka-errors.js'
-import { outcomeOf } from './change-topic.js'
+import { failureOf, kafkaOnly, type KafkaOutcome, success, outcomeOf } from '../kafka-errors.js'
 import { nonEmpty, selectedTopics } from './inspection.js'
 import { clusterRefusal, distinct, mapWithYields, noSuchPartition } from './lookup.js'
 import { copyCountOf, replicasOf } from './replicas.js'
@@ -107,16 +106,22 @@ function whyNotCancelled(image: MetadataImage, partition: PartitionImage): Kafka
 
 async function reassign({ broker, caller }: ListenerCall, name: string, asked: AskedPartition[]): Promise<void> {
   const replicas = Object.fromEntries(asked.map((one) => [one.partitionIndex, one.replicas]))
-  await broker.services.administer(caller, 'ManageCluster', name, { action: 'reassign', replicas }, async () => {
-    // On a broker of its own, the one valid assignment is in force already.
-    if (broker.image().cluster === undefined) return
-    const { partitions } = broker.services.topicNamed(caller, name)
-    const assignments = distinct(asked, (one) => one.partitionIndex).map((one) => ({
-      partitionId: partitions[one.partitionIndex]!.partitionId,
-      brokerIds: one.replicas ?? [],
-    }))
-    await broker.cluster.change({ type: 'assignPartitions', version: 1, assignments })
-  })
+  await broker.services.topicAdmin.run(
+    caller,
+    'ManageCluster',
+    { name },
+    { action: 'reassign', replicas },
+    async (apply) => {
+      // On a broker of its own, the one valid assignment is in force already.
+      if (broker.image().cluster === undefined) return
+      const { partitions } = broker.services.topicNamed(caller, name)
+      const assignments = distinct(asked, (one) => one.partitionIndex).map((one) => ({
+        partitionId: partitions[one.partitionIndex]!.partitionId,
+        brokerIds: one.replicas ?? [],
+      }))
+      await apply({ type: 'assignPartitions', version: 1, assignments })
+    },
+  )
 }
 
 export const listPartitionReassignments = listenerApi(kafka.listPartitionReassignmentsMessage, {

@@ -3,23 +3,18 @@
  * Runs on: Kafka worker. Touches: the metadata, through main.
  */
 import { whyNotAssignable } from '#core/cluster/placement/assignments.js'
-import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
-import { plainTopicEntries } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import type { Assignment } from '#core/frontend/admission/topic-admin.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
-import { recordOf, shownConfigs } from '#core/frontend/requests/operation-texts.js'
 import { zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
-import { isTopicName } from '#core/cluster/metadata/topic-name.js'
+import { checkTopicName, isTopicName } from '#core/cluster/metadata/topic-name.js'
 import { listenerApi, type ListenerCall } from '../api.js'
-import { failureOf, type KafkaOutcome, success } from '../kafka-errors.js'
-import { changeTopic, outcomeOf } from './change-topic.js'
+import { failureOf, type KafkaOutcome, success, outcomeOf } from '../kafka-errors.js'
 import { describedConfig } from './configs.js'
 import { distinct, findTopic, mapWithYields, isAuthorized, unknownTopic } from './lookup.js'
 import { invalidAssignment } from './reassignments.js'
 import { copyCountOf } from './replicas.js'
-
-type Lists = readonly (readonly number[])[]
 
 const namedTwice = { errorCode: errorTable.INVALID_REQUEST.code, errorMessage: 'the request names the topic twice' }
 const nameOrId = { ...namedTwice, errorMessage: 'give either the name of the topic or its id' }
@@ -29,17 +24,7 @@ function repeatedNames(topics: readonly { name: string }[]): Set<string> {
   return new Set(topics.map(({ name }) => name).filter((name) => seen.has(name) || !seen.add(name)))
 }
 
-/** The part of a command that places its partitions. On a broker of its own, there is only one way to place them. */
-function placementOf({ broker }: ListenerCall, assignment: Lists): { version: 1 } | { version: 2; assignment: Lists } {
-  return assignment.length === 0 || broker.image().cluster === undefined ? { version: 1 } : { version: 2, assignment }
-}
-
-/** For the audit log, whose lines must stay short. */
-function shownPlacement(placement: ReturnType<typeof placementOf>): { assignment?: Lists } {
-  return placement.version === 2 ? { assignment: placement.assignment.slice(0, 100) } : {}
-}
-
-function whyNotLists({ broker }: ListenerCall, lists: Lists, copies: number): KafkaOutcome | undefined {
+function whyNotLists({ broker }: ListenerCall, lists: Assignment, copies: number): KafkaOutcome | undefined {
   for (const brokerIds of lists) {
     const problem = whyNotAssignable(broker.image(), brokerIds)
     if (problem !== undefined) return invalidAssignment(problem)
@@ -49,7 +34,7 @@ function whyNotLists({ broker }: ListenerCall, lists: Lists, copies: number): Ka
   return undefined
 }
 
-function listsOf({ assignments }: kafka.CreateTopicsRequestCreatableTopic): Lists {
+function listsOf({ assignments }: kafka.CreateTopicsRequestCreatableTopic): Assignment {
   return [...assignments].sort((a, b) => a.partitionIndex - b.partitionIndex).map(({ brokerIds }) => brokerIds)
 }
 
@@ -60,7 +45,7 @@ function whyNotValues({ configs }: kafka.CreateTopicsRequestCreatableTopic): Kaf
   return { errorCode: errorTable.INVALID_CONFIG.code, errorMessage }
 }
 
-/** A missing right and a taken name come first, and `changeTopic` reports those. */
+/** A missing right and a taken name come first, and `TopicAdmin` reports those. */
 function whyNotCreated(call: ListenerCall, asked: kafka.CreateTopicsRequestCreatableTopic): KafkaOutcome | undefined {
   const { name, assignments } = asked
   if (assignments.length === 0 || !isAuthorized(call, rowOf('CreateTopic'), name.slice(0, 249))) return undefined
@@ -75,7 +60,7 @@ function whyNotCreated(call: ListenerCall, asked: kafka.CreateTopicsRequestCreat
   return whyNotLists(call, listsOf(asked), assignments[0]!.brokerIds.length)
 }
 
-function whyNotAdded(call: ListenerCall, name: string, count: number, lists: Lists): KafkaOutcome | undefined {
+function whyNotAdded(call: ListenerCall, name: string, count: number, lists: Assignment): KafkaOutcome | undefined {
   const image = call.broker.image()
   const { partitions = [] } = image.topicByName(name) ?? {}
   const added = count - partitions.length
@@ -91,19 +76,16 @@ export async function createTopic(
   asked: kafka.CreateTopicsRequestCreatableTopic,
   { validateOnly } = { validateOnly: false },
 ): Promise<kafka.CreateTopicsResponseCreatableTopicResult> {
-  const { cluster, config } = call.broker
+  const { services, config } = call.broker
   const { name, numPartitions, assignments } = asked
+  checkTopicName(name)
   const partitions = numPartitions === -1 ? assignments.length || config.kafkaDefaultPartitions : numPartitions
-  const usualFactor = assignments[0]?.brokerIds.length ?? defaultFactor(cluster.image())
-  const replicationFactor = asked.replicationFactor === -1 ? usualFactor : asked.replicationFactor
-  const placement = placementOf(call, listsOf(asked))
-  const entries = asked.configs.flatMap(({ name: key, value }) => (value === null ? [] : [{ name: key, value }]))
-  const configs = plainTopicEntries(recordOf(entries))
-  const topicId = cluster.newTopicId()
-  await changeTopic(call, {
-    operation: 'CreateTopic',
-    command: { type: 'createTopic', ...placement, name, topicId, partitions, replicationFactor, configs },
-    details: { partitions, replicationFactor, ...shownPlacement(placement), configs: shownConfigs(entries) },
+  const { topicId, replicationFactor, configs } = await services.topicAdmin.create(call.caller, {
+    name,
+    partitions,
+    replicationFactor: asked.replicationFactor,
+    assignment: listsOf(asked),
+    configs: asked.configs.flatMap(({ name: key, value }) => (value === null ? [] : [{ name: key, value }])),
     validateOnly,
   })
   const described = { topicConfigErrorCode: 0, configs: describedConfig(call, configs) }
@@ -141,9 +123,7 @@ export const deleteTopics = listenerApi(kafka.deleteTopicsMessage, {
       const topic = findTopic(call, rowOf('DeleteTopic'), asked.name ?? '', asked.topicId)
       if (typeof topic === 'number') return { ...asked, errorCode: topic, errorMessage: null }
       const target = { name: asked.name || topic.name, topicId: topic.topicId }
-      const command = { type: 'deleteTopic', version: 1, ...target } as const
-      const change = { operation: 'DeleteTopic', command, details: {}, validateOnly: false }
-      return { ...target, ...(await outcomeOf(changeTopic(call, change))) }
+      return { ...target, ...(await outcomeOf(call.broker.services.topicAdmin.delete(call.caller, target))) }
     })
     return { throttleTimeMs: 0, responses }
   },
@@ -158,15 +138,8 @@ export const createPartitions = listenerApi(kafka.createPartitionsMessage, {
       const lists = (assignments ?? []).map(({ brokerIds }) => brokerIds)
       const refusal = repeated.has(name) ? namedTwice : whyNotAdded(call, name, partitions, lists)
       if (refusal !== undefined) return { name, ...refusal }
-      const placement = placementOf(call, lists)
-      const command = { type: 'addPartitions', ...placement, name, partitions } as const
-      const change = {
-        operation: 'AddPartitions',
-        command,
-        details: { partitions, ...shownPlacement(placement) },
-        validateOnly,
-      }
-      return { name, ...(await outcomeOf(changeTopic(call, change))) }
+      const request = { name, partitions, assignment: lists, validateOnly }
+      return { name, ...(await outcomeOf(call.broker.services.topicAdmin.addPartitions(call.caller, request))) }
     })
     return { throttleTimeMs: 0, results }
   },

@@ -6,6 +6,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { kafkaMessageRows } from '#core/coordinators/common/kafka-messages.js'
 import { textBytes } from '#core/coordinators/common/names.js'
 import { errorTable } from '#core/base/errors/error-table.js'
+import { checkLogEnds } from '#core/frontend/admission/commit-rules.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import * as messages from '#core/wire/kafka/messages.generated.js'
 import type { OffsetToCommit, PartitionProblem } from '#core/wire/protocol/codecs.generated.js'
@@ -84,7 +85,8 @@ export function plan<Partition extends AskedPartition>(
   const refused = topics.find(
     ({ partitions }) => partitions[0]?.errorCode === errorTable.TOPIC_AUTHORIZATION_FAILED.code,
   )
-  if (refused !== undefined) call.broker.services.logRefusal(call.caller, rowOf('Subscribe'), refused.name)
+  if (refused !== undefined)
+    call.broker.services.admission.rights.logRefusal(call.caller, rowOf('Subscribe'), refused.name)
   return { topics, slices }
 }
 
@@ -129,6 +131,8 @@ export const offsetCommit: KafkaApi<messages.OffsetCommitRequest, messages.Offse
     for (let slice = slices.shift(); slice !== undefined; slice = slices.shift()) {
       const asked = { instanceId, commit: { group, memberId, memberEpoch, offsets: offsetsOf(slice) } }
       try {
+        const check = checkLogEnds(call.broker.services, 'kafka', asked.commit.offsets)
+        if (check !== undefined) await check
         const { problems } = await (retentionMs > 0
           ? coordinator.ask('commitAndKeep', { ...asked, retentionMs })
           : coordinator.ask('commit', asked))

@@ -16,7 +16,6 @@ import {
 import type { Shape } from '#core/coordinators/common/shapes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { audited } from '#core/frontend/auth/audit.js'
-import { rowOf } from '#core/frontend/auth/authorize.js'
 import type { Operation } from '#core/frontend/auth/principal.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type { KafkaCall } from '../api.js'
@@ -73,8 +72,7 @@ export class CoordinatorClient {
   ): Promise<Response> {
     const { caller, broker } = this.call
     const { services } = broker
-    services.requireRight(caller, rowOf(right), this.group)
-    services.refuseWhenStopping()
+    services.admission.admit(caller, right, this.group)
     const writer = new ByteWriter()
     message.request.write(writer, request)
     const maxBytes = Math.min(fixedLimits.classicGroupBytes, services.context.config.requestRingBytes / 4)

@@ -2,9 +2,11 @@
  * What a transactional producer asks its coordinators.
  * Runs on: Kafka worker. Touches: coordinators.
  */
-import { isMigrating } from '#core/base/config/topic-config.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { checkLogEnds } from '#core/frontend/admission/commit-rules.js'
+import { kafkaErrorOf } from '#core/frontend/admission/write-rules.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import { checkGroupName } from '#core/coordinators/group/join-facts.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
@@ -18,8 +20,7 @@ const nobody = { producerId: -1, producerEpoch: -1 }
 const throttleTimeMs = 0
 
 function admit({ broker: { services }, caller }: KafkaCall, id: string): void {
-  services.requireRight(caller, rowOf('EndTransaction'), id)
-  services.refuseWhenStopping()
+  services.admission.admit(caller, 'EndTransaction', id)
 }
 
 export async function initTransactions(request: kafka.InitProducerIdRequest, call: ListenerCall) {
@@ -46,13 +47,11 @@ export const addPartitionsToTxn = listenerApi(kafka.addPartitionsToTxnMessage, {
     const partitionIds: number[] = []
     const results = request.v3AndBelowTopics.map(({ name, partitions }) => {
       const topic = findTopic(call, rowOf('Produce'), name)
+      const code = typeof topic === 'number' ? topic : writeCodeOf(call, topic)
       const resultsByPartition = partitions.map((partitionIndex) => {
-        if (typeof topic === 'number') return { partitionIndex, partitionErrorCode: topic }
+        if (typeof topic === 'number') return { partitionIndex, partitionErrorCode: code }
         const partition = topic.partitions[partitionIndex]
         if (partition !== undefined) partitionIds.push(partition.partitionId)
-        // A marker would take the offset of a record that is still to be copied.
-        const closed = isMigrating(topic.configs) ? errorTable.INVALID_TOPIC_EXCEPTION.code : 0
-        const code = topic.isInternal === true ? errorTable.TOPIC_AUTHORIZATION_FAILED.code : closed
         return { partitionIndex, partitionErrorCode: partition === undefined ? unknownTopic : code }
       })
       return { name, resultsByPartition }
@@ -64,6 +63,11 @@ export const addPartitionsToTxn = listenerApi(kafka.addPartitionsToTxnMessage, {
     return { ...response, resultsByTopicV3AndBelow: results }
   },
 })
+
+function writeCodeOf({ broker, caller: { principal } }: ListenerCall, topic: TopicImage): number {
+  const rule = broker.services.admission.ruleAgainst({ kind: 'addToTransaction', topic, principal })
+  return rule === undefined ? 0 : errorTable[kafkaErrorOf(rule, 'addToTransaction')].code
+}
 
 async function addPartitions(
   request: kafka.AddPartitionsToTxnRequest,
@@ -90,7 +94,7 @@ export const addOffsetsToTxn = listenerApi(kafka.addOffsetsToTxnMessage, {
     const { services } = call.broker
     try {
       admit(call, transactionalId)
-      services.requireRight(call.caller, rowOf('CommitInTransaction'), groupId)
+      services.admission.rights.require(call.caller, rowOf('CommitInTransaction'), groupId)
       await services.transactions.joinGroup(call.caller, { producerId, epoch }, groupId, true)
       return { throttleTimeMs, errorCode: 0 }
     } catch (error) {
@@ -109,11 +113,12 @@ export const txnOffsetCommit = listenerApi(kafka.txnOffsetCommitMessage, {
     let doneCount = 0
     try {
       admit(call, request.transactionalId)
-      broker.services.requireRight(caller, rowOf('CommitInTransaction'), group)
+      broker.services.admission.rights.require(caller, rowOf('CommitInTransaction'), group)
       checkGroupName(group)
       const { partitionId, serial } = await transactions.joinGroup(caller, { producerId, epoch }, group, version >= 5)
       for (const slice of slices) {
         const commit = { group, memberId, memberEpoch, offsets: offsetsOf(slice) }
+        await checkLogEnds(broker.services, 'kafka', commit.offsets)
         const asked = { producerId, serial, isKafka: true, instanceId: request.groupInstanceId ?? '', commit }
         const { problems } = await transactions.ask(caller, partitionId, 'commitOffsets', asked)
         const isStale = (code: number): boolean => code === errorTable.STALE_MEMBER_EPOCH.code

@@ -2,7 +2,6 @@
  * The routes of the Durable Streams protocol: once for the topic `streams`, and once for any topic of that kind.
  * Runs on: main. Touches: nothing.
  */
-import { streamsOf } from '../../streams/stream-service.js'
 import type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
 import type { OwnRight, Route } from '../route.js'
 import { describeStream, readStream } from '../streams/read-stream.js'
@@ -12,7 +11,7 @@ import { appendToStream, createStream, deleteStream } from '../streams/write-str
 function rightTo(right: StreamRight): OwnRight {
   return {
     text: `${right === 'read' ? 'read' : 'write'} the topic, or a ticket that has "${right}" for the stream`,
-    check: (call) => streamsOf(call.services).requireRight(call, nameOf(call), right),
+    check: (call) => call.services.admission.rights.requireForStream(call, nameOf(call), right),
   }
 }
 

@@ -1,0 +1,96 @@
+/**
+ * Refuses a read, a write or any other request for lack of rights, and writes the refusal to the audit log.
+ * ../auth/authorize.ts decides who has which right.
+ * Runs on: front-end threads. Touches: the audit log.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
+import type { MessageRow } from '#core/wire/protocol/message-table.js'
+import type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
+import { auditRefusal, type Requester } from '../auth/audit.js'
+import { mayUseStream, messageNameOf, partitionRefusal, refusal } from '../auth/authorize.js'
+import type { BaseOperationContext } from '../requests/front-end-services.js'
+import { unknownPartition } from '../requests/operation-texts.js'
+import { invalid, quoted } from '../streams/stream-errors.js'
+import type { StreamName } from '../streams/stream-types.js'
+
+const streamOperations: Readonly<Record<StreamRight, string>> = {
+  read: 'ReadStream',
+  append: 'AppendToStream',
+  create: 'CreateStream',
+  delete: 'DeleteStream',
+}
+/** Browsers and proxies resolve such segments, so the stream that was checked might not be the one that was meant. */
+const dotSegment = /(^|[/\\])\.\.?($|[/\\])/
+
+export class Rights {
+  private readonly context: BaseOperationContext
+
+  constructor(context: BaseOperationContext) {
+    this.context = context
+  }
+
+  /** Logs nothing. `row` is the message whose right is needed. */
+  allows({ principal }: Requester, row: MessageRow, name?: string): boolean {
+    return this.context.authorize(principal, row.operation, row.resource, name)
+  }
+
+  /** Throws TOPIC_, GROUP_, TRANSACTIONAL_ID_ or CLUSTER_AUTHORIZATION_FAILED. */
+  require(requester: Requester, row: MessageRow, name?: string): void {
+    if (!this.allows(requester, row, name)) throw this.logRefusal(requester, row, name ?? '')
+  }
+
+  /** The same for a partition's topic. It also throws if the partition doesn't exist. */
+  requireForPartition(requester: Requester, row: MessageRow, partitionId: number): PartitionPlace {
+    const place = this.context.cluster.image().partitionById(partitionId)
+    if (place !== undefined && this.allows(requester, row, place.topic.name)) return place
+    throw this.refusedPartition(requester, row, partitionId, place)
+  }
+
+  /** Throws TOPIC_AUTHORIZATION_FAILED, or INVALID_REQUEST for a path that can't be checked. */
+  requireForStream(requester: Requester, { topic, path }: StreamName, right: StreamRight): void {
+    const { principal } = requester
+    if (dotSegment.test(path)) throw invalid(`the path ${quoted(path)} has a "." or ".." segment`, 'Leave it out.')
+    if (mayUseStream(principal, topic, path, right, this.context.authorize)) return
+    const wish = `${right === 'append' ? 'append to' : right} stream ${quoted(path)} in topic ${quoted(topic)}`
+    const message = `${principal.describe()} lacks the right to ${wish}`
+    const advice = principal.ticket && { remedy: 'Check the path, or sign a ticket that allows this.' }
+    const error = new StreamBusError('TOPIC_AUTHORIZATION_FAILED', message, advice)
+    const what = { operation: streamOperations[right], resource: 'topic', resourceName: topic, details: {} } as const
+    auditRefusal(this.context.audit, requester, what, error)
+    throw error
+  }
+
+  /** Returns the error. A request that goes on without the refused part calls this itself. */
+  logRefusal(requester: Requester, row: MessageRow, name: string): StreamBusError {
+    return this.logged(requester, row, name, refusal(requester.principal, row, name))
+  }
+
+  /**
+   * Returns the error for a partition that does not exist, or that the caller may not use. Both are the same, so that
+   * callers can't find out which ids exist.
+   */
+  refusedPartition(
+    requester: Requester,
+    row: MessageRow,
+    partitionId: number,
+    place: PartitionPlace | undefined,
+  ): StreamBusError {
+    const image = this.context.cluster.image()
+    // Another broker may have named it a moment before this one learns of it.
+    if (image.cluster !== undefined && partitionId >= image.nextPartitionId) {
+      return new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this broker doesn't know partition id ${partitionId} yet`)
+    }
+    const mayUseOthers = this.allows(requester, row, '')
+    const error = mayUseOthers ? unknownPartition(partitionId) : partitionRefusal(requester.principal, row, partitionId)
+    const isUnknown = mayUseOthers && place === undefined
+    return isUnknown ? error : this.logged(requester, row, place?.topic.name ?? '', error)
+  }
+
+  private logged(requester: Requester, row: MessageRow, name: string, error: StreamBusError): StreamBusError {
+    const resource = row.resource === 'none' ? 'cluster' : row.resource
+    const what = { operation: messageNameOf(row), resource, resourceName: name, details: {} } as const
+    auditRefusal(this.context.audit, requester, what, error)
+    return error
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Creates, deletes, extends and configures topics for every protocol: admits the request, builds the metadata command,
+ * and writes the audit log.
+ * Runs on: front-end threads. Touches: metadata through TopicAccess, the audit log.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { plainTopicEntries } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
+import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
+import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
+import type { ApiName, ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
+import { audited } from '../auth/audit.js'
+import { checkBatchLimit } from '../requests/batch-size.js'
+import type { BaseOperationContext } from '../requests/front-end-services.js'
+import { recordOf, shownConfigs } from '../requests/operation-texts.js'
+import type { Admission } from './admission.js'
+import type { AdmittedCaller } from './capacity.js'
+
+/** The ids of each new partition's brokers. Empty: the cluster chooses. */
+export type Assignment = readonly (readonly number[])[]
+type Details = Readonly<Record<string, unknown>>
+
+interface TopicRequest {
+  readonly name: string
+  /** Checks the request and changes nothing. */
+  readonly validateOnly?: boolean
+}
+
+export interface NewPartitions extends TopicRequest {
+  /** The total that the topic is to have. */
+  readonly partitions: number
+  readonly assignment?: Assignment
+}
+
+export interface NewConfigs extends TopicRequest {
+  /** An empty value stands for the default. */
+  readonly configs: readonly ConfigEntry[]
+}
+
+export interface NewTopic extends NewPartitions, NewConfigs {
+  /** -1: as many copies as the assignment has, or the cluster's default. */
+  readonly replicationFactor: number
+}
+
+export interface CreatedTopic {
+  readonly topicId: Uuid
+  readonly replicationFactor: number
+  readonly configs: Readonly<Record<string, string>>
+}
+
+export class TopicAdmin {
+  private readonly context: BaseOperationContext
+  private readonly admission: Admission
+
+  constructor(context: BaseOperationContext, admission: Admission) {
+    this.context = context
+    this.admission = admission
+  }
+
+  async create(caller: AdmittedCaller, request: NewTopic): Promise<CreatedTopic> {
+    const { cluster } = this.context
+    const { name, partitions, assignment = [] } = request
+    const usualFactor = assignment[0]?.length ?? defaultFactor(cluster.image())
+    const replicationFactor = request.replicationFactor === -1 ? usualFactor : request.replicationFactor
+    const { placement, shown } = this.placementOf(assignment)
+    const details = { partitions, replicationFactor, ...shown, configs: shownConfigs(request.configs) }
+    return this.run(caller, 'CreateTopic', request, details, async (apply) => {
+      const [topicId, configs] = [cluster.newTopicId(), plainTopicEntries(recordOf(request.configs))]
+      await apply({ type: 'createTopic', ...placement, name, topicId, partitions, replicationFactor, configs })
+      return { topicId, replicationFactor, configs }
+    })
+  }
+
+  /** With `topicId`, a newer topic of the same name is left alone. */
+  delete(caller: AdmittedCaller, target: { readonly name: string; readonly topicId?: Uuid }): Promise<void> {
+    return this.run(caller, 'DeleteTopic', target, {}, (apply) => apply({ type: 'deleteTopic', version: 1, ...target }))
+  }
+
+  addPartitions(caller: AdmittedCaller, request: NewPartitions): Promise<void> {
+    const { name, partitions, assignment = [] } = request
+    const { placement, shown } = this.placementOf(assignment)
+    return this.run(caller, 'AddPartitions', request, { partitions, ...shown }, (apply) =>
+      apply({ type: 'addPartitions', ...placement, name, partitions }),
+    )
+  }
+
+  alterConfigs(caller: AdmittedCaller, request: NewConfigs): Promise<void> {
+    const { name, configs } = request
+    return this.run(caller, 'AlterTopicConfig', request, { configs: shownConfigs(configs) }, (apply) =>
+      apply({ type: 'alterTopicConfig', version: 1, name, configs: plainTopicEntries(recordOf(configs)) }),
+    )
+  }
+
+  /** Admits a change of a topic and lets `act` apply it. A validation changes nothing, so it is not audited. */
+  async run<Result>(
+    caller: AdmittedCaller,
+    operation: ApiName,
+    { name, validateOnly }: TopicRequest,
+    details: Details,
+    act: (apply: (command: MetadataCommand) => Promise<void>) => Promise<Result>,
+  ): Promise<Result> {
+    const { audit, cluster } = this.context
+    const apply = async (command: MetadataCommand): Promise<void> => {
+      if (validateOnly === true) this.validate(command)
+      else await cluster.change(command)
+    }
+    const admitAndAct = (): Promise<Result> => {
+      this.admission.admitTopicChange(caller, operation, name)
+      return act(apply)
+    }
+    if (validateOnly === true) return admitAndAct()
+    return audited(audit, caller, { operation, resource: 'topic', resourceName: name, details }, admitAndAct)
+  }
+
+  /** Runs the command on a copy of the metadata. */
+  private validate(command: MetadataCommand): void {
+    const { cluster, config, router } = this.context
+    const image = cluster.image()
+    checkFeatureLevel(image, command)
+    const result = new MetadataState(new MetadataImage(image)).apply(encodeCommand(command), image.version + 1)
+    if (!result.ok) throw new StreamBusError(result.error, result.message)
+    checkBatchLimit({ config, shardCount: router.proxies.length, image }, command)
+  }
+
+  /** A broker on its own has only one way to place partitions. `shown` is for the audit log, whose lines stay short. */
+  private placementOf(assignment: Assignment) {
+    return assignment.length === 0 || this.context.cluster.image().cluster === undefined
+      ? ({ placement: { version: 1 }, shown: {} } as const)
+      : ({ placement: { version: 2, assignment }, shown: { assignment: assignment.slice(0, 100) } } as const)
+  }
+}
