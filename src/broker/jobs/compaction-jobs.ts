@@ -9,7 +9,7 @@ import type {
   StagedSegment,
   ToCompaction,
 } from '#core/threads/mailbox/compaction-messages.js'
-import { JobPool } from './job-pool.js'
+import type { JobPool } from './job-pool.js'
 
 type Reply = (message: FromCompaction) => void
 
@@ -20,8 +20,8 @@ export class CompactionJobs {
   private last = Promise.resolve()
   private running: { readonly shard: number; readonly port: MessagePort } | undefined
 
-  constructor(pool: JobPool | string, diskModule: string | undefined, bytesPerSecond: number) {
-    this.pool = typeof pool === 'string' ? new JobPool(pool) : pool
+  constructor(pool: JobPool, diskModule: string | undefined, bytesPerSecond: number) {
+    this.pool = pool
     this.diskModule = diskModule
     this.throttle(bytesPerSecond)
   }
@@ -52,9 +52,5 @@ export class CompactionJobs {
       port.removeAllListeners('message').close()
       this.running = undefined
     }
-  }
-
-  stop(): Promise<void> {
-    return this.pool.stop()
   }
 }

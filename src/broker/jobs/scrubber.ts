@@ -4,7 +4,7 @@
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { Log } from '../process/log-sink.js'
-import { JobPool } from './job-pool.js'
+import type { JobPool } from './job-pool.js'
 
 interface ScrubReport {
   readonly segments: number
@@ -27,14 +27,14 @@ export class Scrubber {
   constructor(
     config: BrokerConfig,
     dataFolder: string,
-    pool: JobPool | string,
+    pool: JobPool,
     log: Log,
     onDamagedSegments: (count: number) => void,
   ) {
     this.onDamagedSegments = onDamagedSegments
     this.dataFolder = dataFolder
     this.log = log
-    this.pool = typeof pool === 'string' ? new JobPool(pool) : pool
+    this.pool = pool
     this.schedule(config.scrubIntervalMs)
   }
 
