@@ -4,7 +4,7 @@
 import type { Colours } from '../../src/terminal/colours.js'
 import { Line, type Style } from '../../src/terminal/line.js'
 import type { LiveView } from '../../src/terminal/live-view.js'
-import { countText } from '../../src/terminal/quantities.js'
+import { countText } from '../../native-free-core/base/text/quantities.js'
 import type { TerminalSize } from '../../src/terminal/terminal.js'
 import type { LocalBroker } from '../../src/tools/local-cluster/local-broker.js'
 import type { DemoRun } from './demo-run.js'

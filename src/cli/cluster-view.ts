@@ -6,7 +6,7 @@ import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/clust
 import { wholeClusterLines } from './cluster/cluster-lines.js'
 import { tableLines } from '#src/terminal/columns.js'
 import type { Colours } from '#src/terminal/colours.js'
-import { bytesText, countText, percentText, uptimeText } from '#src/terminal/quantities.js'
+import { bytesText, countText, percentText, uptimeText } from '#core/base/text/quantities.js'
 import { printable } from '#src/terminal/text-width.js'
 import { listAt, numberAt, objectAt, textAt } from './top/status-sample.js'
 import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'

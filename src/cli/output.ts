@@ -8,7 +8,7 @@ import type { Invocation } from './environment.js'
 import { jsonText, visible, visibleInLine } from '#core/base/text/safe-text.js'
 import { coloursFor } from '#src/terminal/colours.js'
 import { hideProgress } from '#src/terminal/progress-line.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import { padEnd, widthOf } from '#src/terminal/text-width.js'
 
 /** One line for people; never on stdout. It may name what others wrote. */

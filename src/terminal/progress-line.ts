@@ -2,7 +2,7 @@
  * Shows a command's progress in one line at the bottom of the terminal. Prints nothing unless stderr is a terminal.
  * Runs on: main. Touches: stderr.
  */
-import { countText } from './quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 
 const intervalMs = 200
 const clearLine = '\r\u001b[K'

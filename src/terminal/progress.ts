@@ -3,7 +3,7 @@
  * Runs on: main. Touches: stderr.
  */
 import { coloursFor, drawsBlocks } from './colours.js'
-import { countText } from './quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 
 export interface Progress {
   /** `done` of the total so far. `note`: said after it. */

@@ -5,7 +5,7 @@
 import { ExitCode } from '../exit-code.js'
 import { onInterrupt } from '../output.js'
 import { startProgress } from '#src/terminal/progress.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import type { ConnectOptions } from '#src/client/index.js'
 import type { LoadOptions } from '#src/tools/bench/load-options.js'
 import { printResult } from '#src/tools/bench/report.js'

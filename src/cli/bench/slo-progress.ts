@@ -5,7 +5,7 @@
 import { printStderr } from '../output.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Progress, startProgress } from '#src/terminal/progress.js'
-import { countText, uptimeText } from '#src/terminal/quantities.js'
+import { countText, uptimeText } from '#core/base/text/quantities.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import type { LoadProgress } from '#src/tools/bench/run-load.js'
 import { figureOf, figureText, latencyKinds } from '#src/tools/bench/slo/figures.js'

@@ -14,7 +14,7 @@ import { visibleInLine } from '#core/base/text/safe-text.js'
 import { type Cell, tableLines } from '#src/terminal/columns.js'
 import { countOf } from '../output.js'
 import type { Colours } from '#src/terminal/colours.js'
-import { bytesText, countText, latencyText, percentText, uptimeText } from '#src/terminal/quantities.js'
+import { bytesText, countText, latencyText, percentText, uptimeText } from '#core/base/text/quantities.js'
 
 const columns = 80
 const maxRows = 12

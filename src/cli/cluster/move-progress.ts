@@ -4,7 +4,7 @@
  */
 import type { ClusterDocument, MoveStatus } from '#core/cluster/status/cluster-document.js'
 import { progressText } from '#src/terminal/progress-line.js'
-import { percentText } from '#src/terminal/quantities.js'
+import { percentText } from '#core/base/text/quantities.js'
 import type { MoveGoal } from './move-goal.js'
 
 export class MoveProgress {

@@ -12,7 +12,7 @@ import { NumberRanges } from '../records/number-ranges.js'
 import { outputProgress } from '../records/output-progress.js'
 import { PrintedPositions } from '../records/printed-positions.js'
 import type { RecordPrinter } from '../records/record-printer.js'
-import { bytesText } from '#src/terminal/quantities.js'
+import { bytesText } from '#core/base/text/quantities.js'
 
 export interface GroupConsumeOptions extends ConsumeOptions {
   readonly group: string

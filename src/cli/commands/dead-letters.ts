@@ -24,7 +24,7 @@ import { countOf, notice, onInterrupt, printFacts, printJson, printLine, printTa
 import { Pace } from '../records/pace.js'
 import { bufferOf, textOf } from '../records/value-format.js'
 import { ProgressLine, progressText, showsProgress } from '#src/terminal/progress-line.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import { requireTopic, withClient } from '../with-client.js'
 
 export interface DeadLetterOptions {

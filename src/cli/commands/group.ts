@@ -17,7 +17,7 @@ import { type GroupView, sampleGroup, groupSamples, showGroup } from '../groups/
 import { countOf, notice, onInterrupt, printJson, printLine, printOutcome, printTable, printStderr } from '../output.js'
 import { coloursFor } from '#src/terminal/colours.js'
 import { endBySignal } from '#src/terminal/live-view.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import { Terminal } from '#src/terminal/terminal.js'
 import { requireTopic, withClient, withSuggestion } from '../with-client.js'
 

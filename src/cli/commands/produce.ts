@@ -19,7 +19,7 @@ import { Pace } from '../records/pace.js'
 import { NumberRanges } from '../records/number-ranges.js'
 import { readRecords, type SourceOptions } from '../records/record-source.js'
 import { jsonText } from '#core/base/text/safe-text.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import { requireTopic, withClient } from '../with-client.js'
 
 export interface ProduceOptions extends CsvOptions {

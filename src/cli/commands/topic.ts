@@ -31,7 +31,7 @@ import {
   printTable,
   printStderr,
 } from '../output.js'
-import { bytesText, countText } from '#src/terminal/quantities.js'
+import { bytesText, countText } from '#core/base/text/quantities.js'
 import { withClient, withSuggestion } from '../with-client.js'
 
 type Entries = Readonly<Record<string, string>>

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { journalShapeOf } from '#core/base/config/batch-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { diskReserveBytesOf } from '#core/base/bytes/disk-space.js'
-import { bytesText, latencyText, percentText } from '#src/terminal/quantities.js'
+import { bytesText, latencyText, percentText } from '#core/base/text/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
 

@@ -5,7 +5,7 @@
 import { type BrokerConfig, memoryBoundBytes } from '#core/base/config/broker-config.js'
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
 import { exposureOf, whyPreferWs } from '#src/broker/gateway/front-end-rule.js'
-import { bytesText, countText } from '#src/terminal/quantities.js'
+import { bytesText, countText } from '#core/base/text/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
 

@@ -9,7 +9,7 @@ import type { GroupDescription, GroupMemberDescription, GroupPartitionDescriptio
 import { type Cell, tableLines } from '#src/terminal/columns.js'
 import { quoted } from '../command-line.js'
 import type { Colours } from '#src/terminal/colours.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import { padStart, printable, widthOf } from '#src/terminal/text-width.js'
 
 export interface GroupRenderOptions {

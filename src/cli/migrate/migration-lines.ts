@@ -10,7 +10,7 @@ import type { Route } from '#src/tools/migrate/route.js'
 import type { TopicVerdict } from '#src/tools/migrate/verify.js'
 import { tableLines } from '#src/terminal/columns.js'
 import { countOf } from '../output.js'
-import { bytesText, countText } from '#src/terminal/quantities.js'
+import { bytesText, countText } from '#core/base/text/quantities.js'
 
 export interface Rates {
   readonly bytesPerSecond: number

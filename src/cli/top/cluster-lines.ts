@@ -5,7 +5,7 @@
 import type { BrokerStatus, ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { spanText } from '#core/cluster/status/shares.js'
 import { Line, type Style } from '#src/terminal/line.js'
-import { countText, latencyText, percentText } from '#src/terminal/quantities.js'
+import { countText, latencyText, percentText } from '#core/base/text/quantities.js'
 import { printable } from '#src/terminal/text-width.js'
 import type { BrokerView } from './broker-model.js'
 import { type ClusterView, copiesOf, known } from './cluster-model.js'

@@ -2,7 +2,7 @@
  * Prints what a benchmark found: a table for people, or JSON.
  * Runs on: main. Touches: stdout.
  */
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import type { LatencyResult, RunResult, StageResult } from './run-result.js'
 
 export function printResult(result: RunResult, asJson: boolean): void {

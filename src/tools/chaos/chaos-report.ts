@@ -4,7 +4,7 @@
  */
 import type { FaultKind } from '#core/base/chaos/fault-table.js'
 import { maxOf } from '../plot/scale.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import type { Damage } from './history.js'
 import { type Scenario, timeText } from './scenario.js'
 import type { Workload } from './workload.js'

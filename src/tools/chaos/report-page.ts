@@ -7,7 +7,7 @@ import { html, Markup } from '../plot/markup.js'
 import { type Axis, linearAxis, logAxis, maxOf } from '../plot/scale.js'
 import { check, cross, policy } from '../bench/slo/html/page.js'
 import { style } from '../bench/slo/html/style.js'
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import { type ChaosReport, type Moment, outcomeText } from './chaos-report.js'
 import { timeText } from './scenario.js'
 

@@ -2,7 +2,7 @@
  * Where values lie on an axis, and which of them are named there.
  * Runs on: main. Touches: nothing.
  */
-import { shortCountText } from '#src/terminal/quantities.js'
+import { shortCountText } from '#core/base/text/quantities.js'
 
 export interface Tick {
   readonly at: number

@@ -3,7 +3,7 @@
  * their JSON schema are made from its rows.
  * Runs on: main. Touches: nothing.
  */
-import { bytesText, countText, latencyText } from '#src/terminal/quantities.js'
+import { bytesText, countText, latencyText } from '#core/base/text/quantities.js'
 import type { GcResult, LatencyResult, RunResult } from '../run-result.js'
 
 export type FigureUnit =

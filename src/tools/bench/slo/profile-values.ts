@@ -2,7 +2,7 @@
  * Single values of a profile: the rule of each, how its text becomes a number, and what is expected in words.
  * Runs on: main. Touches: nothing.
  */
-import { countText } from '#src/terminal/quantities.js'
+import { countText } from '#core/base/text/quantities.js'
 import { parseQuantity } from '#core/base/config/quantity.js'
 import type { Field, Fields } from '#src/broker/config/field-check.js'
 import type { FigureUnit } from './figures.js'

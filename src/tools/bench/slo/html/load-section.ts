@@ -2,7 +2,7 @@
  * One load on the page: what it was, its figures, its plots and its runs.
  * Runs on: main. Touches: nothing.
  */
-import { bytesText, countText } from '#src/terminal/quantities.js'
+import { bytesText, countText } from '#core/base/text/quantities.js'
 import type { Load, RunResult } from '../../run-result.js'
 import { figureOf as figureNamed, figureText, type LatencyKind, latencyKinds, percentiles } from '../figures.js'
 import { median } from '../../statistics.js'

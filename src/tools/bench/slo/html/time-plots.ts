@@ -3,7 +3,7 @@
  * one time axis.
  * Runs on: main. Touches: nothing.
  */
-import { bytesText, shortCountText } from '#src/terminal/quantities.js'
+import { bytesText, shortCountText } from '#core/base/text/quantities.js'
 import type { RunResult, TimelinePoint } from '../../run-result.js'
 import { finite } from '../figures.js'
 import { html, type Markup } from '../../../plot/markup.js'
