@@ -1,8 +1,9 @@
 /**
- * Numbers, sizes, spans and times as people read them.
+ * Numbers, sizes, spans and times as the console writes them: the core's formatters, with narrow spaces.
  * Runs on: browsers. Touches: nothing.
  */
 import { signal } from '@preact/signals'
+import { countText as exactText, scaledSize, spanText as twoUnitsText } from '#core/base/text/quantities.js'
 
 /** Whether times are in UTC, or of this computer's clock. */
 export const utc = signal(false)
@@ -12,12 +13,8 @@ export const thin = '\u202f'
 /** For what is not known, or not there. */
 export const none = '–'
 
-const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
-
 /** Every digit: 12,418. */
-export function exactText(count: number): string {
-  return whole.format(Math.round(count))
-}
+export { exactText }
 
 /** 12,418; from a million on 3.1 M and 37 bn. */
 export function countText(count: number): string {
@@ -41,17 +38,10 @@ export function rateText(perSecond: number): string {
   return perSecond > 0 ? '<0.1/s' : '0/s'
 }
 
-const sizeUnits = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
-
 /** Three digits: 404 GiB, 1.59 GiB. */
 export function sizeText(bytes: number): string {
-  let value = bytes
-  let unit = 0
-  while (value >= 1000 && unit < sizeUnits.length - 1) {
-    value /= 1024
-    unit++
-  }
-  return `${unit === 0 ? exactText(value) : digits(value)}${thin}${sizeUnits[unit]}`
+  const [value, unit] = scaledSize(bytes)
+  return `${unit === 'B' ? exactText(value) : digits(value)}${thin}${unit}`
 }
 
 /** Always milliseconds, three digits: 0.68 ms, 13.0 ms. */
@@ -66,23 +56,11 @@ export function percentText(share: number): string {
   return `${digits(share * 100, 2)}${thin}%`
 }
 
-const spanUnits = [
-  ['d', 86_400],
-  ['h', 3600],
-  ['m', 60],
-  ['s', 1],
-] as const
-
 /** Two units: 4 m 10 s, 3 d 4 h. */
 export function spanText(ms: number): string {
   const seconds = ms / 1000
   if (seconds < 0.95) return `${Math.max(seconds, 0.1).toFixed(1)}${thin}s`
-  const rounded = Math.round(seconds)
-  const index = spanUnits.findIndex(([, size]) => rounded >= size)
-  const [letter, size] = spanUnits[index]!
-  const next = spanUnits[index + 1]
-  const rest = next === undefined ? 0 : Math.floor((rounded % size) / next[1])
-  return `${Math.floor(rounded / size)}${thin}${letter}${rest === 0 ? '' : ` ${rest}${thin}${next![0]}`}`
+  return twoUnitsText(Math.round(seconds) * 1000, thin)
 }
 
 /** An estimate has one unit: 32 m. */

@@ -3,7 +3,7 @@
  * Runs on: clients, browsers. Touches: nothing.
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
-import { countInWords, spanInWords } from '#core/base/text/quantities-in-words.js'
+import { countText, spanText } from '#core/base/text/quantities.js'
 
 export interface LagReading {
   readonly timeMs: number
@@ -37,9 +37,9 @@ export interface LagWords {
 }
 
 export const plainWords: LagWords = {
-  span: (ms) => spanInWords(Math.max(1000, Math.round(ms / 1000) * 1000)),
+  span: (ms) => spanText(Math.max(1000, Math.round(ms / 1000) * 1000)),
   roughSpan: (ms) => plainWords.span(ms).split(' ', 2).join(' '),
-  records: (count) => `${countInWords(count)} record${count === 1 ? '' : 's'}`,
+  records: (count) => `${countText(count)} record${count === 1 ? '' : 's'}`,
 }
 
 /** Nobody notices less. */

@@ -3,9 +3,10 @@
  * Runs on: main. Touches: standard output and error, signals.
  */
 import { constants } from 'node:os'
+import { durationText } from '#core/base/text/quantities.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { durationText, startScreen } from './process/start-screen.js'
+import { startScreen } from './process/start-screen.js'
 import { type LoadedConfig, readConfigWithoutFile } from './config/config-layers.js'
 import { createLog, formatFor, type LateLog } from './process/log.js'
 import type { Log } from './process/log-sink.js'

@@ -6,11 +6,10 @@ import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/clust
 import { wholeClusterLines } from './cluster/cluster-lines.js'
 import { tableLines } from '#src/terminal/columns.js'
 import type { Colours } from '#src/terminal/colours.js'
-import { bytesText, countText, percentText, uptimeText } from '#core/base/text/quantities.js'
+import { bytesText, countText, percentText, spanText, uptimeText } from '#core/base/text/quantities.js'
 import { printable } from '#src/terminal/text-width.js'
 import { listAt, numberAt, objectAt, textAt } from './top/status-sample.js'
 import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
-import { spanInWords } from '#core/base/text/quantities-in-words.js'
 
 type Document = Readonly<Record<string, unknown>>
 
@@ -105,7 +104,7 @@ function problemsOf(document: Document): Problem[] {
     [
       number('transactionWaitMs') > longWaitMs,
       false,
-      `Readers have waited ${spanInWords(number('transactionWaitMs'))} for an open transaction.`,
+      `Readers have waited ${spanText(number('transactionWaitMs'))} for an open transaction.`,
       'streambus transaction list names it.',
     ],
     [

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { aliasOf } from '#core/base/text/name-alias.js'
-import { spanInWords } from '#core/base/text/quantities-in-words.js'
+import { spanText } from '#core/base/text/quantities.js'
 import type { UnfinishedTransaction } from '#src/client/index.js'
 import { quoted } from './command-line.js'
 import { printable } from '#src/terminal/text-width.js'
@@ -14,7 +14,7 @@ export function nameOf({ transactionalId, producerId }: UnfinishedTransaction): 
   return transactionalId === null ? `producer ${producerId}` : `"${printable(aliasOf(transactionalId))}"`
 }
 
-export const ageOf = ({ ageMs }: UnfinishedTransaction): string => spanInWords(ageMs)
+export const ageOf = ({ ageMs }: UnfinishedTransaction): string => spanText(ageMs)
 
 /** Where readers wait for it. Empty: nowhere. */
 export function heldText({ partitions }: UnfinishedTransaction): string {

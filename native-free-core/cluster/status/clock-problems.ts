@@ -2,17 +2,13 @@
  * What is wrong with the clocks, and what to do about it: for the log, the status and `doctor`.
  * Runs on: main, metadata worker. Touches: nothing.
  */
+import { roundedSpanText } from '#core/base/text/quantities.js'
 import type { ClusterProblem } from './cluster-document.js'
 import { type BrokerClock, toleranceMs } from '#core/base/clock/broker-clock.js'
 
 const setClock = 'Set the clock, and keep it right with a time server such as chrony or systemd-timesyncd.'
 
-function lengthText(durationMs: number): string {
-  const seconds = Math.abs(durationMs) / 1000
-  if (seconds < 120) return `${Math.round(seconds)} s`
-  if (seconds < 7200) return `${Math.round(seconds / 60)} min`
-  return seconds < 48 * 3600 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`
-}
+const lengthText = (durationMs: number): string => roundedSpanText(Math.abs(durationMs))
 
 function aheadText(aheadMs: number): string {
   return `${lengthText(aheadMs)} ${aheadMs > 0 ? 'ahead of' : 'behind'}`

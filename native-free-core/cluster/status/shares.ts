@@ -2,6 +2,7 @@
  * How many partitions a broker leads and holds, and the words for such figures.
  * Runs on: main. Touches: nothing.
  */
+import { roundedSpanText } from '#core/base/text/quantities.js'
 import type { MetadataImage, PartitionPlace } from '../metadata/metadata-image.js'
 import { PlacementIndex } from '../placement/placement-index.js'
 import type { SetImage } from '../placement/cluster-image.js'
@@ -41,8 +42,7 @@ export function partitionsText(places: readonly PartitionPlace[]): string {
   return `${places.length} partition${places.length === 1 ? '' : 's'} of ${topics}`
 }
 
+/** Whole seconds, minutes or hours, and never days. */
 export function spanText(durationMs: number): string {
-  const seconds = Math.round(durationMs / 1000)
-  if (seconds < 120) return `${seconds} s`
-  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`
+  return roundedSpanText(Math.round(durationMs / 1000) * 1000, Number.POSITIVE_INFINITY)
 }

@@ -4,7 +4,7 @@
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { aliasOf } from '#core/base/text/name-alias.js'
-import { countInWords, sizeInWords, spanInWords } from '#core/base/text/quantities-in-words.js'
+import { countText, sizeText, spanText } from '#core/base/text/quantities.js'
 import type { ConnectionTraffic } from '../connections/connection-traffic.js'
 import type { Principal } from '../auth/principal.js'
 import type { MemberLag } from '../groups/group-lags.js'
@@ -129,12 +129,12 @@ function reasonOf(
   lag: MemberLag | undefined,
 ): Pick<ConnectionState, 'state' | 'why'> {
   if (isFull) {
-    const what = unsentBytes < 0 ? 'Its socket is full' : `${sizeInWords(unsentBytes)} wait in its socket`
+    const what = unsentBytes < 0 ? 'Its socket is full' : `${sizeText(unsentBytes)} wait in its socket`
     const why = `${what}: the network is slow, or the client doesn't read`
     return { state: 'network', why }
   }
   if (noCreditCount > 0) {
-    const since = `no credit for ${spanInWords(noCreditMs)}`
+    const since = `no credit for ${spanText(noCreditMs)}`
     const isAll = noCreditCount === subscriptions.size
     const why = isAll
       ? `It has granted ${since}: its program is busy, or has stopped reading`
@@ -143,7 +143,7 @@ function reasonOf(
   }
   if (hasWaitingRequests) return { state: 'waits', why: 'Its requests wait for their turn: the broker is busy' }
   if (lag !== undefined) {
-    const count = `${countInWords(lag.lagRecords)} record${lag.lagRecords === 1 ? '' : 's'}`
+    const count = `${countText(lag.lagRecords)} record${lag.lagRecords === 1 ? '' : 's'}`
     return { state: 'behind', why: `Its program still has to finish ${count} of group ${aliasOf(lag.group)}` }
   }
   if (lateMs > patienceMs) return { state: 'own pace', why: 'It reads older records, as fast as it asks for them' }

@@ -2,6 +2,7 @@
  * Finds events in samples: slow disks, refused writes, a broker that takes no writes.
  * Runs on: front-end threads. Touches: nothing.
  */
+import { countText } from '#core/base/text/quantities.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import type { BrokerEvent, EventKind } from './events.js'
@@ -33,12 +34,12 @@ export class ProblemDetector {
       slowestCommitMs >= slowFactor * commitP50Ms &&
       this.isNew('commit', timeMs)
     ) {
-      const most = Math.round(slowestCommitMs).toLocaleString('en')
+      const most = countText(slowestCommitMs)
       add('warn', `Synced writes took up to ${most} ms (usual: ${digits(commitP50Ms)} ms)`)
     }
     if (refused > 0 && this.isNew('refused', timeMs)) {
       const [writes, were] = refused === 1 ? ['write', 'was'] : ['writes', 'were']
-      add('warn', `${refused.toLocaleString('en')} ${writes} ${were} refused${mostOften(reasons)}`)
+      add('warn', `${countText(refused)} ${writes} ${were} refused${mostOften(reasons)}`)
     }
     const name = problem?.name ?? ''
     // Starts and stops are events of their own.

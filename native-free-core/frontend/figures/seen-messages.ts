@@ -15,7 +15,7 @@ import {
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { MessageFlag, messageHeaderBytes } from '#core/wire/protocol/frame.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
-import { countInWords, sizeInWords } from '#core/base/text/quantities-in-words.js'
+import { countText, sizeText } from '#core/base/text/quantities.js'
 
 /** How partitions are called: "orders 3". */
 export interface Names {
@@ -41,16 +41,16 @@ const requests: Readonly<Record<number, DescribeMessage>> = {
   },
   [codecs.Api.Fetch]: (body, names) => {
     const { partitionId, offset } = codecs.readFetchRequest(body)
-    return `${names.partition(partitionId)} from ${countInWords(offset)}`
+    return `${names.partition(partitionId)} from ${countText(offset)}`
   },
   [codecs.Api.Subscribe]: (body, names) => {
     const { partitionId, offset, creditBytes } = codecs.readSubscribeRequest(body)
-    const from = offset === -1 ? 'the end' : offset === -2 ? 'the beginning' : countInWords(offset)
-    return `${names.partition(partitionId)} from ${from}, ${sizeInWords(creditBytes)} of credit`
+    const from = offset === -1 ? 'the end' : offset === -2 ? 'the beginning' : countText(offset)
+    return `${names.partition(partitionId)} from ${from}, ${sizeText(creditBytes)} of credit`
   },
   [codecs.Api.Credit]: (body, names) => {
     const { subscriptionId, creditBytes } = codecs.readCreditRequest(body)
-    return `${names.subscription(subscriptionId)}: ${sizeInWords(creditBytes)} more`
+    return `${names.subscription(subscriptionId)}: ${sizeText(creditBytes)} more`
   },
 }
 
@@ -65,7 +65,7 @@ const sent: Readonly<Record<number, DescribeMessage>> = {
 
 const answers: Readonly<Record<number, DescribeMessage>> = {
   [codecs.Api.Fetch]: (body) => rangeOf(codecs.readFetchResponse(body).batches),
-  [codecs.Api.Produce]: (body) => `from ${countInWords(codecs.readProduceResponse(body).baseOffset)}`,
+  [codecs.Api.Produce]: (body) => `from ${countText(codecs.readProduceResponse(body).baseOffset)}`,
 }
 
 /** Calls `see` with each message until it returns false; returns how many are left. */
@@ -121,9 +121,9 @@ function errorIn(body: ByteReader): string {
 
 /** Of a batch that the broker has not checked. */
 function contentOf(batch: Uint8Array): string {
-  if (batch.length < batchHeaderBytes) return sizeInWords(batch.length)
+  if (batch.length < batchHeaderBytes) return sizeText(batch.length)
   const view = new DataView(batch.buffer, batch.byteOffset, batch.byteLength)
-  return `${recordsInWords(batchRecordCount(view, 0))}, ${sizeInWords(batch.length)}`
+  return `${recordsInWords(batchRecordCount(view, 0))}, ${sizeText(batch.length)}`
 }
 
 function rangeOf(batches: Uint8Array): string {
@@ -135,9 +135,9 @@ function rangeOf(batches: Uint8Array): string {
     last = batchLastOffset(view, at)
     records += batchRecordCount(view, at)
   }
-  return `${countInWords(first)} to ${countInWords(last)}: ${recordsInWords(records)}, ${sizeInWords(batches.length)}`
+  return `${countText(first)} to ${countText(last)}: ${recordsInWords(records)}, ${sizeText(batches.length)}`
 }
 
 function recordsInWords(count: number): string {
-  return count === 1 ? '1 record' : `${countInWords(count)} records`
+  return count === 1 ? '1 record' : `${countText(count)} records`
 }

@@ -2,6 +2,7 @@
  * What a broker prints when it is ready.
  * Runs on: main. Touches: nothing.
  */
+import { durationText } from '#core/base/text/quantities.js'
 import { releaseVersion } from '#core/version.js'
 import type { BrokerFacts } from '../start-broker.js'
 
@@ -76,8 +77,4 @@ function latencyText(latencyMs: number): string {
   if (Number.isNaN(latencyMs)) return 'an unknown time'
   const text = `${latencyMs < 10 ? latencyMs.toFixed(2) : latencyMs.toFixed(0)} ms`
   return latencyMs < suspiciousMs ? `${text} (too fast for a disk: is the folder in memory?)` : text
-}
-
-export function durationText(durationMs: number): string {
-  return durationMs < 10_000 ? `${Math.round(durationMs)} ms` : `${(durationMs / 1000).toFixed(1)} s`
 }

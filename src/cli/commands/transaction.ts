@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { aliasOf, resolveAlias } from '#core/base/text/name-alias.js'
-import { spanInWords } from '#core/base/text/quantities-in-words.js'
+import { spanText } from '#core/base/text/quantities.js'
 import type { UnfinishedTransaction } from '#src/client/index.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
@@ -28,7 +28,7 @@ export async function listTransactions(invocation: Invocation): Promise<void> {
 
 function rowOf(transaction: UnfinishedTransaction): (string | number)[] {
   const { transactionalId, producerId, state, timeoutMs } = transaction
-  const timeout = state === 'open' ? spanInWords(timeoutMs) : '-'
+  const timeout = state === 'open' ? spanText(timeoutMs) : '-'
   return [aliasOf(transactionalId ?? '-'), producerId, state, ageOf(transaction), timeout, heldText(transaction) || '-']
 }
 

@@ -6,7 +6,6 @@ import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { damagedPartitionOf, deleteDamagedCommand } from '#core/coordinators/common/damaged-groups.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { spanInWords } from '#core/base/text/quantities-in-words.js'
 import { releaseVersion } from '#core/version.js'
 import { type Client, connect, type ConnectOptions, type TransactionList } from '#src/client/index.js'
 import { isOlderThan } from '../broker-release.js'
@@ -14,7 +13,7 @@ import { type ClusterSummary, clusterSummaryOf } from '../cluster-summary.js'
 import { commandLineRemedyOf } from '../command-line-remedies.js'
 import { quoted } from '../command-line.js'
 import { countOf } from '../output.js'
-import { latencyText } from '#core/base/text/quantities.js'
+import { latencyText, spanText } from '#core/base/text/quantities.js'
 import { printable } from '#src/terminal/text-width.js'
 import { abortCommand, ageOf, heldText, nameOf } from '../transaction-texts.js'
 import { fail, type Finding, ok, warn } from './finding.js'
@@ -170,7 +169,7 @@ export function transactionsCheck(answer: Answer, server: string): Finding | und
     )
   }
   if (worst.state !== 'open') return warn('transactions', found, `It waits for partitions: ${run('cluster status')}`)
-  const timeout = `The broker aborts it after ${spanInWords(worst.timeoutMs)}.`
+  const timeout = `The broker aborts it after ${spanText(worst.timeoutMs)}.`
   return warn('transactions', found, `${timeout} If its producer is gone, abort it now: ${run(abortCommand(worst))}`)
 }
 

@@ -2,7 +2,6 @@
  * What the steps of a migration print for people.
  * Runs on: main. Touches: nothing.
  */
-import { spanInWords } from '#core/base/text/quantities-in-words.js'
 import type { GroupProgress } from '#src/tools/migrate/group-copier.js'
 import type { Preview } from '#src/tools/migrate/preview.js'
 import { type Problem, type Progress, someOf } from '#src/tools/migrate/progress.js'
@@ -10,7 +9,7 @@ import type { Route } from '#src/tools/migrate/route.js'
 import type { TopicVerdict } from '#src/tools/migrate/verify.js'
 import { tableLines } from '#src/terminal/columns.js'
 import { countOf } from '../output.js'
-import { bytesText, countText } from '#core/base/text/quantities.js'
+import { bytesText, countText, spanText } from '#core/base/text/quantities.js'
 
 export interface Rates {
   readonly bytesPerSecond: number
@@ -122,7 +121,7 @@ export function verdictLines(
 }
 
 function outlookOf(behind: number, gainPerSecond: number): string {
-  if (gainPerSecond > 0) return `, about ${spanInWords(Math.max(1000, (behind / gainPerSecond) * 1000))} left`
+  if (gainPerSecond > 0) return `, about ${spanText(Math.max(1000, (behind / gainPerSecond) * 1000))} left`
   return behind < fewRecords ? '' : ', not catching up'
 }
 

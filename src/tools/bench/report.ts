@@ -16,12 +16,12 @@ function linesOf(result: RunResult): string[] {
   if (result.void !== undefined) lines.push(`  VOID         ${result.void}`)
   lines.push(
     `  records      ${countText(records.delivered ?? records.acknowledged)} in ${result.seconds.toFixed(2)} s`,
-    `  throughput   ${grouped(result.recordsPerSecond)} records/s, ${result.mebibytesPerSecond.toFixed(1)} MiB/s`,
+    `  throughput   ${countText(result.recordsPerSecond)} records/s, ${result.mebibytesPerSecond.toFixed(1)} MiB/s`,
   )
   if (records.failed > 0) lines.push(`  FAILED       ${records.failed} records: ${result.firstError ?? ''}`)
   lines.push(...verifiedLine(result))
   if (result.longestGapMs !== undefined) {
-    lines.push(`  longest gap  ${grouped(result.longestGapMs)} ms without an acknowledgement`)
+    lines.push(`  longest gap  ${countText(result.longestGapMs)} ms without an acknowledgement`)
   }
   const { produce, endToEnd, fanOut } = result.latency
   if (produce !== undefined) lines.push(`  to the ack   ${percentiles(produce)}`)
@@ -94,8 +94,4 @@ function stageLines(stages: readonly StageResult[]): string[] {
       stages.map(({ p99Ms }) => p99Ms.toFixed(3)),
     ),
   ]
-}
-
-function grouped(value: number): string {
-  return Math.round(value).toLocaleString('en-US')
 }

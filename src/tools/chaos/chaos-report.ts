@@ -4,9 +4,9 @@
  */
 import type { FaultKind } from '#core/base/chaos/fault-table.js'
 import { maxOf } from '../plot/scale.js'
-import { countText } from '#core/base/text/quantities.js'
+import { countText, preciseSpanText } from '#core/base/text/quantities.js'
 import type { Damage } from './history.js'
-import { type Scenario, timeText } from './scenario.js'
+import { type Scenario } from './scenario.js'
 import type { Workload } from './workload.js'
 
 /** Times count from the start of the load. */
@@ -96,10 +96,10 @@ export function checksOf(scenario: Scenario, load: Latencies, measured: Measurem
     never('Records out of order', damage?.reordered),
     never('Records that differ between reads', damage?.differing),
     never('Records never acknowledged', unanswered),
-    check('P99 before the faults', measured.beforeP99Ms, scenario.p99Ms, timeText),
-    check('Longest wait for an acknowledgement', longestWaitMs, scenario.longestWaitMs, timeText),
-    check('Longest time to get back in sync', recoveryMs, scenario.recoveryMs, timeText),
-    check('P99 after the faults', measured.afterP99Ms, scenario.p99Ms, timeText),
+    check('P99 before the faults', measured.beforeP99Ms, scenario.p99Ms, preciseSpanText),
+    check('Longest wait for an acknowledgement', longestWaitMs, scenario.longestWaitMs, preciseSpanText),
+    check('Longest time to get back in sync', recoveryMs, scenario.recoveryMs, preciseSpanText),
+    check('P99 after the faults', measured.afterP99Ms, scenario.p99Ms, preciseSpanText),
   ]
 }
 

@@ -3,6 +3,7 @@
  * Runs on: the command line. Touches: the testbed.
  */
 import { setTimeout as delay } from 'node:timers/promises'
+import { preciseSpanText } from '#core/base/text/quantities.js'
 import { faultTable } from '#core/base/chaos/fault-table.js'
 import {
   type ChaosReport,
@@ -14,7 +15,7 @@ import {
 } from './chaos-report.js'
 import { waitUntilHealthy } from './cluster-health.js'
 import { brokersOf, type Layout, refuseOutage } from './damage-limit.js'
-import { type Scenario, type Step, stepText, timeText } from './scenario.js'
+import { type Scenario, type Step, stepText } from './scenario.js'
 import type { Testbed } from './testbed.js'
 import { Workload } from './workload.js'
 
@@ -113,7 +114,7 @@ export class Experiment {
     const fromMs = this.workload.nowMs
     await this.pass(this.options.scenario.steadyMs)
     const p99Ms = await this.percentileSince(fromMs, 0.99)
-    this.say(`steady state: P99 ${timeText(p99Ms)}`)
+    this.say(`steady state: P99 ${preciseSpanText(p99Ms)}`)
     return p99Ms
   }
 
@@ -140,7 +141,7 @@ export class Experiment {
     this.hit = []
     span.healthyMs = workload.nowMs
     span.longestWaitMs = await this.percentileSince(startMs, 1)
-    this.say(`all copies are in sync; the longest wait was ${timeText(span.longestWaitMs)}`)
+    this.say(`all copies are in sync; the longest wait was ${preciseSpanText(span.longestWaitMs)}`)
   }
 
   private async awaitRecovery({ kind }: Step): Promise<void> {
@@ -150,7 +151,7 @@ export class Experiment {
     const problem = await waitUntilHealthy(this.testbed.brokerConnections, recoveryMs, this.stopping.signal)
     if (problem === undefined) return
     const remedy = mayEnd ? '. If nothing restarts your brokers, start it yourself' : ''
-    throw new Error(`${timeText(recoveryMs)} after the fault, ${problem}${remedy}`)
+    throw new Error(`${preciseSpanText(recoveryMs)} after the fault, ${problem}${remedy}`)
   }
 
   /** The automatic stop. */
@@ -163,7 +164,8 @@ export class Experiment {
     // A broker that has lost its majority disconnects readers.
     const isOutage = 2 * this.hit.length >= this.testbed.brokerConnections.length
     if (gone !== undefined && !isOutage) this.stop(`broker ${gone.brokerId} went away, although it had no fault`)
-    if (nowMs - answeredUntilMs > longestWaitMs) this.stop(`a record waited for more than ${timeText(longestWaitMs)}`)
+    if (nowMs - answeredUntilMs > longestWaitMs)
+      this.stop(`a record waited for more than ${preciseSpanText(longestWaitMs)}`)
     if (firstFailure !== undefined) this.stop(`a record failed: ${firstFailure}`)
     if (latenciesMs.length > maxRecords) this.stop(`the history is full at ${maxRecords} records`)
   }

@@ -7,9 +7,8 @@ import { html, Markup } from '../plot/markup.js'
 import { type Axis, linearAxis, logAxis, maxOf } from '../plot/scale.js'
 import { check, cross, policy } from '../bench/slo/html/page.js'
 import { style } from '../bench/slo/html/style.js'
-import { countText } from '#core/base/text/quantities.js'
+import { countText, preciseSpanText } from '#core/base/text/quantities.js'
 import { type ChaosReport, type Moment, outcomeText } from './chaos-report.js'
-import { timeText } from './scenario.js'
 
 const ownStyle = `
 .fault{--c:var(--run2)}.recovery{--c:var(--late)}.limit{--c:var(--bad)}
@@ -65,7 +64,7 @@ function timeSection(report: ChaosReport): Markup {
     title: 'Latency',
     description: 'The median and the slowest record over time, with the faults behind them.',
     x,
-    y: logAxis('', [...latencies, scenario.longestWaitMs], timeText),
+    y: logAxis('', [...latencies, scenario.longestWaitMs], preciseSpanText),
     series: [
       { name: 'limit', colour: 'limit', isDashed: true, isFaint: true, points: limit },
       { name: 'slowest', colour: 'run6', isFaint: true, points: points('slowestMs') },
@@ -87,7 +86,7 @@ function timeSection(report: ChaosReport): Markup {
   })
   return html`<section class="card"><h2>What the producer saw</h2>
 <ul class="legend"><li><i class="run1"></i>median</li><li><i class="run6 faint"></i>slowest record</li>
-<li><i class="limit dashed faint"></i>automatic stop at ${timeText(scenario.longestWaitMs)}</li>
+<li><i class="limit dashed faint"></i>automatic stop at ${preciseSpanText(scenario.longestWaitMs)}</li>
 <li><i class="fault"></i>fault</li><li><i class="recovery"></i>getting back in sync</li></ul>
 <div class="wide" tabindex="0"><div class="time"><figure><h3>Latency</h3>${latency}</figure>
 <figure><h3>Acknowledged records per second</h3>${throughput}</figure></div></div></section>`
@@ -110,7 +109,7 @@ function faultSection({ faults }: ChaosReport): Markup {
   const rows = faults.map(
     ({ text, endMs, healthyMs = Number.NaN, longestWaitMs = Number.NaN }, index) =>
       html`<tr><td class="n soft">${index + 1}.</td><th scope="row">${text[0]!.toUpperCase()}${text.slice(1)}</th>
-<td class="n">${timeText(longestWaitMs)}</td><td class="n">${timeText(healthyMs - endMs)}</td></tr>`,
+<td class="n">${preciseSpanText(longestWaitMs)}</td><td class="n">${preciseSpanText(healthyMs - endMs)}</td></tr>`,
   )
   const table = html`<table><thead><tr><th colspan="2">What happened</th><th class="n">Longest wait</th>
 <th class="n">In sync after</th></tr></thead><tbody>${rows}</tbody></table>`

@@ -2,6 +2,7 @@
  * A scenario: a load, an objective, and faults that follow one another.
  * Runs on: the command line. Touches: nothing.
  */
+import { preciseSpanText } from '#core/base/text/quantities.js'
 import { type Fault, faultTable } from '#core/base/chaos/fault-table.js'
 
 /** `leader` and `follower` refer to partition 0 of the run's topic, when the step begins. */
@@ -47,13 +48,6 @@ export const scenarioDefaults: Load & Objective = {
   steadyMs: 3000,
 }
 
-export function timeText(ms: number): string {
-  if (!Number.isFinite(ms)) return '-'
-  const size = Math.abs(ms)
-  const [unitMs, unit] = size < 999.5 ? [1, 'ms'] : size < 120_000 ? [1000, 's'] : [60_000, 'min']
-  return `${Number((ms / unitMs).toPrecision(3))} ${unit}`
-}
-
 export function brokersText(ids: readonly number[]): string {
   return ids.length === 1 ? `broker ${ids[0]}` : `brokers ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`
 }
@@ -62,8 +56,8 @@ export function brokersText(ids: readonly number[]): string {
 export function stepText(step: Step, brokers: readonly number[], peers: readonly number[]): string {
   const role = typeof step.on === 'number' ? '' : ` (${step.on})`
   const who = brokers.length === 1 ? brokersText(brokers) + role : `each of ${brokersText(brokers)}`
-  const amount = step.amountMs === 0 ? '' : ` by ${timeText(step.amountMs)}`
-  const duration = step.durationMs === 0 ? '' : ` for ${timeText(step.durationMs)}`
+  const amount = step.amountMs === 0 ? '' : ` by ${preciseSpanText(step.amountMs)}`
+  const duration = step.durationMs === 0 ? '' : ` for ${preciseSpanText(step.durationMs)}`
   const link = peers.length === 0 ? '' : `, on its link to ${brokersText(peers)} only`
   return `${who} ${faultTable[step.kind].text}${amount}${duration}${link}`
 }

@@ -4,7 +4,7 @@
  */
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { sizeInWords } from '#core/base/text/quantities-in-words.js'
+import { sizeText } from '#core/base/text/quantities.js'
 import { expected } from './failure.js'
 import { countAcls, createTopics, disksOf } from './kafka/admin.js'
 import { Groups } from './kafka/groups.js'
@@ -134,7 +134,7 @@ function topicNotes(route: Route, plans: readonly TopicPlan[], topics: readonly 
     if (targetCopies < sourceCopies) notes.push(`${sourceCopies} copies become ${targetCopies}`)
     const maxMessageBytes = Number(plan.settings['max.message.bytes'])
     if (maxMessageBytes > route.batchBytes) {
-      const limit = `${route.target.name} is set up for batches of up to ${sizeInWords(route.batchBytes)}`
+      const limit = `${route.target.name} is set up for batches of up to ${sizeText(route.batchBytes)}`
       notes.push(`max.message.bytes=${maxMessageBytes}: ${limit}; see "Large records" in docs/kafka/migration.md`)
     }
     return notes.map((note) => [plan.name, note])
@@ -149,7 +149,7 @@ function diskSpaceNotes({ target }: Route, topics: readonly TopicPreview[], free
   const fresh = topics.filter(({ state }) => state === 'new')
   const needBytes = fresh.reduce((sum, { sizeBytes = 0, targetCopies = 1 }) => sum + sizeBytes * targetCopies, 0)
   if (freeBytes === undefined || needBytes <= freeBytes) return []
-  return [`the copies need about ${sizeInWords(needBytes)}, and ${target.name} has ${sizeInWords(freeBytes)} free`]
+  return [`the copies need about ${sizeText(needBytes)}, and ${target.name} has ${sizeText(freeBytes)} free`]
 }
 
 async function groupsOf(route: Route, plans: readonly (NewPlan | BegunPlan)[], findings: Finding[]) {

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: both clusters, reading.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { spanInWords } from '#core/base/text/quantities-in-words.js'
+import { spanText } from '#core/base/text/quantities.js'
 import { expected } from './failure.js'
 import { brokerSettingOf } from './kafka/admin.js'
 import type { Place } from './kafka/cluster.js'
@@ -56,7 +56,7 @@ export async function offsetRetentionWarnings(route: Route, groupCount: number):
   const key = 'offsets.retention.minutes'
   const [before, after] = await Promise.all([brokerSettingOf(source, key), brokerSettingOf(target, key)])
   if (typeof after !== 'string') return []
-  const span = (minutes: string): string => spanInWords(Number(minutes) * 60_000)
+  const span = (minutes: string): string => spanText(Number(minutes) * 60_000)
   const what = `${target.name} forgets the offsets of an unused group after ${span(after)}`
   if (StreamBusError.is(before) && groupCount > 0)
     return [`${what}. Check that ${key} isn't higher on ${source.name}, which didn't show it.`]

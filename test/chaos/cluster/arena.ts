@@ -7,10 +7,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { preciseSpanText } from '#core/base/text/quantities.js'
 import { percentileMs } from '#src/tools/chaos/chaos-report.js'
 import { waitUntilHealthy } from '#src/tools/chaos/cluster-health.js'
 import { exportHistories } from '#src/tools/chaos/history.js'
-import { timeText } from '#src/tools/chaos/scenario.js'
 import { Testbed } from '#src/tools/chaos/testbed.js'
 import { Workload } from '#src/tools/chaos/workload.js'
 import type { BrokerEvent, BrokerOverrides, LocalBroker } from '#src/tools/local-cluster/local-broker.js'
@@ -63,7 +63,7 @@ export class Arena {
     try {
       const outcome = await Promise.race([this.openPlayAndJudge(), failed])
       rmSync(this.folder, { recursive: true })
-      console.log(`${name}: seed ${seed} passed in ${timeText(performance.now())}: ${outcome}`)
+      console.log(`${name}: seed ${seed} passed in ${preciseSpanText(performance.now())}: ${outcome}`)
       process.exit(0)
     } catch (error) {
       console.error(`\n${name}: seed ${seed}: ${error instanceof Error ? error.message : error}`)
@@ -85,7 +85,7 @@ export class Arena {
     await this.untilWritten()
     this.expectedEnds.clear()
     const longestMs = percentileMs(workload, 1, startMs)
-    console.log(`: longest wait ${timeText(longestMs)}, in sync after ${timeText(healthyMs - endMs)}`)
+    console.log(`: longest wait ${preciseSpanText(longestMs)}, in sync after ${preciseSpanText(healthyMs - endMs)}`)
   }
 
   /** Waits until every record that is due by now is acknowledged. */
@@ -110,7 +110,7 @@ export class Arena {
   private async untilHealthy(): Promise<void> {
     await this.cluster.untilReady(patienceMs)
     const trouble = await waitUntilHealthy(this.testbed.brokerConnections, patienceMs)
-    if (trouble !== undefined) throw new Error(`after ${timeText(patienceMs)}, ${trouble}`)
+    if (trouble !== undefined) throw new Error(`after ${preciseSpanText(patienceMs)}, ${trouble}`)
   }
 
   private async openPlayAndJudge(): Promise<string> {
@@ -195,6 +195,6 @@ export class Arena {
 
 export async function until(complaint: string, holds: () => boolean): Promise<void> {
   for (const endMs = performance.now() + patienceMs; !holds(); await delay(20)) {
-    if (performance.now() > endMs) throw new Error(`after ${timeText(patienceMs)}, ${complaint}`)
+    if (performance.now() > endMs) throw new Error(`after ${preciseSpanText(patienceMs)}, ${complaint}`)
   }
 }

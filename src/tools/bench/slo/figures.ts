@@ -3,7 +3,7 @@
  * their JSON schema are made from its rows.
  * Runs on: main. Touches: nothing.
  */
-import { bytesText, countText, latencyText } from '#core/base/text/quantities.js'
+import { bytesText, countText, latencyText, threeFigures } from '#core/base/text/quantities.js'
 import type { GcResult, LatencyResult, RunResult } from '../run-result.js'
 
 export type FigureUnit =
@@ -200,7 +200,5 @@ export function figureText(value: number, unit: FigureUnit): string {
 }
 
 function plain(value: number): string {
-  if (value === 0) return '0'
-  if (value >= 99.95) return countText(value)
-  return value >= 9.995 ? value.toFixed(1) : value.toFixed(2)
+  return value === 0 || value >= 99.95 ? countText(value) : threeFigures(value)
 }

@@ -4,7 +4,14 @@
  */
 import { expect } from 'chai'
 import { bar, sparkline } from '#src/terminal/bars.js'
-import { bytesText, countText, latencyText, percentText, shortCountText, uptimeText } from '#core/base/text/quantities.js'
+import {
+  bytesText,
+  countText,
+  latencyText,
+  percentText,
+  shortCountText,
+  uptimeText,
+} from '#core/base/text/quantities.js'
 import { cut, fit, padEnd, padStart, printable, widthOf } from '#src/terminal/text-width.js'
 
 describe('texts on a terminal', () => {
