@@ -3,6 +3,7 @@
  * Runs on: the process that simulates. Touches: memory only.
  */
 import type { Canary } from './canaries.js'
+import { seedsToTry } from './canary-seeds.js'
 import { breathe } from './globals.js'
 import type { FaultKind, Hints } from './plan.js'
 import { Simulation, type SimulationResult } from './simulation.js'
@@ -69,7 +70,8 @@ export async function neededFaults(failure: Failure, options: SeedOptions): Prom
 
 /** The first failing seed from `first` on, within `count`. */
 export async function firstFailure(first: number, count: number, options: SeedOptions): Promise<Failure | undefined> {
-  for (let seed = first; seed < first + count; seed++) {
+  // The known seeds are those of narrowed plans.
+  for (const seed of seedsToTry(options.hints === undefined ? undefined : options.canary?.name, first, count)) {
     const outcome = await runSeed(seed, options)
     if ('failure' in outcome) return outcome.failure
   }

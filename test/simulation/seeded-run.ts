@@ -5,6 +5,7 @@
 import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../support/random.js'
+import { seedsToTry } from './canary-seeds.js'
 
 export interface Simulation {
   /** Its name in tools/runs/run-table.ts. */
@@ -19,7 +20,7 @@ export async function runSeeds(simulation: Simulation): Promise<void> {
   checkOptions(`npm run simulate -- ${simulation.name} [options]: ${simulation.about}, once for each seed
   --seed N        the first seed (by chance; 1 with --canaries)
   --seeds N       how many (200)
-  --canaries      puts in each known mistake, and finds the first seed that shows it
+  --canaries      puts in each known mistake, and finds a seed that shows it
   --only NAME     one canary`)
   const seedCount = numberOption('--seeds', 200)
   installNativeCrc32c()
@@ -43,12 +44,19 @@ async function play({ runHistory }: Simulation, firstSeed: number, seedCount: nu
 async function searchCanaries(simulation: Simulation, seedCount: number): Promise<void> {
   for (const name of chosenOption('--only', Object.keys(simulation.canaries))) {
     const takeOut = simulation.canaries[name]!()
-    const finding = await play(simulation, numberOption('--seed', 1), seedCount).then(
-      () => undefined,
-      ({ message }: Error) => message.split('\n')[0],
-    )
+    const finding = await firstFinding(simulation, seedsToTry(name, numberOption('--seed', 1), seedCount))
     takeOut()
     if (finding === undefined) process.exitCode = 1
     console.log(`${name}: ${finding ?? `not found within ${seedCount} seeds`}`)
+  }
+}
+
+/** Returns what the first failing history says, or undefined if none fails. */
+async function firstFinding({ runHistory }: Simulation, seeds: readonly number[]): Promise<string | undefined> {
+  try {
+    for (const seed of seeds) await runHistory(seed)
+    return undefined
+  } catch (error) {
+    return (error instanceof Error ? error.message : String(error)).split('\n')[0]
   }
 }

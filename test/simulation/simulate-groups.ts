@@ -14,7 +14,7 @@ checkOptions(`npm run simulate -- groups [options]: the coordinator of consumer 
   --seeds N       how many (1000)
   --most N        ends after so many failing seeds (5)
   --kafka         with Kafka's members of both protocols beside our own
-  --canaries      finds for each mistake that is put in the first seed that shows it`)
+  --canaries      puts in each known mistake, and finds a seed that shows it`)
 
 const seedCount = numberOption('--seeds', 1000)
 const maxFailures = numberOption('--most', 5)

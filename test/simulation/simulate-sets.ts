@@ -15,7 +15,7 @@ checkOptions(`npm run simulate -- sets [options]: replica sets on three to five 
   --seeds N       how many (200)
   --most N        ends after so many failing seeds (5)
   --clocks        histories with wrong clocks, in place of the other faults
-  --canaries      finds for each mistake that is put in the first seed that shows it`)
+  --canaries      puts in each known mistake, and finds a seed that shows it`)
 
 const seedCount = numberOption('--seeds', 200)
 const [runHistory, canaries] = hasFlag('--clocks') ? [runClockHistory, clockCanaries] : [runSetHistory, setCanaries]

@@ -19,7 +19,7 @@ const usage = `npm run simulate -- [options]: a whole broker in one thread, once
   --without KIND,KIND   leaves kinds of fault out, of:
                         ${faultKinds.join(', ')}
   --canary NAME         puts a mistake in; test/simulation/README.md has their names
-  --canaries            tells for each mistake which seed finds it first
+  --canaries            puts in each known mistake, and finds a seed that shows it
   --narrow              narrows seeds to what a canary needs
   --events N            how many of the last events of a failing seed are shown (40)
   --most N              ends after so many failing seeds (5)

@@ -11,6 +11,7 @@ import { OffsetTable, type StoredOffset } from '#core/coordinators/group/offset-
 import { PartitionMap } from '#core/coordinators/group/partition-map.js'
 import { RecordJournal } from '#core/coordinators/group/record-journal.js'
 import { patch } from '../canaries.js'
+import { seedsToTry } from '../canary-seeds.js'
 import { type Clients, runGroupHistory } from './group-history.js'
 import { sessionTimeoutMs } from './sim-coordinator.js'
 
@@ -128,12 +129,12 @@ export const groupCanaries: readonly GroupCanary[] = [
   },
 ]
 
-/** The first seed that shows the mistake. */
+/** Returns a seed that shows the mistake, or undefined if none does. */
 export function withGroupCanary(canary: GroupCanary, firstSeed: number, seedCount: number): number | undefined {
   const takeOut = canary.apply?.()
   const mistake = canary.apply === undefined ? canary.name : ''
   try {
-    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
+    for (const seed of seedsToTry(canary.name, firstSeed, seedCount)) {
       try {
         runGroupHistory(seed, mistake, canary.clients)
       } catch {

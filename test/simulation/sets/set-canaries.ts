@@ -24,6 +24,7 @@ import { PartitionMoves } from '#workers/shard/sets/partition-moves.js'
 import { Settler } from '#workers/shard/settler.js'
 import { SetPartitions } from '#workers/shard/sets/set-partitions.js'
 import { patch, patchGetter } from '../canaries.js'
+import { seedsToTry } from '../canary-seeds.js'
 import { runSetHistory } from './set-history.js'
 import type { SetBroker } from './set-broker.js'
 import { SetOperator } from './set-operator.js'
@@ -178,7 +179,7 @@ export function findSetCanary(
 ): string | undefined {
   const takeOut = canary.apply()
   try {
-    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) runHistory(seed)
+    for (const seed of seedsToTry(canary.name, firstSeed, seedCount)) runHistory(seed)
     return undefined
   } catch (error) {
     return (error as Error).message.split('\n')[0]

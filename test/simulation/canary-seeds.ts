@@ -1,0 +1,77 @@
+/**
+ * The seed that last found each canary. A search tries it first, and plays the other seeds only if that one passes.
+ * Runs on: the process that simulates.
+ */
+
+/**
+ * Canaries that seed 1 finds need no row. An outdated row only costs time: `--canaries` prints the seed to put here.
+ */
+const lastFoundBy: Readonly<Record<string, number>> = {
+  // broker, with --narrow
+  'durable-writes-are-not': 2,
+  'superblock-is-not-synced': 3,
+  'acknowledges-before-commit': 82,
+  'watermark-before-commit': 115,
+  'duplicate-acknowledged-early': 115,
+  'sequences-are-not-kept': 6,
+  'sync-errors-are-ignored': 5,
+  'tail-reads-are-not-validated': 16,
+  'log-start-is-not-written': 17,
+  'forgotten-too-early': 12,
+  'credit-is-ignored': 4,
+  'lost-wake-up': 4,
+  // groups
+  'reply-before-agreed': 9,
+  'log-start-too-early': 2,
+  'hung-but-busy': 36,
+  'given-up-too-early': 5,
+  'fenced-members-commit': 9,
+  'old-offsets-count': 19,
+  'topics-unnoticed': 43,
+  'sessions-go-on-while-loading': 6,
+  // groups --kafka
+  'no-barrier': 3,
+  'kafka-commits-unfenced': 17,
+  // sets
+  'answers-before-the-write': 12,
+  'leader-answers-alone': 4,
+  'waiter-answered-by-another-term': 9,
+  'applies-behind-the-settler': 5,
+  'leads-before-its-own-entry': 2,
+  'applies-twice': 2,
+  'old-image-skips-records': 5,
+  'snapshot-before-all-is-pulled': 2,
+  'snapshot-lacks-a-partition': 2,
+  'move-ends-before-it-is-settled': 2,
+  'snapshot-lacks-the-new-member': 11,
+  'proposes-after-a-lost-election': 4,
+  'lost-snapshot-is-not-reported': 4,
+  // sets --clocks
+  'late-answers-count': 4,
+  'leap-is-trusted': 3,
+  'restart-ends-the-hold': 3,
+  'new-disk-trusts-the-leap': 6,
+  // streams
+  'evicted-before-agreed': 5,
+  // transactions
+  'decision-is-told-before-it-is-agreed': 9,
+  'late-writes-are-taken': 6,
+  'late-markers-are-taken': 4,
+  'late-offsets-are-taken': 6,
+  // cuts
+  'one-peer-is-a-majority': 4,
+  'own-pause-raises-an-alarm': 3,
+  'cut-off-broker-blames-the-others': 4,
+  'hearing-is-enough': 6,
+  'metadata-keeps-dead-brokers': 3,
+  'no-third-broker-is-used': 3,
+  'own-address-is-given-up': 2,
+  'names-are-resolved-once': 2,
+}
+
+/** Returns `count` seeds from `first` on. The seed that last found the canary leads, if it is among them. */
+export function seedsToTry(canary: string | undefined, first: number, count: number): number[] {
+  const seeds = Array.from({ length: count }, (_, index) => first + index)
+  const known = canary === undefined ? undefined : lastFoundBy[canary]
+  return [...seeds.filter((seed) => seed === known), ...seeds.filter((seed) => seed !== known)]
+}
