@@ -1,35 +1,90 @@
-# What .ci/run does, on each line of Node.js that StreamBus supports.
+# Runs the parts of tools/ci/part-table.ts as parallel jobs. A push or a pull request runs what it can affect; the
+# nightly run and a release tag run everything. The other lines of Node.js run `npm test` alone.
 name: ci
 
 on:
   push:
     branches: [main]
+    tags: ['v*']
   pull_request:
+  schedule:
+    - cron: '17 3 * * *'
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
-  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+  # Each push to main has a group of its own: it checks only its own changes, so a later push must not replace it.
+  group: ci-${{ github.event_name }}-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
 
 jobs:
-  run:
-    name: Node.js ${{ matrix.node }}
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24]
+    timeout-minutes: 10
+    outputs:
+      scope: ${{ steps.plan.outputs.scope }}
+      jobs: ${{ steps.plan.outputs.jobs }}
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
           persist-credentials: false
-          # bench:gate builds earlier releases.
           fetch-depth: 0
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+        with:
+          node-version: 20
+          cache: npm
+      - id: plan
+        env:
+          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+        # Scheduled and manual runs have no base, and a forced push may have lost it.
+        run: |
+          scope=--all
+          if [ "$GITHUB_REF_TYPE" != tag ] && git merge-base "$BASE" HEAD >/dev/null 2>&1; then scope="--since=$BASE"; fi
+          jobs=$(.ci/run --list-jobs "$scope")
+          printf 'scope=%s\njobs=%s\n' "$scope" "$jobs" >>"$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.job }}
+    needs: plan
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        job: ${{ fromJSON(needs.plan.outputs.jobs) }}
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          persist-credentials: false
+          # --since needs the base, and the benchmark gate builds earlier releases.
+          fetch-depth: 0
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
+        with:
+          node-version: 20
+          cache: npm
+      # .ci/run installs programs only when it runs as root.
+      - run: sudo apt-get -qq update && sudo apt-get -qq install -y strace kcat
+      - env:
+          JOB: ${{ matrix.job }}
+          SCOPE: ${{ needs.plan.outputs.scope }}
+        run: .ci/run --job "$JOB" "$SCOPE"
+
+  other-lines:
+    name: npm test on Node.js ${{ matrix.node }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [22, 24]
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          persist-credentials: false
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: .ci/run
+      - run: npm test

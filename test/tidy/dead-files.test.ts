@@ -47,7 +47,7 @@ describe('files', () => {
   const tools = listFiles(['.mjs', '.js', '.cjs', '.json']).filter((path) => /^(tools|bin|package\.json)/.test(path))
 
   it('are all reached from a bundle, a tool, a test, a benchmark or an example', () => {
-    const reached = reachedFrom([...tests, ...programs, ...tools])
+    const reached = reachedFrom([...tests, ...programs, ...tools, '.ci/run'])
     expect(sources.filter((path) => !reached.has(path))).to.deep.equal([])
   })
 

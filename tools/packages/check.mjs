@@ -2,7 +2,9 @@
  * `npm run check:packages`: packs both packages and uses them as their users will, in temporary folders outside this
  * repository. Every check runs, then it says which failed. `npm run check:packages -- lint types` runs the named ones.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { prepare, root } from '../prepare.mjs'
 import { checkBrowserBundle } from './check-browser-bundle.mjs'
@@ -21,6 +23,7 @@ const maxWholeBundleBytes = 250_000
 const checks = {
   lint: checkLint,
   size: checkSize,
+  docs: checkDocs,
   bytes: checkBytes,
   client: checkClient,
   readme: checkReadme,
@@ -35,6 +38,9 @@ const checks = {
   'plain-pack': checkPlainPack,
   unbuilt: checkUnbuilt,
 }
+
+/** These build from the sources and need no tarball. A full run gives them to a second process. */
+const fromGit = ['git', 'git-global', 'git-npx']
 
 /** Both tarballs, and a project that has each installed. */
 class Surroundings {
@@ -77,6 +83,14 @@ function checkSize({ tarballs }) {
     const strange = files.filter((file) => /\.(map|ts|stamp)$/.test(file) && !file.endsWith('.d.ts'))
     expect(strange.length === 0, `${name} holds ${strange.join(', ')}`)
   }
+}
+
+/** Errors and help texts name pages of the manual, so the package has all of them. */
+function checkDocs({ tarballs }) {
+  const pages = readdirSync(join(root, 'docs'), { recursive: true }).map((name) => `docs/${name}`)
+  const manual = pages.filter((page) => page.endsWith('.md') && !page.includes('/decisions/'))
+  const missing = manual.filter((page) => !tarballs.streambus.files.includes(page))
+  expect(missing.length === 0, `streambus lacks ${missing.join(', ')}`)
 }
 
 /** The same files give the same tarball, byte for byte. */
@@ -195,16 +209,22 @@ function expectEqual(actual, wanted) {
 
 async function main(names) {
   prepare([])
-  const wanted = names.length > 0 ? names : Object.keys(checks)
+  const wanted = names.length > 0 ? names : Object.keys(checks).filter((name) => !fromGit.includes(name))
   const unknown = wanted.filter((name) => !(name in checks))
   if (unknown.length > 0) throw new Error(`unknown check ${unknown.join(', ')}: use ${Object.keys(checks).join(', ')}`)
+  const second = names.length > 0 ? undefined : once(startChecks(fromGit), 'exit')
   const failed = await withFolder(async (folder) => {
-    const tarballs = await pack(join(folder, 'tarballs'))
+    const tarballs = wanted.every((name) => fromGit.includes(name)) ? [] : await pack(join(folder, 'tarballs'))
     for (const tarball of tarballs) console.log(tarballLine(tarball))
     return runAll(wanted, new Surroundings(folder, tarballs))
   })
+  if (second !== undefined && (await second)[0] !== 0) failed.push('an install from git')
   if (failed.length > 0) console.error(`check:packages: ${failed.join(', ')} failed`)
   process.exitCode = failed.length > 0 ? 1 : 0
+}
+
+function startChecks(names) {
+  return spawn(process.execPath, [join(root, 'tools/packages/check.mjs'), ...names], { stdio: 'inherit' })
 }
 
 async function runAll(names, around) {

@@ -57,7 +57,7 @@ function nextSteps(version) {
   return `
 release/ holds StreamBus ${version}. Nothing was published. Next, by hand:
 
-  .ci/run                                             everything passes on this tree
+  .ci/run --all                                       everything passes on this tree
   git tag -s v${version} && git push origin v${version}
   npm publish ./release/streambus-client-${version}.tgz
   npm publish ./release/streambus-${version}.tgz

@@ -96,14 +96,22 @@ describe('bills of materials', () => {
 })
 
 describe('.github/workflows/ci.yml', () => {
-  it('runs .ci/run on each line of Node.js, with actions that can not change', () => {
-    const workflow = parse(readText('.github/workflows/ci.yml')) as {
-      jobs: { run: { strategy: { matrix: { node: number[] } }; steps: { uses?: string; run?: string }[] } }
-    }
-    const { strategy, steps } = workflow.jobs.run
-    expect(strategy.matrix.node).to.deep.equal([20, 22, 24])
-    expect(steps.map((step) => step.run).filter((run) => run !== undefined)).to.deep.equal(['.ci/run'])
-    const used = steps.flatMap((step) => step.uses ?? [])
+  interface Job {
+    readonly strategy?: { readonly matrix: { readonly node?: number[] } }
+    readonly steps: { readonly uses?: string; readonly run?: string; readonly with?: Record<string, unknown> }[]
+  }
+  const { jobs }: { jobs: Record<string, Job> } = parse(readText('.github/workflows/ci.yml'))
+
+  it('runs .ci/run on one line of Node.js, and npm test on the others', () => {
+    const { run, 'other-lines': others } = jobs
+    expect(run.steps.at(-1)?.run).to.match(/^\.ci\/run --job /)
+    expect(others.steps.at(-1)?.run).to.equal('npm test')
+    const line = run.steps.flatMap((step) => step.with?.['node-version'] ?? [])
+    expect([line, others.strategy?.matrix.node]).to.deep.equal([[20], [22, 24]])
+  })
+
+  it('uses only actions that can not change', () => {
+    const used = Object.values(jobs).flatMap(({ steps }) => steps.flatMap((step) => step.uses ?? []))
     expect(used.filter((action) => !/^actions\/[\w-]+@[0-9a-f]{40}$/.test(action))).to.deep.equal([])
   })
 })
