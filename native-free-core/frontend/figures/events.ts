@@ -2,6 +2,7 @@
  * What happened on the broker in the last hour, in sentences: who changed what, and what needs a look.
  * Runs on: front-end threads. Touches: nothing.
  */
+import { countText } from '#core/base/text/quantities.js'
 import { formatQuantity, isQuantityUnit } from '#core/base/config/quantity.js'
 import { type TopicConfigKey, topicConfigRows } from '#core/base/config/topic-config.js'
 import type { AuditEntry } from '../auth/audit.js'
@@ -49,8 +50,7 @@ const tales: Readonly<Record<string, DescribeEntry>> = {
   },
   DeleteRecords: ({ resourceName: topic, details: { partition, beforeOffset } }) => {
     if (beforeOffset === 0) return undefined
-    const which =
-      beforeOffset === -1 ? 'all records' : `the records before ${Number(beforeOffset).toLocaleString('en')}`
+    const which = beforeOffset === -1 ? 'all records' : `the records before ${countText(Number(beforeOffset))}`
     const what = `${which} of ${topic} ${String(partition)}`
     return { text: `deleted ${what}`, plain: `${what[0]!.toUpperCase()}${what.slice(1)} were deleted` }
   },
@@ -77,7 +77,7 @@ export function eventOf(entry: AuditEntry, timeMs: number): BrokerEvent | undefi
 /** What replaces the events of somebody who changes much in a short time. */
 export function manyMore(by: string, operation: string, count: number, timeMs: number): BrokerEvent {
   const [verb, noun] = manyWords[operation] ?? ['made', 'changes']
-  const what = `${count.toLocaleString('en')} more ${noun}`
+  const what = `${countText(count)} more ${noun}`
   const principal = by === anonymous.name ? '' : by
   return { timeMs, kind: 'change', text: `${verb} ${what}`, plain: `Somebody ${verb} ${what}`, topic: '', principal }
 }
