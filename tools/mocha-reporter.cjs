@@ -4,7 +4,9 @@
  * ended, before mocha's process does. Until then, NAME.running names the test that runs: a crash leaves it behind.
  */
 const { readFileSync, rmSync, writeFileSync } = require('node:fs')
+const { SourceMap } = require('node:module')
 const { relative, sep } = require('node:path')
+const { fileURLToPath } = require('node:url')
 const { reporters, Runner } = require('mocha')
 
 const isSpec = process.env.STREAMBUS_TEST_REPORTER === 'spec'
@@ -13,6 +15,7 @@ const events = Runner.constants
 module.exports = class ResultReporter extends (isSpec ? reporters.Spec : reporters.Dot) {
   constructor(runner, options) {
     super(runner, options)
+    runner.on(events.EVENT_TEST_FAIL, (_, error) => mapStacks(error))
     const path = process.env.STREAMBUS_TEST_RESULTS
     if (!path) return
     const failures = []
@@ -39,6 +42,27 @@ module.exports = class ResultReporter extends (isSpec ? reporters.Spec : reporte
       writeFileSync(path, JSON.stringify({ passed: passes, failed, skipped: pending, failures, times }))
     })
   }
+}
+
+/**
+ * Makes the stacks of an error and its causes name lines of the sources. Node.js's own source maps would be read for
+ * every module that loads and applied to every error that a test provokes.
+ */
+function mapStacks(error, depth = 0) {
+  if (typeof error?.stack !== 'string' || depth > 10) return
+  const stack = error.stack.replace(/(file:\/\/\S+\.js):(\d+):(\d+)/g, (place, url, line, column) => {
+    try {
+      const map = new SourceMap(JSON.parse(readFileSync(new URL(`${url}.map`), 'utf8')))
+      const { originalSource, originalLine, originalColumn } = map.findEntry(line - 1, column - 1)
+      if (originalSource === undefined) return place
+      return `${fileURLToPath(new URL(originalSource, url))}:${originalLine + 1}:${originalColumn + 1}`
+    } catch {
+      // The file has no map.
+      return place
+    }
+  })
+  Reflect.set(error, 'stack', stack)
+  mapStacks(error.cause, depth + 1)
 }
 
 /** Processor time of this process and, on Linux, of the children that have ended. */

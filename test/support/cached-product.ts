@@ -1,50 +1,32 @@
 /**
- * Loads the product for the commands and brokers that tests start by the hundred: one script, with the code that V8
- * compiled for an earlier process. Node.js 20 has no such cache of its own.
- * Runs on: a child process of a test. Touches: build/test/programs, which each build empties.
+ * Loads the product for the commands and brokers that tests start by the hundred: one script, with cached code.
+ * Runs on: a child process of a test.
  */
-import { createRequire } from 'node:module'
+import { programFile, runCached } from './cached-script.js'
+import { cacheWorkers } from './cached-workers.js'
 import type * as Product from './product.js'
 
-// Importing node:fs would load all of its streams, too.
-const { readFileSync, renameSync, writeFileSync } = process.getBuiltinModule('node:fs')
-const { fileURLToPath } = process.getBuiltinModule('node:url')
-const { Script } = process.getBuiltinModule('node:vm')
+const { createRequire } = process.getBuiltinModule('node:module')
+const { pathToFileURL } = process.getBuiltinModule('node:url')
 
-const url = new URL('../programs/product.cjs', import.meta.url).href
-const filename = fileURLToPath(url)
+type ProductScript = (module: { exports: Partial<typeof Product> }, require: NodeJS.Require, url: string) => void
 
 /** Processes of one `kind` run much the same functions, and share a cache. */
 export function loadProduct(kind: string): typeof Product.load {
-  const cacheFile = `${filename}.${process.version}.${kind}`
-  const cachedData = readCache(cacheFile)
-  const script = new Script(readFileSync(filename, 'utf8'), { filename, cachedData })
-  if (cachedData === undefined) {
-    const write = () => writeCache(cacheFile, script.createCachedData())
-    process.once('exit', write)
-    // Most brokers are killed.
-    setTimeout(write, 1000).unref()
-  }
-  const module = { exports: {} as typeof Product }
-  script.runInThisContext()(module, createRequire(url), url)
-  return module.exports.load
+  return productLoader(kind)()
 }
 
-function readCache(file: string): Buffer | undefined {
-  try {
-    return readFileSync(file)
-  } catch {
-    // This is the first process of its kind.
-    return undefined
-  }
-}
-
-function writeCache(file: string, bytes: Buffer): void {
-  try {
-    writeFileSync(`${file}.${process.pid}`, bytes)
-    renameSync(`${file}.${process.pid}`, file)
-  } catch {
-    // Some tests run as a user who may not write here.
+/** Each call of the returned function loads the product's modules again, so that none keeps its state. */
+export function productLoader(kind: string): () => typeof Product.load {
+  cacheWorkers()
+  const file = programFile('product.cjs')
+  const url = pathToFileURL(file).href
+  // The script's value is the function that tools/build.mjs wrote around the bundle.
+  const run = runCached(file, kind) as ProductScript
+  return () => {
+    const module: Parameters<ProductScript>[0] = { exports: {} }
+    run(module, createRequire(url), url)
+    return module.exports.load!
   }
 }
 

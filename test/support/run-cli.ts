@@ -1,17 +1,17 @@
 /**
- * The command line as a process of its own, bundled from the same sources as the tests.
+ * The command line in another process, bundled from the same sources as the tests.
  * Runs on: the test process.
  */
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { type CommandResult, runCommand } from './command-runner.js'
 
 const cliFile = fileURLToPath(new URL('./cli-main.js', import.meta.url))
 
-export interface CliResult {
-  readonly exitCode: number | null
-  readonly stdout: string
-  readonly stderr: string
-}
+/** These commands start threads or processes, or take over signals. */
+const longCommands = ['broker', 'bench', 'local', 'migrate']
+
+export type CliResult = CommandResult
 
 export interface CliOptions {
   readonly stdin?: string
@@ -27,10 +27,22 @@ export interface CliOptions {
 
 /** Runs a command to its end. */
 export function runCli(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
+  const { STREAMBUS_SERVER: _server, ...inherited } = process.env
+  const env = { ...inherited, ...options.env }
+  if (needsOwnProcess(args, options)) return runInOwnProcess(args, env, options)
+  return runCommand({ args, env, cwd: options.cwd ?? process.cwd(), stdin: options.stdin ?? '' })
+}
+
+function needsOwnProcess(args: readonly string[], { env = {}, userId, isUnread, onOutput }: CliOptions): boolean {
+  const configuresNode = Object.keys(env).some((name) => name.startsWith('NODE_'))
+  const actsOnProcess = userId !== undefined || isUnread === true || onOutput !== undefined
+  return configuresNode || actsOnProcess || args.some((arg) => longCommands.includes(arg))
+}
+
+function runInOwnProcess(args: readonly string[], env: NodeJS.ProcessEnv, options: CliOptions): Promise<CliResult> {
   return new Promise((resolve, reject) => {
-    const { STREAMBUS_SERVER: _server, ...env } = process.env
     const child = spawn(process.execPath, [cliFile, ...args], {
-      env: { ...env, ...options.env },
+      env,
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
       ...(options.userId === undefined ? {} : { uid: options.userId, gid: options.userId }),
     })
