@@ -12,8 +12,30 @@ import { root } from './prepare.mjs'
 const graceMs = 15_000
 const pollMs = 250
 
-/** Tests that need nothing but Node.js. Those that need more are in test/compat and test/browser. */
-export const suites = ['unit', 'scenario', 'concurrency', 'conformance', 'docs', 'tidy']
+/** The folders of test/ that `npm test` runs. */
+export const quickSuites = ['unit', 'scenario', 'concurrency', 'tidy']
+
+/** The folders that `npm run test:nodes` runs on the other lines of Node.js. */
+export const suites = [...quickSuites, 'docs', 'slow']
+
+/** These folders of test/ hold what tests use, and nothing to run. */
+const helperFolders = ['support', 'vectors']
+
+/**
+ * Names every folder that `npm test` doesn't run, with the script that does.
+ * @param {string[]} folders of test/
+ * @param {Record<string, string>} scripts of package.json
+ */
+export function leftOutNote(folders, scripts) {
+  const left = folders.filter((folder) => !quickSuites.includes(folder) && !helperFolders.includes(folder))
+  const width = Math.max(...left.map((folder) => folder.length))
+  const lines = left.map((folder) => {
+    const named = [`test:${folder}`, folder === 'simulation' ? 'simulate' : folder].find((name) => name in scripts)
+    const script = named ?? Object.keys(scripts).find((name) => scripts[name].split(' ').includes(`test/${folder}`))
+    return `  test/${folder.padEnd(width)}  ${script ? `npm run ${script}` : `npm test -- test/${folder}`}`
+  })
+  return ['Left out, because they take long or need other programs (see test/README.md):', ...lines].join('\n')
+}
 
 /** @returns {string[]} built test files of source files or folders such as `test/unit/journal` */
 export function findTests(paths) {
@@ -28,9 +50,9 @@ export function findTests(paths) {
 
 /**
  * Files for one process: enough that starting it costs little, few enough that all lanes are busy to the end. Tests of
- * `docs` and `scenario` start processes of their own and take longer.
+ * `docs`, `slow` and `scenario` start processes of their own and take longer.
  */
-const filesAtOnce = { docs: 1, scenario: 5, others: 20 }
+const filesAtOnce = { docs: 1, slow: 1, scenario: 6, others: 30 }
 
 /**
  * One more than there are cores: a third of the time, tests wait for processes, sockets and timers. More than five
@@ -82,9 +104,9 @@ export async function runInLanes({ specs, args, node, lanes = laneCount }) {
 }
 
 function groupsOf(specs) {
-  const bySuite = { docs: [], scenario: [], others: [] }
+  const bySuite = { docs: [], slow: [], scenario: [], others: [] }
   for (const spec of specs) {
-    const [, suite] = /[/\\]test[/\\](docs|scenario)[/\\]/.exec(spec) ?? []
+    const [, suite] = /[/\\]test[/\\](docs|slow|scenario)[/\\]/.exec(spec) ?? []
     bySuite[suite ?? 'others'].push(spec)
   }
   return Object.entries(bySuite).flatMap(([suite, files]) => {

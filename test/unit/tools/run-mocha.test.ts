@@ -1,5 +1,5 @@
 /**
- * What a run of the tests prints last says which tests failed.
+ * What a run of the tests prints last says which tests failed, and which suites it left out.
  * Runs on: the test process.
  */
 import { expect } from 'chai'
@@ -12,6 +12,7 @@ interface Failure {
 }
 interface RunMocha {
   failureSummary(results: { failures: readonly Failure[] }): string
+  leftOutNote(folders: readonly string[], scripts: Record<string, string>): string
 }
 
 describe('the summary of failed tests', () => {
@@ -48,5 +49,20 @@ describe('the summary of failed tests', () => {
       expect(text.split('\n').length, `${count} failures`).to.be.at.most(35)
       expect(text).to.include('ring wraps 0').and.include(`Failed tests: ${count}`)
     }
+  })
+})
+
+describe('the note on what was left out', () => {
+  it('names every other suite with its command, also one that has no script', async () => {
+    // The tool is JavaScript and has no declarations.
+    const tool = (await import(`${root}/tools/run-mocha.mjs`)) as RunMocha
+    const scripts = { chaos: '', 'test:kafka': '', 'test:slow': 'node tools/test.mjs test/docs test/slow' }
+    const note = tool.leftOutNote(['chaos', 'docs', 'kafka', 'new', 'support', 'unit'], scripts)
+    expect(note.split('\n').slice(1)).to.deep.equal([
+      '  test/chaos  npm run chaos',
+      '  test/docs   npm run test:slow',
+      '  test/kafka  npm run test:kafka',
+      '  test/new    npm test -- test/new',
+    ])
   })
 })
