@@ -1,5 +1,5 @@
 /**
- * The reference pages in docs/ are what the tables say: every error, configuration key, metric and message is there.
+ * The reference pages name every error, configuration key and message. `npm run check -- docs` compares their text.
  * Runs on: the test process.
  */
 import { expect } from 'chai'
@@ -7,12 +7,7 @@ import { brokerConfigRows } from '#core/base/config/broker-config.js'
 import { topicConfigRows } from '#core/base/config/topic-config.js'
 import { errorRows } from '#core/base/errors/error-table.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
-import { exists, readText, root } from './source-tree.js'
-
-interface DocsTool {
-  readonly pages: Readonly<Record<string, { readonly table: string }>>
-  renderPage(path: string): Promise<string>
-}
+import { readText } from './source-tree.js'
 
 function expectNamed(page: string, names: readonly string[]): void {
   const text = readText(page)
@@ -27,14 +22,6 @@ describe('reference pages', () => {
   it('name every topic configuration key', () =>
     expectNamed('docs/reference/configuration.md', Object.keys(topicConfigRows)))
   it('name every message', () => expectNamed('docs/reference/protocol-messages.md', Object.keys(messageRows)))
-
-  it('are what npm run docs writes from the tables', async () => {
-    const tool = (await import(`${root}/tools/generate-docs.mjs`)) as DocsTool
-    for (const [page, { table }] of Object.entries(tool.pages)) {
-      if (!exists(`native-free-core/${table}.ts`)) continue
-      expect(readText(page), `${page} (npm run docs writes it)`).to.equal(await tool.renderPage(page))
-    }
-  })
 
   it('give no error code twice', () => {
     const codes = Object.values(errorRows).map((row) => row.code)

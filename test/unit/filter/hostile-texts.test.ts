@@ -39,14 +39,18 @@ describe('hostile filters', () => {
       { value: null },
     ])
     withSeed(seedOfRun(), 'npm test -- test/unit/filter/hostile-texts.test.ts', (random) => {
+      let understoodCount = 0
       for (let count = 0; count < 2000; count++) {
         const text = hostileText(random)
         try {
           offsetsOf(text, batch)
+          understoodCount++
         } catch (error) {
           expect(error, JSON.stringify(text)).to.be.instanceOf(FilterError)
         }
       }
+      // About 600 of the texts are valid filters, whatever the seed.
+      expect(understoodCount, 'texts that were understood').to.be.within(400, 800)
     })
   })
 })
