@@ -13,14 +13,12 @@ import { fetchOffsets } from '#src/client/processing/group-calls.js'
 import { metadataCall } from '#src/client/topics.js'
 import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { until } from '../support/until.js'
 
 const partitions = 6
 
-async function until(isTrue: () => boolean | Promise<boolean>): Promise<void> {
-  // Well below the client's request timeout, which would cure a frozen broker, too.
-  const endMs = Date.now() + 20_000
-  for (; !(await isTrue()); await pass(20)) expect(Date.now(), String(isTrue)).to.be.below(endMs)
-}
+/** Well below the client's request timeout, which would cure a frozen broker, too. */
+const soon = (isTrue: () => boolean | Promise<boolean>) => until(isTrue, 20_000)
 
 /** Writes ascending numbers, and reads them in a group of the topic's name. */
 class Traffic {
@@ -72,7 +70,7 @@ describe('a client that knows one broker of a cluster', () => {
 
   async function inSync(topic: string): Promise<readonly PartitionInfo[]> {
     let found: readonly PartitionInfo[] = []
-    await until(async () => {
+    await soon(async () => {
       const { topics } = await observer.connection.request(metadataCall({ all: false, names: [topic] }))
       found = topics[0]?.partitions ?? []
       return found.length > 0 && found.every(({ isr }) => isr.length === 3)
@@ -98,12 +96,12 @@ describe('a client that knows one broker of a cluster', () => {
       const client = await connect(broker.server)
       const traffic = new Traffic(client, fault)
       try {
-        await until(async () => (await committedBy(client, fault)) > 100)
+        await soon(async () => (await committedBy(client, fault)) > 100)
         await broker[fault]()
         const { sentCount } = traffic
-        await until(async () => (await committedBy(client, fault)) > sentCount + 50)
+        await soon(async () => (await committedBy(client, fault)) > sentCount + 50)
         traffic.stopWriting()
-        await until(async () => (await committedBy(client, fault)) === traffic.sentCount)
+        await soon(async () => (await committedBy(client, fault)) === traffic.sentCount)
         // It finds old batches and an old commit in its sockets.
         broker.thaw()
         await broker.start()
@@ -127,7 +125,7 @@ describe('a client that knows one broker of a cluster', () => {
     const result = await runLoad({ server: broker.server }, load, { onProgress })
     expect(result.records).to.include({ acknowledged: 3000, failed: 0, lost: 0, duplicated: 0, outOfOrder: 0 })
     expect(result.longestGapMs).to.be.within(1, 1.1 * result.latency.produce!.maxMs)
-    await until(async () => {
+    await soon(async () => {
       const topics = await observer.admin().listTopics()
       const { leader, leaderEpoch, replicas, isr } = topics.find(({ name }) => name === 'first')!.partitions[0]!
       expect(replicas).to.have.members([0, 1, 2])

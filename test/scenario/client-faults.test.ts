@@ -20,6 +20,7 @@ import { freePort } from '#src/tools/bench/free-port.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
 import { type ConnectionPlan, TcpProxy } from '../support/tcp-proxy.js'
+import { until } from '../support/until.js'
 
 const thisFile = 'test/scenario/client-faults.test.ts'
 const small = { journalMemoryBytes: 4 << 20, shards: 1 }
@@ -32,14 +33,6 @@ async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
     throw error
   }
   throw new Error('nothing failed')
-}
-
-async function until(what: string, isTrue: () => boolean, limitMs = 100_000): Promise<void> {
-  const endMs = Date.now() + limitMs
-  while (!isTrue()) {
-    if (Date.now() > endMs) throw new Error(`after ${limitMs} ms still not: ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 5))
-  }
 }
 
 /** What a consumer got of one partition, checked as it comes. */

@@ -11,6 +11,7 @@ import { fileURLToPath } from 'node:url'
 import { type Client, connect } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { JsonSocket } from '../support/json-socket.js'
+import { until } from '../support/until.js'
 
 const clockFile = fileURLToPath(new URL('../support/shifted-clock.js', import.meta.url))
 /** Less than the hour by which records may be ahead of the broker's clock. */
@@ -59,10 +60,6 @@ describe('a broker whose clock is set', () => {
   /** How far the broker's clock is ahead of ours. */
   async function aheadMs(): Promise<number> {
     return ((await client.admin().clusterStatus())['timeMs'] as number) - Date.now()
-  }
-
-  async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-    while (!(await isSo())) await new Promise((resolve) => setTimeout(resolve, 5))
   }
 
   async function produce(count: number): Promise<void> {

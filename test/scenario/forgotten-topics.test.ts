@@ -12,6 +12,7 @@ import type { TestHooks } from '#src/broker/test-hooks.js'
 import { type Client, connect } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
 import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
+import { until } from '../support/until.js'
 
 describe('deleted topics', () => {
   let dataFolder: string
@@ -36,10 +37,6 @@ describe('deleted topics', () => {
   async function start(purgeAfterMs: number): Promise<Broker> {
     running = await startBroker(options(purgeAfterMs))
     return running
-  }
-
-  async function until(isSo: () => boolean): Promise<void> {
-    while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 10))
   }
 
   async function makeAndDelete(client: Client, name: string): Promise<void> {

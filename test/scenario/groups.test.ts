@@ -15,6 +15,7 @@ import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-
 import { connect } from '#src/client/index.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { RawClient } from '../support/gateway-fixture.js'
+import { until } from '../support/until.js'
 
 const all = codecs.codecs
 type Requests = typeof all
@@ -106,14 +107,6 @@ describe('consumer groups on a broker', () => {
   async function crash(options: BrokerOptions = {}): Promise<void> {
     await broker.abandon()
     await start(options)
-  }
-
-  async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
-    for (;;) {
-      const found = await look()
-      if (found !== undefined) return found
-      await new Promise((resolve) => setTimeout(resolve, 50))
-    }
   }
 
   const offset = (partition: number, at: number) => ({ topicId, partition, offset: at, leaderEpoch: 0, metadata: '' })

@@ -15,6 +15,7 @@ import { findWorkers } from '#src/broker/worker-files.js'
 import { connect } from '#src/client/index.js'
 import { canWriteDirectly } from '../support/direct-writes.js'
 import { openFilesOf } from '../support/open-files.js'
+import { until } from '../support/until.js'
 
 /** Too little for any thread of ours. With even less, Node.js 22 and 24 end the process. */
 const tinyHeap = { maxOldGenerationSizeMb: 4, maxYoungGenerationSizeMb: 2 }
@@ -50,14 +51,6 @@ describe('a broker in this process', () => {
     await producer.send({ topic: 'orders', value })
     await producer.close()
     await client.close()
-  }
-
-  async function until<T>(look: () => Promise<T | undefined>): Promise<T> {
-    for (;;) {
-      const found = await look()
-      if (found !== undefined) return found
-      await new Promise((resolve) => setTimeout(resolve, 10))
-    }
   }
 
   async function values(broker: Broker): Promise<string[]> {
@@ -166,7 +159,7 @@ describe('a broker in this process', () => {
     await Promise.all(broker.probe().map(({ answered }) => answered))
     expect(spawned).to.deep.equal(['metadata', 'shard'])
     await produce(broker, 'one')
-    await until(async () => (spawned.includes('sync') ? true : undefined))
+    await until(() => spawned.includes('sync'))
   })
 
   it('in a temporary folder leaves nothing behind, closed or abandoned', async () => {

@@ -20,6 +20,7 @@ import { connect } from '#src/client/index.js'
 import { type Answer, batchOf, codeOf, RawClient } from '../support/gateway-fixture.js'
 import { makeBatch } from '../support/log-fixture.js'
 import { runCli } from '../support/run-cli.js'
+import { until } from '../support/until.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
 const throttled = codeOf('THROTTLING_QUOTA_EXCEEDED')
@@ -102,10 +103,6 @@ describe('a key that needs no restart', function () {
     const codes = (await Promise.all(answers)).map(({ error }) => error?.code ?? 0)
     raw.ws.close()
     return codes
-  }
-
-  async function until(condition: () => boolean | Promise<boolean>, everyMs = 5): Promise<void> {
-    while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, everyMs))
   }
 
   async function fetchNow(maxBytes: number, offset: number, maxWaitMs: number): Promise<codecs.FetchResponse> {
@@ -233,7 +230,7 @@ describe('a key that needs no restart', function () {
       expect(offsetOf(await send(0)), 'a retry').to.equal(first)
       await set({ producerIdExpirationMs: '1s' })
       // Of a producer that is forgotten the same batch is a new one. Asking again is a sign of life: rarely enough.
-      await until(async () => offsetOf(await send(0)) !== first, 1500)
+      while (offsetOf(await send(0)) === first) await new Promise((resolve) => setTimeout(resolve, 1500))
       await set({ retentionCheckIntervalMs: null })
       raw.ws.close()
     },

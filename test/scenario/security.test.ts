@@ -19,6 +19,7 @@ import { Authority, type Certificate } from '../support/certificates.js'
 import { frontEnds } from '../support/gateway-fixture.js'
 import { runCli } from '../support/run-cli.js'
 import { readText, root } from '../tidy/source-tree.js'
+import { until } from '../support/until.js'
 
 const small = { journalMemoryBytes: 4 << 20, volatileMemoryBytes: 2 << 20, shards: 1, pinShards: false } as const
 const bin = join(root, 'bin/streambus.js')
@@ -53,10 +54,6 @@ describe('the door', function () {
     function start(script: string): ChildProcess {
       const lines = `streambus() { "${process.execPath}" "${bin}" "$@"; }\nset -e\n${script}`
       return spawn('bash', ['-c', lines], { cwd: folder, env: environment, detached: true, stdio: 'pipe' })
-    }
-
-    async function until(condition: () => boolean): Promise<void> {
-      while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10))
     }
 
     it('serves those who have a token, writes down what they change, renews at SIGHUP', async () => {

@@ -15,6 +15,7 @@ import { connect } from '#src/client/index.js'
 import { DatagramSocket } from '../support/datagram-socket.js'
 import { endPtys, Pty, whyNoPty } from '../support/pty.js'
 import { readText, root } from '../tidy/source-tree.js'
+import { until } from '../support/until.js'
 
 const mainFile = fileURLToPath(new URL('../support/broker-main.js', import.meta.url))
 const cliFile = fileURLToPath(new URL('../support/cli-main.js', import.meta.url))
@@ -70,11 +71,9 @@ describe('a broker under systemd', () => {
     return socket!
   }
 
-  async function until(condition: () => boolean): Promise<void> {
-    while (!condition()) {
-      if (child!.exitCode !== null) throw new Error(`the broker ended with ${child!.exitCode}: ${said}`)
-      await new Promise((resolve) => setTimeout(resolve, 5))
-    }
+  async function whileRunningUntil(condition: () => boolean): Promise<void> {
+    await until(String(condition), () => condition() || child!.exitCode !== null)
+    if (!condition()) throw new Error(`the broker ended with ${child!.exitCode}: ${said}`)
   }
 
   function ended(): Promise<number> {
@@ -109,7 +108,7 @@ describe('a broker under systemd', () => {
     const notices = listen(join(folder, 'notify'))
     start({ NOTIFY_SOCKET: join(folder, 'notify'), WATCHDOG_USEC: '300000' })
     const signs = (): number => notices.drain().filter((datagram) => datagram === 'WATCHDOG=1').length
-    await until(() => signs() >= 3)
+    await whileRunningUntil(() => signs() >= 3)
     const port = /127\.0\.0\.1:(\d+)/.exec(notices.received[0]!)![1]!
     const client = await connect({ server: `127.0.0.1:${port}` })
     await client.admin().createTopic({ name: 't', partitions: 2 })
@@ -124,7 +123,7 @@ describe('a broker under systemd', () => {
         said = ''
         writeFileSync(stuck, '')
         const done = work()
-        await until(() => new RegExp(`"${worker} has not answered for \\d+ ms`).test(said))
+        await whileRunningUntil(() => new RegExp(`"${worker} has not answered for \\d+ ms`).test(said))
         // The interval is 300 ms: in a second there would be many. On a busy machine another worker may have been late
         // before this one was stuck, so that signs came again: then the next second has none.
         let before: number
@@ -134,8 +133,8 @@ describe('a broker under systemd', () => {
         } while (signs() !== before)
         rmSync(stuck)
         await done
-        await until(() => signs() > before)
-        await until(() => said.includes('answers again'))
+        await whileRunningUntil(() => signs() > before)
+        await whileRunningUntil(() => said.includes('answers again'))
       }
     } finally {
       rmSync(stuck, { force: true })
@@ -221,7 +220,7 @@ describe('a broker under systemd', () => {
 
   it('runs all the same when nobody listens on the socket', async () => {
     start({ NOTIFY_SOCKET: join(folder, 'nobody') })
-    await until(() => said.includes("systemd can't be told"))
+    await whileRunningUntil(() => said.includes("systemd can't be told"))
     child!.kill('SIGTERM')
     expect(await ended()).to.equal(0)
   })
@@ -232,13 +231,13 @@ describe('a broker under systemd', () => {
     await notices.until(has('READY=1'))
     writeConfig('maxConnections: 7\nbrokerId: 3\nlogLevel: debug\n')
     child!.kill('SIGHUP')
-    await until(() => said.includes('SIGHUP: reloaded'))
+    await whileRunningUntil(() => said.includes('SIGHUP: reloaded'))
     expect(said).to.match(/brokerId is 3 in .*broker\.yaml:8: that needs a restart; 0 stays in force/)
     expect(said).to.contain('maxConnections is 7 now (was 10000), from')
     writeConfig('maxConnections: none\n')
     child!.kill('SIGHUP')
     await notices.until(has('the last reload failed'))
-    await until(() => said.includes('what was in force stays'))
+    await whileRunningUntil(() => said.includes('what was in force stays'))
     const port = /127\.0\.0\.1:(\d+)/.exec(notices.received[0]!)![1]!
     const client = await connect({ server: `127.0.0.1:${port}` })
     const [entry] = await client.admin().describeBrokerConfig(['maxConnections'])
@@ -258,7 +257,7 @@ describe('a broker under systemd', () => {
     writeFileSync(stuck, '')
     await client.close()
     child!.kill('SIGTERM')
-    await until(() => said.includes('not settled after 200 ms')).catch(() => undefined)
+    await whileRunningUntil(() => said.includes('not settled after 200 ms')).catch(() => undefined)
     expect(await ended()).to.equal(0)
     expect(said).to.contain('not settled after 200 ms (shutdownTimeoutMs)')
   })

@@ -4,10 +4,10 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-broker.js'
+import { until } from './until.js'
 
 export interface TestClusterOptions {
   readonly size?: number
@@ -28,13 +28,7 @@ interface Place {
   fatal?: StreamBusError | undefined
 }
 
-export async function until(what: string, condition: () => unknown, timeoutMs = 30_000): Promise<void> {
-  const endMs = performance.now() + timeoutMs
-  while (!(await condition())) {
-    if (performance.now() > endMs) throw new Error(`waited ${timeoutMs} ms in vain: ${what}`)
-    await delay(20)
-  }
-}
+export { until }
 
 export class TestCluster {
   readonly clusterPeers: string[] = []

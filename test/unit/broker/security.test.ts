@@ -18,6 +18,7 @@ import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import type { TlsMaterial } from '#src/broker/gateway/transport.js'
 import { Authority, type Certificate } from '../../support/certificates.js'
+import { until } from '../../support/until.js'
 
 const dayMs = 86_400_000
 let folder: string
@@ -196,10 +197,6 @@ describe('Security', () => {
       replaceTls: async (material) => void materials.push(material),
     })
     return security
-  }
-
-  async function until(condition: () => boolean): Promise<void> {
-    while (!condition()) await new Promise((resolve) => setTimeout(resolve, 10))
   }
 
   const { token, tokenHash } = createToken()

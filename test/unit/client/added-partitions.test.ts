@@ -6,10 +6,7 @@ import { expect } from 'chai'
 import { type Client, connect, type Consumer } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
-
-async function until(isTrue: () => boolean): Promise<void> {
-  while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 5))
-}
+import { until } from '../../support/until.js'
 
 describe('added partitions', () => {
   let broker: FakeBroker

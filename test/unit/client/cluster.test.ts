@@ -13,11 +13,9 @@ import { type Client, connect, type ConnectOptions, type Producer } from '#src/c
 import { parseServerAddress } from '#src/client/server-address.js'
 import { FakeBroker } from '../../support/fake-broker.js'
 import { TcpProxy } from '../../support/tcp-proxy.js'
+import { until } from '../../support/until.js'
 
-async function until(isTrue: () => boolean): Promise<void> {
-  for (const endMs = Date.now() + 20_000; !isTrue(); await pass(2))
-    expect(Date.now(), String(isTrue)).to.be.below(endMs)
-}
+const soon = (isTrue: () => boolean) => until(isTrue, 20_000)
 
 describe('client in a cluster', () => {
   let brokers: [FakeBroker, FakeBroker, FakeBroker]
@@ -88,7 +86,7 @@ describe('client in a cluster', () => {
     await connectToBrokerOne(producer)
     brokers[0].holdAnswers()
     const acknowledged = send(producer, 12)
-    await until(() => brokers[0].values('t').length === 5)
+    await soon(() => brokers[0].values('t').length === 5)
     announce([1, 2], 2, 2)
     await acknowledged
     brokers[0].releaseAnswers()
@@ -118,7 +116,7 @@ describe('client in a cluster', () => {
     await acknowledged
     brokers[1].resumeAll()
     announce([1], 1, 1)
-    await until(() => countOf(1, Api.Produce) === before + 5)
+    await soon(() => countOf(1, Api.Produce) === before + 5)
     await send(producer, 12)
     expect(countOf(1, Api.Produce)).to.equal(before + 5)
     expectAllOnceWithOneId()
@@ -170,7 +168,7 @@ describe('client in a cluster', () => {
         if (read.length !== 2) continue
         const first = client.server
         fail()
-        await until(() => client.server !== first)
+        await soon(() => client.server !== first)
         await send(producer, 2)
         brokers[2].deliverAll()
       }
@@ -192,8 +190,8 @@ describe('client in a cluster', () => {
     await connectToBrokerOne(producer)
     brokers[0].pauseAll()
     const acknowledged = send(producer)
-    await until(() => countOf(0, Api.Hello) === 2)
-    await until(() => countOf(0, Api.Hello) === 3)
+    await soon(() => countOf(0, Api.Hello) === 2)
+    await soon(() => countOf(0, Api.Hello) === 3)
     brokers[0].resumeAll()
     await acknowledged
     expect(states).to.deep.equal(['connected'])
@@ -221,7 +219,7 @@ describe('client in a cluster', () => {
     const home = client.connection
     brokers[0].holdAnswers()
     const acknowledged = send(plain)
-    await until(() => countOf(0, Api.Produce) === 2)
+    await soon(() => countOf(0, Api.Produce) === 2)
     home.frameCount++
     const wasUnsafe = home.cluster!.routes.hasUnsafeBatches(home)
     brokers[0].releaseAnswers()
@@ -253,7 +251,7 @@ describe('client in a cluster', () => {
         client = await connect({ servers: [server, brokers[2].address], discover })
         brokers[0].pauseAll()
         const listed = client.admin().listTopics()
-        await until(() => dialCount === 3 || client.server !== server)
+        await soon(() => dialCount === 3 || client.server !== server)
         brokers[0].resumeAll()
         await listed
         expect(client.server).to.equal(server)
@@ -281,7 +279,7 @@ describe('client in a cluster', () => {
   it('lets a slow answer to Hello win after it has greeted the next server', async () => {
     for (const broker of brokers) broker.holdAnswers()
     const connecting = connect({ servers: [brokers[0].address, brokers[1].address], token: 'mine' })
-    await until(() => countOf(1, Api.Authenticate) === 1)
+    await soon(() => countOf(1, Api.Authenticate) === 1)
     brokers[0].releaseAnswers()
     client = await connecting
     await client.admin().listTopics()
@@ -305,7 +303,7 @@ describe('client in a cluster', () => {
     for (const proxy of [slow, hole]) proxy.freeze()
     try {
       const connecting = connect({ servers: [slow.address, hole.address] })
-      await until(() => hole.connectionCount === 1)
+      await soon(() => hole.connectionCount === 1)
       slow.thaw()
       client = await connecting
       expect([client.server, slow.connectionCount]).to.deep.equal([slow.address, 1])

@@ -17,6 +17,7 @@ import {
 import type { ConsumerFeed } from '#src/client/consumer-feed.js'
 import { redriven } from '#src/client/processing/dead-letters.js'
 import { FakeBroker } from '../../support/fake-broker.js'
+import { until } from '../../support/until.js'
 
 async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
   try {
@@ -69,10 +70,6 @@ describe('a group', () => {
     const seen: string[] = []
     await member({ untilEnd: true, ...options }).run({ eachRecord: (record) => void seen.push(placeOf(record)) })
     return seen
-  }
-
-  async function until(condition: () => boolean): Promise<void> {
-    while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2))
   }
 
   it('may have two members on one connection, which both hear of each rebalance', async () => {

@@ -9,6 +9,7 @@ import {
   type HeartbeatSocket,
   type SocketEvents,
 } from '#src/client/processing/heartbeat-sender.js'
+import { until } from '../../support/until.js'
 
 /** A frame of one message with these bytes behind its length. */
 const frameOf = (...bytes: number[]) => Uint8Array.from([0, 0, 0, bytes.length, ...bytes])
@@ -48,10 +49,6 @@ describe('the pacemaker', () => {
   })
 
   afterEach(() => heartbeatSender.take({ kind: 'close', channel: 1 }))
-
-  async function until(condition: () => boolean): Promise<void> {
-    while (!condition()) await new Promise((resolve) => setTimeout(resolve, 1))
-  }
 
   function greet(socket: FakeSocket): void {
     socket.events.opened()
