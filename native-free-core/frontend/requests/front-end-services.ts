@@ -10,7 +10,6 @@ import { KeyIndex, type KeyTarget } from '../keys/key-index.js'
 import { errorCodeIn, problemIn, refusalDetail } from '#core/storage/log/batch-refusal.js'
 import { batchError } from '#core/storage/log/record-batch.js'
 import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import type { MessageRow } from '#core/wire/protocol/message-table.js'
 import { TransactionProxy } from '../transactions/transaction-proxy.js'
 import { TransactionalWrites } from '../transactions/transactional-writes.js'
 import { Admission } from '../admission/admission.js'
@@ -91,10 +90,6 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     const { loop, router, codecs } = context
     const needsKeys = (id: number) => isCompacted(context.cluster.image().partitionById(id)?.topic.configs ?? {})
     this.packed = new PackedBatches(loop, router.waitingBudget, () => router.flushShards(), codecs, needsKeys)
-  }
-
-  requireRight(requester: Requester, row: MessageRow): void {
-    this.admission.rights.require(requester, row)
   }
 
   /** Of what the caller may not see it is not said whether it exists. */
