@@ -5,13 +5,13 @@
 import type { LinkFault } from '../reports/peers.js'
 
 const longestPauseMs = 100
-/** After failures that won't pass at once. */
+/** The pause after a failure that is unlikely to clear quickly. */
 const slowPauseMs = 500
 /** How often a name is checked while it may lead to the wrong broker. */
 export const recheckMs = 1000
 const resets = ['ECONNRESET', 'EPIPE', 'ENDED']
 const passingCodes = [...resets, 'ECONNREFUSED', 'ETIMEDOUT', 'SILENT', 'STUCK', 'RENEWED']
-/** Of the addresses of one name, the one that got furthest explains the most. */
+/** When several addresses of a name fail, the attempt that got furthest best explains why. */
 const furthestFirst: readonly LinkFault[] = ['wrong secret', 'refused', 'not running', 'unreachable']
 
 function faultOf(code: string): LinkFault {
@@ -21,20 +21,20 @@ function faultOf(code: string): LinkFault {
 }
 
 export class DialPlan {
-  /** The IP address for the next attempt. Undefined: the name has never resolved. */
+  /** The IP address for the next attempt, or undefined if the name has never resolved. */
   target: string | undefined
   /** The brokers that are registered at the name. */
   expected: readonly number[] = []
   private addresses: readonly string[] = []
   private isNameUnknown = false
-  /** Since the last success, by IP address. */
+  /** The faults since the last success, by IP address. */
   private readonly faults = new Map<string, LinkFault>()
   /** Addresses at which another broker answered. */
   private readonly misleading = new Set<string>()
   private failures = 0
   private pauseMs = 0
 
-  /** Undefined: the last attempt succeeded, or none has ended yet. */
+  /** Undefined if the last attempt succeeded, or if none has ended yet. */
   get fault(): LinkFault | undefined {
     if (this.isNameUnknown && (this.target === undefined || this.faults.size > 0)) return 'unknown name'
     const found = [...this.faults.values()]
@@ -50,7 +50,7 @@ export class DialPlan {
     if (this.target === undefined || !addresses.includes(this.target)) this.target = addresses[0]
   }
 
-  /** The last addresses stay in use, so that a cluster outlasts its name server. */
+  /** Keeps the last known addresses in use, so that the cluster survives a name server outage. */
   unresolved(): void {
     this.isNameUnknown = true
   }
@@ -86,7 +86,7 @@ export class DialPlan {
     return !this.expected.includes(brokerId)
   }
 
-  /** `brokerId` answers at `address`. Returns true if `target` is now a better address to dial. */
+  /** Call this when `brokerId` answers at `address`. Returns true if `target` then holds a better address to dial. */
   leaves(address: string, brokerId: number): boolean {
     if (!this.doubts(brokerId)) return false
     if (!this.addresses.includes(address)) return true

@@ -8,7 +8,7 @@ export interface RelayFacts {
   readonly direct: Health
   /** The traffic goes through a tunnel, whichever end has dialled it. */
   readonly isRelayed: boolean
-  /** The route through `via`. */
+  /** The health of the route through `via`. */
   readonly tunnel: Health
   /** The brokers that have a good direct route to both ends, in ascending order. */
   readonly relays: readonly number[]
@@ -27,10 +27,10 @@ export class RelaySearch {
   private readonly spread: number
   private possibleSinceMs: number | undefined
   private neededMs = Number.NEGATIVE_INFINITY
-  /** Until then, the tunnel is kept although it is not good. */
+  /** Until this time, the tunnel is kept even if it isn't good. */
   private patientUntilMs = 0
 
-  /** `spread`: the sum of both ends' ids, so that both try the same broker first and other pairs try others. */
+  /** `spread` is the sum of both ends' ids, so that both try the same broker first and other pairs try others. */
   constructor(spread: number) {
     this.spread = spread
   }
@@ -44,7 +44,7 @@ export class RelaySearch {
       this.patientUntilMs = nowMs
       if (nowMs - this.neededMs >= lingerMs) this.via = undefined
     } else if (this.possibleSinceMs === undefined) {
-      // A suspect tunnel may be all that is left.
+      // Keep a suspect tunnel: it may be the only route left.
       if (!isNeeded || tunnel === 'failed') this.via = undefined
     } else if (this.via === undefined) {
       const isDue = direct === 'suspect' || nowMs - this.possibleSinceMs >= graceMs

@@ -11,13 +11,13 @@ export const longestHoldMs = 48_000
 const probationMs = 60_000
 
 export class RouteChoice {
-  /** The third broker in use. Undefined: the direct route, whether it works or not. */
+  /** The third broker in use, or undefined for the direct route, whether that works or not. */
   via: number | undefined
   private holdMs = shortestHoldMs
   private goodSinceMs: number | undefined
   private returnedMs = Number.NEGATIVE_INFINITY
 
-  /** `tunnels`: by third broker. Call it on every tick, and whenever a route's health changes. */
+  /** Call this on every tick, and whenever a route's health changes. `tunnels` is keyed by the third broker's id. */
   step(direct: Health, tunnels: ReadonlyMap<number, Health>, nowMs: number): void {
     const inUse = this.via === undefined ? direct : (tunnels.get(this.via) ?? 'failed')
     this.goodSinceMs = direct === 'good' ? (this.goodSinceMs ?? nowMs) : undefined

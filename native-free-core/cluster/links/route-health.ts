@@ -1,5 +1,5 @@
 /**
- * Judges one route to another broker: the direct connections, or those through one third broker.
+ * Tracks the health of one route to another broker: the direct connections, or those through one third broker.
  * Runs on: peer worker. Touches: nothing.
  *
  * Pass a clock that stops while this process is frozen, so that it doesn't blame the others afterwards.

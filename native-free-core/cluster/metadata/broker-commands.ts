@@ -8,7 +8,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataChange } from './metadata-change.js'
 import type { BrokerImage, MetadataImage } from './metadata-image.js'
 
-/** The highest that this release knows. New commands, entries and messages between brokers need a new level. */
+/** The highest level that this release knows. New commands, entries and messages between brokers need a new level. */
 export const knownFeatureLevel = 4
 
 /** What a broker in a cluster states about itself. */
@@ -20,13 +20,13 @@ export interface Registration {
   readonly peerAddress: string
   readonly rack: string
   readonly storageId: string
-  /** Rises at every start and stop, and once a minute: an older copy of the data folder has a lower one. */
+  /** Increases at every start and stop, and once a minute, so an older copy of the data folder has a lower value. */
   readonly generation: number
   readonly release: string
   readonly featureLevel: number
 }
 
-/** A new broker, or a known one with an empty data folder. */
+/** Registers a new broker, or a known one with an empty data folder. */
 export interface JoinBroker extends Registration {
   readonly type: 'joinBroker'
   readonly version: 1
@@ -35,11 +35,11 @@ export interface JoinBroker extends Registration {
 export interface RenewBroker extends Registration {
   readonly type: 'renewBroker'
   readonly version: 1
-  /** Nothing on its disk names a topic that images up to this version have deleted. */
+  /** The broker's disk holds no reference to any topic that was deleted up to this image version. */
   readonly clearedVersion: number
 }
 
-/** Refused while the broker holds anything. Its data folder can never return. */
+/** Refused while the broker holds anything. Once the broker is removed, its data folder can never rejoin. */
 export interface RemoveBroker {
   readonly type: 'removeBroker'
   readonly version: 1
@@ -62,13 +62,13 @@ export const registrationShape = {
   featureLevel: 'count',
 } as const
 
-/** Leaves out all other fields. */
+/** Copies only the fields of a Registration. */
 export function registrationOf(given: Registration): Registration {
   const { brokerId, host, port, incarnation, peerAddress, rack, storageId, generation, release, featureLevel } = given
   return { brokerId, host, port, incarnation, peerAddress, rack, storageId, generation, release, featureLevel }
 }
 
-/** `index` is the command's place in the log. Throws INVALID_REQUEST. */
+/** `index` is the command's index in the raft log. Throws INVALID_REQUEST. */
 export function brokerChangeOf(image: MetadataImage, command: BrokerCommand, index: number): Change {
   const { cluster } = image
   if (cluster === undefined) throw refusal(`${command.type}: this broker is not in a cluster`)
@@ -80,8 +80,8 @@ export function brokerChangeOf(image: MetadataImage, command: BrokerCommand, ind
 }
 
 /**
- * An empty folder replaces a broker's disk only at that broker's address. Otherwise a new machine with a forgotten
- * brokerId would ban a broker that is merely restarting.
+ * An empty folder may replace a broker's disk only at that broker's address. Otherwise a new machine whose brokerId was
+ * left unset would ban a broker that is merely restarting.
  */
 export function whyIdIsTaken(known: BrokerImage | undefined, newcomer: Registration): string | undefined {
   if (known === undefined || known.storageId === '' || known.storageId === newcomer.storageId) return undefined

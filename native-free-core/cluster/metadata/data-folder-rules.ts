@@ -10,7 +10,7 @@ export interface FolderClaim {
   readonly hasClusterPeers: boolean
 }
 
-/** For a folder with broker.meta. Throws DATA_FOLDER_UNUSABLE. */
+/** Checks a folder that has a broker.meta. Throws DATA_FOLDER_UNUSABLE. */
 export function checkFolderOwner(folder: string, known: BrokerMeta, { brokerId, hasClusterPeers }: FolderClaim): void {
   if (known.format === clusterDataFormat && !hasClusterPeers) {
     const what = `the data folder ${folder} belongs to cluster ${known.clusterId}, but clusterPeers is not set`
@@ -30,10 +30,12 @@ export function checkFolderOwner(folder: string, known: BrokerMeta, { brokerId, 
   )
 }
 
-/** Names that say nothing of whose folder it is: ours, those of file systems, and hidden ones. */
+/** Names that don't suggest that the folder is someone else's: our own, those of file systems, and hidden ones. */
 const harmlessName = /^(journals|metadata|topics|broker\.(clock|lock|meta).*|lost\+found|\..*)$/
 
-/** For a folder without broker.meta. `list` returns nothing for a missing folder. Throws DATA_FOLDER_UNUSABLE. */
+/**
+ * Checks a folder that has no broker.meta. `list` returns nothing for a missing folder. Throws DATA_FOLDER_UNUSABLE.
+ */
 export function checkFolderIsUnused(folder: string, list: (folder: string) => readonly string[]): void {
   // `data` is a common name: a broker that starts with its defaults must not mix its files with somebody else's.
   const other = list(folder).find((name) => !harmlessName.test(name))
@@ -42,7 +44,7 @@ export function checkFolderIsUnused(folder: string, list: (folder: string) => re
       remedy: 'Set dataFolder (or STREAMBUS_DATA_FOLDER) to a folder that is new or empty.',
     })
   }
-  // Data without broker.meta is somebody's loss in the making: nothing new is started over it.
+  // Refuse to start afresh on top of data whose broker.meta is missing, because that data would be lost.
   const journals = `${folder}/journals`
   if (list(journals).length === 0) return
   throw new StreamBusError('DATA_FOLDER_UNUSABLE', `${journals} holds journals, but ${brokerMetaName} is missing`, {

@@ -1,6 +1,6 @@
 /**
- * Refuses what a broker of an older release would stop at, while a cluster is being upgraded. The level never falls,
- * so the broker that proposes a command can decide.
+ * Refuses commands that would stop a broker of an older release while the cluster is being upgraded. The level never
+ * decreases, so the broker that proposes a command can decide.
  * Runs on: main. Touches: nothing.
  */
 import { effectiveTopicConfig } from '#core/base/config/topic-config.js'

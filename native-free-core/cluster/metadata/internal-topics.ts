@@ -2,8 +2,9 @@
  * Topics that the broker creates for itself: their names, and how it creates them.
  * Runs on: every thread. Touches: nothing.
  *
- * Clients with the right may read them. Only the broker creates, writes, changes and deletes them. A topic that a user
- * created with such a name, which releases up to 0.5 allowed, is an ordinary topic: it lacks the mark `isInternal`.
+ * Authorized clients may read internal topics. Only the broker creates, writes, changes and deletes them. A topic that
+ * a user created with such a name, which releases up to 0.5 allowed, is an ordinary topic: it lacks the `isInternal`
+ * flag.
  */
 import { collisionKeyOf } from './topic-name.js'
 
@@ -18,7 +19,7 @@ export interface InternalTopicRow {
 export const internalTopicTable = {
   __consumer_offsets: {
     partitions: 16,
-    // Coordinators keep it small themselves: they write the live state again, and move the log start.
+    // Coordinators keep the topic small themselves: they rewrite the live state and advance the log start.
     configs: { flush: 'commit', 'retention.ms': '-1', 'segment.bytes': String(4 << 20) },
     about: 'Members and committed offsets of consumer groups.',
   },
@@ -29,7 +30,8 @@ export const internalTopicTable = {
   },
   __streambus_history: {
     partitions: 1,
-    // The last hour of figures. Losing a minute of it in a power cut is better than a synced write for each sample.
+    // Holds the last hour of figures. Losing a minute of them in a power cut is better than a synced write for each
+    // sample.
     configs: { flush: 'os', 'retention.ms': '3600000', 'segment.ms': '900000', 'segment.bytes': String(16 << 20) },
     about: 'Figures of the last hour and what happened, for the console.',
   },
@@ -41,7 +43,9 @@ export const internalTopicNames = Object.keys(internalTopicTable) as readonly In
 
 const reservedKeys: ReadonlySet<string> = new Set(internalTopicNames.map(collisionKeyOf))
 
-/** Whether users may not call a topic so. Names that would collide with one of the broker's are reserved as well. */
+/**
+ * Whether users are barred from this topic name. Names that would collide with an internal topic's are reserved too.
+ */
 export function isReservedTopicName(name: string): boolean {
   return reservedKeys.has(collisionKeyOf(name))
 }

@@ -1,5 +1,5 @@
 /**
- * What one command changed in the metadata, as the state machine finds it and every thread applies it to its image.
+ * What one command changed in the metadata. The state machine computes it, and every thread applies it to its image.
  * Runs on: every thread. Touches: nothing.
  *
  * Between threads, changes travel as JSON: a new topic of 10 partitions takes about 350 bytes.
@@ -19,16 +19,16 @@ export interface MetadataChange {
   /** The version of the image that it changes. */
   readonly previousVersion: number
   readonly version: number
-  /** New, or at another address. */
+  /** A broker that is new or has a new address. */
   readonly broker?: BrokerImage
   readonly removedBroker?: number
-  /** New, or with other entries. */
+  /** A topic that is new or has new config entries. */
   readonly topic?: TopicImage
   readonly cluster?: ClusterImage
-  /** Partitions with another set, broker or move. */
+  /** Partitions whose set, broker or move has changed. */
   readonly moved?: readonly { readonly topicId: Uuid; readonly partitions: readonly PartitionImage[] }[]
   readonly deletedTopic?: Uuid
-  /** Topics that were deleted up to this version are remembered no more. */
+  /** The record of topics deleted up to this version is dropped. */
   readonly forgottenVersion?: number
   readonly nextPartitionId?: number
   readonly nextProducerId?: number
@@ -43,7 +43,7 @@ export function encodeChanges(changes: readonly MetadataChange[]): string {
   return JSON.stringify(encoded)
 }
 
-/** Of `encodeChanges` in this process: it is not checked. */
+/** Doesn't validate `text`, which must come from `encodeChanges` in this process. */
 export function decodeChanges(text: string): readonly MetadataChange[] {
   return (JSON.parse(text) as readonly EncodedChange[]).map(({ topic, ...rest }) =>
     topic === undefined ? rest : { ...rest, topic: decodeTopic(topic) },

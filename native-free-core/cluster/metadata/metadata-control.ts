@@ -9,33 +9,33 @@ import type { MetadataCommand } from './metadata-command.js'
 import type { CommandValue } from './metadata-state.js'
 
 export interface MetadataSettings {
-  /** Absolute. */
+  /** An absolute path. */
   readonly dataFolder: string
   readonly brokerId: number
-  /** For a folder that has none yet: made by main at every start. */
+  /** Used only if the folder has no cluster id yet. Main generates one at every start. */
   readonly clusterId: Uuid
   /** A module that exports createDisk(), in place of the real disk; tests only. */
   readonly diskModule: string | undefined
   /** The fault board, with `chaos: true`. */
   readonly faults?: SharedArrayBuffer | undefined
-  /** A BrokerClock's. Absent: no broker runs on the folder. */
+  /** The memory of a BrokerClock. Absent if no broker is running on the folder. */
   readonly clock?: SharedArrayBuffer
-  /** Tells this start of a broker from others in the same process, in broker.lock. */
+  /** Distinguishes this start of a broker from others in the same process, in broker.lock. */
   readonly lockToken?: string
-  /** Of brokers of this process of which no thread runs any more: what they left locked is free. */
+  /** The tokens of brokers in this process whose threads have all ended. Any locks that they left are free. */
   readonly endedLockTokens?: readonly string[]
-  /** Absent: the broker is on its own. */
+  /** Absent for a standalone broker. */
   readonly cluster?: {
     readonly electionTimeoutMs: number
-    /** In place of a start: gives up the lost brokers. */
+    /** Gives up the lost brokers instead of starting. */
     readonly recover?: { readonly lost: readonly number[]; readonly isDryRun: boolean }
   }
 }
 
 export type ToMetadata =
-  /** First, and once: until then the worker touches no file of anybody's. */
+  /** Sent first, and only once. The worker touches no files until then. */
   | { readonly kind: 'open'; readonly settings: MetadataSettings }
-  /** `token`: main's own number for the answer. */
+  /** Main chooses `token` to match the reply to the proposal. */
   | { readonly kind: 'propose'; readonly token: number; readonly command: MetadataCommand }
   | { readonly kind: 'ping'; readonly token: number }
   | { readonly kind: 'describeQuorum' }
@@ -43,23 +43,25 @@ export type ToMetadata =
   | { readonly kind: 'stop' }
 
 export type FromMetadata =
-  /** Once: everything that was committed before the start is applied; in a cluster, as far as this broker knows. */
+  /** Sent once, when everything committed before the start is applied (in a cluster, as far as this broker knows). */
   | {
       readonly kind: 'ready'
       readonly image: SharedArrayBuffer
       readonly version: number
       readonly clusterId: Uuid
     }
-  /** What changed, of `encodeChanges`; always sent before the answers to the commands that changed it. */
+  /** The output of `encodeChanges`. Always sent before the replies to the commands that caused the changes. */
   | { readonly kind: 'changes'; readonly changes: string }
-  /** In place of changes, when some are not known: this broker was so far behind that the leader sent a snapshot. */
+  /**
+   * Sent instead of changes when some are unknown, because this broker lagged so far that the leader sent a snapshot.
+   */
   | { readonly kind: 'image'; readonly image: SharedArrayBuffer }
   | {
       readonly kind: 'result'
       readonly token: number
       readonly ok: true
       readonly value: CommandValue
-      /** The image that shows the change, or a newer one. */
+      /** The version of the image that shows the change, or of a newer one. */
       readonly version: number
     }
   | {
@@ -75,5 +77,5 @@ export type FromMetadata =
   | { readonly kind: 'log'; readonly level: 'debug' | 'info' | 'warn' | 'error'; readonly message: string }
   /** The log is closed; the thread ends. */
   | { readonly kind: 'stopped' }
-  /** The thread ends: it can neither vote nor apply any more. */
+  /** The thread is ending because it can neither vote nor apply entries. */
   | { readonly kind: 'fatal'; readonly code: number; readonly message: string; readonly remedy: string }

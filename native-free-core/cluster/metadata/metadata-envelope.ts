@@ -18,7 +18,7 @@ export interface Envelope {
   readonly brokerId: number
   readonly runId: string
   readonly sequence: number
-  /** The only term in which the entry counts. Undefined: any. */
+  /** The only term in which the entry is valid, or undefined if it is valid in any. */
   readonly term?: number | undefined
 }
 
@@ -26,7 +26,9 @@ const envelopeFormat = 1
 const formatWithTerm = 2
 const envelopeBytes = 24
 
-/** It reached the leader of a later term. Its proposer proposes it again, so nobody applies this one. */
+/**
+ * Whether the entry reached the leader of a later term. Its proposer proposes it again, so no node applies this copy.
+ */
 export function isVoid({ term }: Envelope, entryTerm: number): boolean {
   return term !== undefined && term !== entryTerm
 }

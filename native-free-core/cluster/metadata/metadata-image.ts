@@ -1,11 +1,13 @@
 /**
- * The metadata image: all that a thread knows of brokers, topics and partitions. Each thread has its own, and applies
- * the changes to it in their order. What an image holds is replaced and never altered: a topic may be kept.
+ * The metadata image: everything a thread knows about brokers, topics and partitions. Each thread has its own and
+ * applies changes to it in order. The objects in an image are replaced, never mutated, so a caller may hold on to a
+ * topic.
  * Runs on: every thread, and browsers. Touches: the bytes it is given.
  *
- * Bytes: JSON in UTF-8, its first field the format. A partition is a row [partitionId, leader, leaderEpoch, replicas,
- * isr], its number the row's index: a topic may have 10,000. Format 2 has internal topics. An image without them is
- * written as format 1, which releases up to 0.5 read. Format 3 is that of a cluster: a row may have a sixth field.
+ * An image is encoded as UTF-8 JSON whose first field is the format. A topic may have 10,000 partitions, so each is a
+ * row [partitionId, leader, leaderEpoch, replicas, isr] whose index is the partition number. Format 2 has internal
+ * topics. An image without them is written as format 1, which releases up to 0.5 read. Format 3 is for clusters: a row
+ * may have a sixth field.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { ClusterImage, PartitionMove } from '../placement/cluster-image.js'
@@ -22,14 +24,14 @@ export interface BrokerImage {
   /** Where clients reach it. */
   readonly host: string
   readonly port: number
-  /** Of the process that registered last: random. */
+  /** A random id of the process that registered last. */
   readonly incarnation: string
-  /** These are for brokers in a cluster. */
+  /** The following fields apply only to brokers in a cluster. */
   readonly peerAddress?: string
   readonly rack?: string
-  /** Empty, and `raftId` 0: its data folder was given up as lost. */
+  /** Empty, with `raftId` 0, if the broker's data folder was given up as lost. */
   readonly storageId?: string
-  /** In the metadata quorum. The rest is described in broker-commands.ts. */
+  /** The broker's id in the metadata quorum. The remaining fields are described in broker-commands.ts. */
   readonly raftId?: number
   readonly generation?: number
   readonly release?: string
@@ -38,25 +40,27 @@ export interface BrokerImage {
   readonly isDraining?: boolean
 }
 
-/** In a cluster. A partition of a set has no leader and no replicas in the image: they are those of its set. */
+/**
+ * Where a partition lives in a cluster. A partition in a set has no leader or replicas in the image: it uses its set's.
+ */
 export interface PartitionHome {
-  /** Absent: it has one copy, on the broker `leader`. */
+  /** Absent if the partition has a single copy, on the broker `leader`. */
   readonly setId?: number
   readonly move?: PartitionMove
-  /** Its one copy was on a disk that is gone. It is offline until an operator accepts that. */
+  /** The partition's only copy was on a lost disk. It stays offline until an operator accepts the loss. */
   readonly isLost?: boolean
-  /** The brokers on which an operator has put it. The balancer leaves it there. */
+  /** The brokers to which an operator has assigned the partition. The balancer leaves it there. */
   readonly assigned?: readonly number[]
-  /** The brokers of a reassignment that is not complete. */
+  /** The target brokers of a reassignment in progress. */
   readonly wanted?: readonly number[]
 }
 
 export interface PartitionImage extends PartitionHome {
   /** The number within the topic, from 0. */
   readonly partition: number
-  /** Uint32, the number within the cluster: never given to another partition. */
+  /** A uint32 that is unique within the cluster and never reused. */
   readonly partitionId: number
-  /** -1: none. */
+  /** -1 if the partition has no leader. */
   readonly leader: number
   readonly leaderEpoch: number
   readonly replicas: readonly number[]
@@ -68,7 +72,7 @@ export interface TopicImage {
   readonly name: string
   /** Entries that differ from the defaults. */
   readonly configs: Readonly<Record<string, string>>
-  /** In order of their numbers. */
+  /** Sorted by partition number. */
   readonly partitions: readonly PartitionImage[]
   /** The broker created it for itself: clients may only read it. */
   readonly isInternal?: boolean
@@ -78,7 +82,7 @@ export interface TopicImage {
 
 export interface DeletedTopic {
   readonly topicId: Uuid
-  /** The image that does not have it any more. */
+  /** The version of the first image without the topic. */
   readonly version: number
 }
 
@@ -86,17 +90,17 @@ export interface ImageContent {
   /** The raft index of the last command that changed anything. */
   readonly version: number
   readonly clusterId: Uuid
-  /** Undefined: the broker is on its own. */
+  /** Undefined for a standalone broker. */
   readonly cluster?: ClusterImage | undefined
-  /** In order of their numbers. */
+  /** Sorted by broker id. */
   readonly brokers: readonly BrokerImage[]
   /** In order of creation. */
   readonly topics: readonly TopicImage[]
   readonly nextPartitionId: number
   readonly nextProducerId: number
   /**
-   * In order of deletion; recovery tells a deleted topic from one that it does not know. Each is remembered until no
-   * journal and no folder names it any more (`forgetDeletedTopics`).
+   * In order of deletion. Recovery uses these to distinguish a deleted topic from an unknown one. Each is kept until no
+   * journal or folder refers to it (`forgetDeletedTopics`).
    */
   readonly deletedTopics: readonly DeletedTopic[]
 }
@@ -127,7 +131,7 @@ export class MetadataImage implements ImageContent {
   private brokerList: readonly BrokerImage[]
   private readonly byId: Map<Uuid, TopicImage>
   private readonly deletions: DeletedTopic[]
-  // Made when they are asked for the first time, and kept up to date from then on: not every thread needs each.
+  // Built on first use and kept up to date from then on, because not every thread needs each of them.
   private topicList: readonly TopicImage[] | undefined
   private byName: Map<string, TopicImage> | undefined
   private byPartitionId: Map<number, PartitionPlace> | undefined
@@ -178,7 +182,7 @@ export class MetadataImage implements ImageContent {
     return new MetadataImage({ version: 0, clusterId, ...nothing, nextPartitionId: 0, nextProducerId: 0 })
   }
 
-  /** Shared memory is copied first. Throws DATA_FORMAT_TOO_NEW, or INVALID_REQUEST for what is no image. */
+  /** Copies shared memory first. Throws DATA_FORMAT_TOO_NEW, or INVALID_REQUEST if the bytes aren't an image. */
   static parse(bytes: Uint8Array): MetadataImage {
     const { topics, deletedTopics, ...rest } = readEncoded(bytes)
     return new MetadataImage({
@@ -207,7 +211,7 @@ export class MetadataImage implements ImageContent {
     return new TextEncoder().encode(JSON.stringify(encoded))
   }
 
-  /** `encode`, for other threads. */
+  /** Encodes the image into shared memory, for other threads. */
   share(): SharedArrayBuffer {
     const bytes = this.encode()
     const shared = new SharedArrayBuffer(bytes.length)
@@ -215,7 +219,7 @@ export class MetadataImage implements ImageContent {
     return shared
   }
 
-  /** Takes the time of what changed, however much the image holds. No change may be left out. */
+  /** Takes time proportional to the change, not to the image. The caller must not skip any change. */
   apply(change: MetadataChange): void {
     assert(change.previousVersion === this.newestVersion, 'a change of metadata was left out')
     this.newestVersion = change.version
@@ -293,7 +297,10 @@ export class MetadataImage implements ImageContent {
     return this.brokers.find((broker) => broker.brokerId === brokerId)
   }
 
-  /** True for a topic that was deleted and is remembered; false for one that exists, or is forgotten or unknown. */
+  /**
+   * True for a deleted topic that is still on record. False for one that exists, is unknown, or whose record was
+   * dropped.
+   */
   isDeleted(topicId: Uuid): boolean {
     this.deleted ??= new Set(this.deletions.map((topic) => topic.topicId))
     return this.deleted.has(topicId)
@@ -311,7 +318,7 @@ export function encodeTopic(topic: TopicImage): EncodedTopic {
   return { topicId, name, configs, partitions: rows, ...markOf(isInternal), ...wishOf(wantedFactor) }
 }
 
-/** Ordinary topics have no field for it: their bytes are those of earlier releases. */
+/** Ordinary topics omit the field, so that they encode to the same bytes as in earlier releases. */
 function markOf(isInternal: boolean | undefined): { isInternal?: true } {
   return isInternal === true ? { isInternal } : {}
 }

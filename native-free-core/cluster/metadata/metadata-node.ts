@@ -1,5 +1,5 @@
 /**
- * One broker's part in the metadata quorum: a raft node, the state machine behind it, and the proposals that wait.
+ * One broker's part in the metadata quorum: a raft node, the state machine behind it, and the pending proposals.
  * Runs on: the metadata worker, the simulator. Touches: its raft instance. Never: a clock, a disk, a socket.
  *
  * The host's loop, after every tick, message or proposal:
@@ -49,7 +49,10 @@ export interface MetadataNodeOptions {
   readonly brokerId: number
   /** In a cluster: the id of this data folder in the quorum. */
   readonly raftId?: number
-  /** Of this run, 16 hexadecimal digits, random: an answer never goes to a proposal of an earlier run. */
+  /**
+   * A random id for this run, in 16 hexadecimal digits. It keeps an earlier run's results from being matched to this
+   * run's proposals.
+   */
   readonly runId: string
   readonly restored: RestoredRaft
   /** How long a proposal waits for its answer. */
@@ -58,39 +61,39 @@ export interface MetadataNodeOptions {
 }
 
 export interface MetadataWork {
-  /** From the leader; to persist BEFORE the entries: it replaces the log. */
+  /** A snapshot from the leader. Persist it BEFORE the entries, because it replaces the log. */
   readonly snapshot: RaftSnapshot | undefined
-  /** May overlap the log's end: what they overlap is taken away. */
+  /** These may overlap the end of the log, in which case they replace the entries that they overlap. */
   readonly entries: readonly RaftEntry[]
-  /** To persist after the entries, in the same synced write. */
+  /** Persist this after the entries, in the same synced write. */
   readonly hardState: HardState | undefined
   readonly mustSync: boolean
-  /** To send now. */
+  /** These can be sent immediately. */
   readonly messages: readonly RaftMessage[]
 }
 
 export interface ProposalResult {
   readonly token: number
   readonly result: CommandResult
-  /** Of the first image that shows the change, or of a newer one. */
+  /** The version of the first image that shows the change, or of a newer one. */
   readonly version: number
 }
 
-/** Raft's ids must not be 0; brokers' may. */
+/** Raft ids must not be 0, but broker ids may be. */
 export function raftIdOf(brokerId: number): number {
   return brokerId + 1
 }
 
 export const clusterHeartbeatTicks = 3
 const defaultProposalTicks = 50
-/** One append takes so much of the queue; the rest follows in the next round. */
+/** The most that one append takes from the queue. The rest follows in the next round. */
 const maxAppendBytes = 256 * 1024
 
 interface Proposal {
   readonly token: number
   readonly sequence: number
   readonly command: Uint8Array
-  /** In which raft took it. Undefined: it must not be proposed again. */
+  /** The term in which raft accepted the proposal, or undefined if it must not be proposed again. */
   term?: number | undefined
   ticksLeft: number
 }
@@ -135,24 +138,28 @@ export class MetadataNode {
       preVote: true,
       maxUncommittedBytes: 4 * maxAppendBytes,
       maxMessageBytes: maxAppendBytes,
-      // A round's entries must fit into the log beside what is there: few messages at a time, which is enough here.
+      // A round's entries must fit into the log's free space, so allow only a few messages at a time. That is enough
+      // here.
       maxInflightMessages: 4,
       applied: snapshot.index,
       hardState,
       snapshot,
       entries,
     })
-    // Nobody else could win: without this the first leader would take an election timeout.
+    // A sole voter campaigns at once, since no other node could win. Otherwise it would wait for an election timeout.
     const { voters, votersOutgoing } = snapshot.confState
     if (voters.length === 1 && voters[0] === this.raft.id && votersOutgoing.length === 0) this.raft.campaign()
   }
 
-  /** Another object after a snapshot from the leader. */
+  /** Returns a different object after a snapshot from the leader. */
   get image(): MetadataImage {
     return this.state.image
   }
 
-  /** What changed since the last call, or since the leader's last snapshot: then the first one has a gap before it. */
+  /**
+   * Returns the changes since the last call, or since the leader's last snapshot. In that case a gap precedes the first
+   * one.
+   */
   takeChanges(): readonly MetadataChange[] {
     return this.state.takeChanges()
   }
@@ -165,7 +172,7 @@ export class MetadataNode {
     return this.applied - this.snapshotAt
   }
 
-  /** A new member accepts only a snapshot that names it. */
+  /** A new member accepts only a snapshot that lists it. */
   get hasNewMembers(): boolean {
     return this.membersChangedAt > this.snapshotAt
   }
@@ -174,7 +181,7 @@ export class MetadataNode {
     return this.confState.voters
   }
 
-  /** A raft id; 0: none is known. */
+  /** The leader's raft id, or 0 if no leader is known. */
   get leaderId(): number {
     return this.softState.leader
   }
@@ -183,12 +190,12 @@ export class MetadataNode {
     return this.softState.role === RaftRole.leader
   }
 
-  /** An entry of the current leader's term is applied: everything that was committed before that term is. */
+  /** True once an entry of the current leader's term is applied, and with it everything committed before that term. */
   get isCaughtUp(): boolean {
     return this.softState.leader !== 0 && this.appliedTerm === this.term
   }
 
-  /** Those of this broker that have no answer yet. */
+  /** Whether any of this broker's proposals are still unanswered. */
   get hasProposals(): boolean {
     return this.waiting.size > 0
   }
@@ -197,7 +204,7 @@ export class MetadataNode {
     return this.raft.status()
   }
 
-  /** One unit of time: elections, heartbeats, and proposals that waited too long. */
+  /** Advances time by one tick, for elections, heartbeats and proposal timeouts. */
   tick(): void {
     this.raft.tick()
     while (this.queue.length > 0 && this.queue[0]!.ticksLeft <= 1) this.refuse(this.queue.shift()!)
@@ -213,7 +220,7 @@ export class MetadataNode {
     if (messages.length > 0) this.raft.step(messages)
   }
 
-  /** Stands for election now. */
+  /** Starts an election immediately. */
   campaign(): void {
     this.raft.campaign()
   }
@@ -226,7 +233,9 @@ export class MetadataNode {
     this.raft.reportSnapshot(raftIdOf(brokerId), arrived)
   }
 
-  /** Throws StreamBusError for a command that is wrong by itself; all else is in the result of `token`. */
+  /**
+   * Throws StreamBusError if the command is invalid in itself. Every other outcome arrives as the result for `token`.
+   */
   propose(token: number, command: MetadataCommand): void {
     const sequence = this.nextSequence++
     const proposal = { token, sequence, command: encodeCommand(command), ticksLeft: this.proposalTicks }
@@ -234,7 +243,7 @@ export class MetadataNode {
     this.waiting.set(sequence, proposal)
   }
 
-  /** Answers everything that waits with SHUTTING_DOWN. */
+  /** Fails every pending proposal with SHUTTING_DOWN. */
   abandon(): void {
     const tokens = [...this.waiting.values()].map(({ token }) => token)
     this.queue = []
@@ -244,7 +253,7 @@ export class MetadataNode {
     }
   }
 
-  /** The next round's work; undefined when there is none. `finish` must be called before the next. */
+  /** Returns the next round's work, or undefined if there is none. Call `finish` before taking more. */
   takeWork(): MetadataWork | undefined {
     assert(this.open === undefined, 'a round begins before the last one was finished')
     this.appendQueue()
@@ -252,12 +261,15 @@ export class MetadataNode {
     if (ready === undefined) return undefined
     this.open = ready
     const { snapshot, entries, hardState } = ready
-    // Shards act on the image, so it must never go back. In a cluster only the commit index restores it at a start.
+    // Shards act on the image, so it must never go back. In a cluster, only the commit index restores it on restart.
     const mustSync = ready.mustSync || (this.isInCluster && hardState !== undefined)
     return { snapshot, entries, hardState, mustSync, messages: ready.messages.filter((m) => !waitsForDisk(m)) }
   }
 
-  /** The work is on disk: applies what is committed, and returns the messages that may be sent only now. */
+  /**
+   * Call this once the work is on disk. Applies committed entries, and returns the messages that had to wait for the
+   * disk.
+   */
   finish(): readonly RaftMessage[] {
     const ready = this.open
     assert(ready !== undefined, 'finish without a round')
@@ -284,7 +296,10 @@ export class MetadataNode {
     return snapshot
   }
 
-  /** The last snapshot is persisted: the entries that it holds, but for the last `kept`, leave memory. */
+  /**
+   * Call this once the last snapshot is persisted. Drops the entries that it covers from memory, except the last
+   * `kept`.
+   */
   compact(kept: number): void {
     const { firstIndex } = this.raft.status()
     const upTo = this.snapshotAt - kept
@@ -313,14 +328,18 @@ export class MetadataNode {
     return this.queue.splice(0, count < 0 ? this.queue.length : count)
   }
 
-  /** It is in no log: no leader is known, or too much waits for the quorum. */
+  /**
+   * Fails a proposal that reached no log, because no leader is known or too many changes are waiting for the quorum.
+   */
   private refuse({ token, sequence }: Proposal): void {
     this.waiting.delete(sequence)
     const why = this.softState.leader === 0 ? 'no leader is known' : 'too many changes wait for the quorum'
     this.answerError(token, 'NOT_CONTROLLER', `metadata can't be changed now: ${why}`)
   }
 
-  /** An entry of `term` is applied, so proposals of earlier terms that still wait will never be. */
+  /**
+   * Once an entry of `term` is applied, pending proposals from earlier terms never will be, so they are queued again.
+   */
   private proposeAgain(term: number): void {
     const lost = [...this.waiting.values()].filter((proposal) => (proposal.term ?? term) < term)
     for (const proposal of lost) proposal.term = undefined
@@ -328,7 +347,7 @@ export class MetadataNode {
   }
 
   private install(snapshot: RaftSnapshot): void {
-    // The snapshot may hold them.
+    // The snapshot may already include the pending proposals, so they must not be proposed again.
     for (const proposal of this.waiting.values()) proposal.term = undefined
     this.state = new MetadataState(MetadataImage.parse(snapshot.data))
     this.confState = snapshot.confState
