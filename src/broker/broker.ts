@@ -11,9 +11,6 @@ import { resolve } from 'node:path'
 import { type Uuid, uuidFromRandom } from '#core/base/bytes/uuid.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { checkBatchLimit } from '#core/frontend/requests/batch-size.js'
-import { checkFeatureLevel, inKnownSpelling } from '#core/cluster/metadata/feature-level.js'
-import { growthOf } from '#core/cluster/metadata/topic-growth.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
@@ -23,15 +20,14 @@ import type {
   BrokerConfigEntry,
 } from '#core/wire/protocol/codecs.generated.js'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
-import { releaseVersion } from '#core/version.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
 import type { Leaders } from '#core/cluster/reports/leaders.js'
 import type { ClusterManagement } from '#core/cluster/status/management.js'
 import type { ClusterMember } from './cluster/cluster-member.js'
-import type { Gateway } from './gateway/gateway.js'
-import { advertisedUrlOf } from './config/advertised-names.js'
-import { CaseCollisionCheck } from './case-collision-check.js'
+import type { Gateway, GatewayOptions } from './gateway/gateway.js'
+import { advertisedUrlOf, localUrlOf } from './config/advertised-names.js'
+import { brokerStatusOf } from './broker-status.js'
 import { CompactionJobs } from './jobs/compaction-jobs.js'
 import { consolePages } from './console-pages.js'
 import type { FaultInjector } from './fault-injector.js'
@@ -45,9 +41,9 @@ import type { LoadedConfig } from './config/config-layers.js'
 import { auditSinkOf, type Log } from './process/log-sink.js'
 import { MetadataProxy } from './threads/metadata-proxy.js'
 import { MetadataHandle } from './threads/metadata-handle.js'
-import { openFileLimit, PartitionLimit } from './partition-limit.js'
+import { openFileLimit } from './partition-limit.js'
 import { ReloadList } from './config/reload-list.js'
-import { ProducerIds, type ProducerIdBlock } from './producer-ids.js'
+import { MetadataChanges } from './metadata-changes.js'
 import { JobPool } from './jobs/job-pool.js'
 import { Scrubber } from './jobs/scrubber.js'
 import type { SecurityListener, Security } from './security/security.js'
@@ -56,10 +52,8 @@ import { coresForShards, defaultShardCount } from './config/shard-count.js'
 import type { TemporaryFolder } from './process/temporary-folder.js'
 import { ClockService } from './jobs/clock-service.js'
 import { type TestHooks, type StartWorker, workersIn } from './test-hooks.js'
-import { type FleetStart, WorkerFleet, type WorkerProbe } from './threads/worker-fleet.js'
+import { type FleetOptions, type FleetStart, WorkerFleet, type WorkerProbe } from './threads/worker-fleet.js'
 import type { BrokerFacts } from './broker-facts.js'
-
-const producerIdsPerBlock = 1000
 
 /** Of brokers of this process all of whose threads have ended: the next may take over what they left locked. */
 const endedIncarnations = new Set<string>()
@@ -104,7 +98,6 @@ export class Broker implements ClusterAccess {
   private readonly live: LiveConfig
   private readonly around: BrokerDependencies
   private readonly mainDoorbell = createDoorbell()
-  private readonly producerIds = new ProducerIds(() => this.allocateProducerIds())
   private readonly incarnation = randomBytes(8).toString('hex')
   private readonly startedMs = Date.now()
   private fleet: WorkerFleet | undefined
@@ -114,12 +107,11 @@ export class Broker implements ClusterAccess {
   /** The front ends in workers. */
   private readonly frontEnds: FrontEndProxy[] = []
   private leaderJobs: LeaderJobs | undefined
-  private partitionLimit: PartitionLimit | undefined
+  private changes: MetadataChanges | undefined
   private scrubber: Scrubber | undefined
   private readonly jobPool: JobPool
   private readonly compactions: CompactionJobs
   private readonly purger: DeletedTopicPurger
-  private readonly caseCollisions: CaseCollisionCheck
   private readonly clockService: ClockService
   private security: Security | undefined
   private known: BrokerFacts | undefined
@@ -134,7 +126,6 @@ export class Broker implements ClusterAccess {
     this.dataFolder = resolve(this.config.dataFolder)
     this.around = around
     this.clockService = new ClockService(this.config)
-    this.caseCollisions = new CaseCollisionCheck(this.dataFolder, () => this.image())
     this.jobPool = new JobPool(around.workerFolder)
     this.compactions = new CompactionJobs(this.jobPool, around.diskModule, this.config.compactionBytesPerSecond)
     this.purger = new DeletedTopicPurger({
@@ -187,11 +178,17 @@ export class Broker implements ClusterAccess {
     if (this.config.clusterPeers.length > 0) await this.enterCluster(thread, wantedShards)
     const { member } = this
     const shardCount = member?.shardCount ?? wantedShards
-    const { shardHeapBytes } = this.config
     const openFiles = openFileLimit()
-    this.partitionLimit = new PartitionLimit(shardHeapBytes, shardCount, () => this.image())
+    this.changes = new MetadataChanges({
+      config: this.config,
+      dataFolder: this.dataFolder,
+      shardCount,
+      control: () => member?.control,
+      image: () => this.image(),
+      propose: (command) => this.propose(command),
+    })
     const cores = this.mayPin ? coresForShards(shardCount) : undefined
-    const { diskModule, log } = this.around
+    const { log } = this.around
     const metadataStart = Promise.resolve(this.metadata ?? this.startMetadata(thread))
     // It is awaited below; one that fails before that is no unhandled rejection.
     metadataStart.catch(() => undefined)
@@ -201,7 +198,62 @@ export class Broker implements ClusterAccess {
       import('./gateway/gateway.js'),
       import('./jobs/leader-jobs.js'),
     ])
-    const fleet = new WorkerFleet({
+    const fleet = this.createFleet(shardCount, cores, openFiles)
+    this.fleet = fleet
+    Gateway.preload(this.config)
+    this.around.meanwhile()
+    const metadata = await metadataStart
+    this.metadata = metadata
+    const fleetStart = await this.startShards(fleet, metadata)
+    this.keys = this.startKeys(fleet)
+    this.gateway = await Gateway.open(this.gatewayOptions(fleet, security, openFiles))
+    this.leaderJobs = new LeaderJobs(this.gateway.services, {
+      warn: (message) => log.warn(message),
+      historyIntervalMs: this.around.testHooks?.historyIntervalMs,
+    })
+    this.gateway.onTick = () => this.leaderJobs?.tick()
+    for (const [shard, error] of this.offline) this.gateway.health.becomeUnready(error, shard)
+    security.start(this.securedWith(this.gateway))
+    if (member === undefined) await this.register(metadata)
+    else this.gateway.health.catchingUp = () => member.notReady()
+    this.gateway.health.clusterSamples = () => [...this.clockService.samples(), ...(member?.samples() ?? [])]
+    const { gateway } = this
+    const kafkaAddresses = this.config.kafkaPort < 0 ? undefined : await this.startKafka(gateway)
+    this.scrubber = new Scrubber(this.config, this.dataFolder, this.jobPool, log, (count) => {
+      gateway.health.damagedSegments = count
+    })
+    const { port, frontEnd, frontEndReason } = this.gateway
+    log.debug(`front end ${frontEnd}: ${frontEndReason}`)
+    this.known = {
+      host: this.config.host,
+      port,
+      url: localUrlOf(this.config.host, port, security.tls),
+      advertisedUrl: advertisedUrlOf(this.config, port, security.tls),
+      kafkaAddresses,
+      clusterId: metadata.image.clusterId,
+      brokerId: this.config.brokerId,
+      clusterBrokers: member && metadata.image.brokers.map(({ brokerId }) => brokerId),
+      dataFolder: this.dataFolder,
+      frontEnd,
+      frontEndReason,
+      needsToken: security.tokens !== undefined,
+      shardCount,
+      pinned: cores !== undefined,
+      commitLatencyMs: fleetStart.commitLatencyMs,
+      recovery: fleetStart.recovery,
+      startDurationMs: performance.now() - started,
+    }
+    this.gateway.health.becomeReady()
+    this.gateway.noteStart(fleetStart.recovery.commits > 0)
+    if (member === undefined) return this.purger.start()
+    member.serve(this.clearAfterMs)
+    this.changes.producerIds.keepSpare()
+  }
+
+  private createFleet(shardCount: number, cores: FleetOptions['cores'], openFiles: number): WorkerFleet {
+    const { member } = this
+    const { diskModule, log } = this.around
+    return new WorkerFleet({
       cluster: member?.forFleet,
       config: this.config,
       dataFolder: this.dataFolder,
@@ -227,14 +279,11 @@ export class Broker implements ClusterAccess {
       },
       onLog: (level, message) => log[level](message),
     })
-    this.fleet = fleet
-    Gateway.preload(this.config)
-    this.around.meanwhile()
-    const metadata = await metadataStart
-    this.metadata = metadata
-    const fleetStart = await this.startShards(fleet, metadata)
-    this.keys = this.startKeys(fleet)
-    this.gateway = await Gateway.open({
+  }
+
+  private gatewayOptions(fleet: WorkerFleet, security: Security, openFiles: number): GatewayOptions {
+    const { log } = this.around
+    return {
       config: this.config,
       cluster: this,
       shards: fleet.channels,
@@ -246,53 +295,12 @@ export class Broker implements ClusterAccess {
       startReader: () => fleet.startReader(),
       otherFrontEnds: () => fleet.frontEndMetrics,
       startFilters: (listener, router) => startFilterWorker(fleet, this.config, this.dataFolder, listener, router),
-      localKeys: this.keys,
-      startForwarding: (services) => member?.startForwarding(services),
+      localKeys: this.keys!,
+      startForwarding: (services) => this.member?.startForwarding(services),
       consoleFiles: consolePages(),
       makeTransport: this.around.testHooks?.makeTransport,
       historyIntervalMs: this.around.testHooks?.historyIntervalMs,
-    })
-    this.leaderJobs = new LeaderJobs(this.gateway.services, {
-      warn: (message) => log.warn(message),
-      historyIntervalMs: this.around.testHooks?.historyIntervalMs,
-    })
-    this.gateway.onTick = () => this.leaderJobs?.tick()
-    for (const [shard, error] of this.offline) this.gateway.health.becomeUnready(error, shard)
-    security.start(this.securedWith(this.gateway))
-    if (member === undefined) await this.register(metadata)
-    else this.gateway.health.catchingUp = () => member.notReady()
-    this.gateway.health.clusterSamples = () => [...this.clockService.samples(), ...(member?.samples() ?? [])]
-    const { gateway } = this
-    const kafkaAddresses = this.config.kafkaPort < 0 ? undefined : await this.startKafka(gateway)
-    this.scrubber = new Scrubber(this.config, this.dataFolder, this.jobPool, log, (count) => {
-      gateway.health.damagedSegments = count
-    })
-    const { port, frontEnd, frontEndReason } = this.gateway
-    log.debug(`front end ${frontEnd}: ${frontEndReason}`)
-    this.known = {
-      host: this.config.host,
-      port,
-      url: `${security.tls === undefined ? 'ws' : 'wss'}://${urlHost(this.config.host)}:${port}`,
-      advertisedUrl: advertisedUrlOf(this.config, port, security.tls),
-      kafkaAddresses,
-      clusterId: metadata.image.clusterId,
-      brokerId: this.config.brokerId,
-      clusterBrokers: member && metadata.image.brokers.map(({ brokerId }) => brokerId),
-      dataFolder: this.dataFolder,
-      frontEnd,
-      frontEndReason,
-      needsToken: security.tokens !== undefined,
-      shardCount,
-      pinned: cores !== undefined,
-      commitLatencyMs: fleetStart.commitLatencyMs,
-      recovery: fleetStart.recovery,
-      startDurationMs: performance.now() - started,
     }
-    this.gateway.health.becomeReady()
-    this.gateway.noteStart(fleetStart.recovery.commits > 0)
-    if (member === undefined) return this.purger.start()
-    member.serve(this.clearAfterMs)
-    this.producerIds.keepSpare()
   }
 
   private securedWith(gateway: Gateway): SecurityListener {
@@ -349,7 +357,7 @@ export class Broker implements ClusterAccess {
       startWorker: this.startWorker(),
       address: () => this.address(),
       endOf: async (partitionId) => this.gateway!.endOf(partitionId),
-      checkCapacity: (topics, factor) => this.partitionLimit!.checkMoreCopies(topics, factor),
+      checkCapacity: (topics, factor) => this.changes!.partitionLimit.checkMoreCopies(topics, factor),
       startMetadata: () => this.startMetadata(thread),
       onFatal: (error) => this.fatal(error),
     })
@@ -569,22 +577,8 @@ export class Broker implements ClusterAccess {
    * Resolves when every shard has applied the change, also those of the other brokers that answer in time.
    * @internal
    */
-  async change(given: MetadataCommand): Promise<CommandValue> {
-    const command = inKnownSpelling(this.image(), given)
-    checkFeatureLevel(this.image(), command)
-    checkBatchLimit({ config: this.config, shardCount: this.fleet?.channels.length ?? 1, image: this.image() }, command)
-    const { partitionLimit } = this
-    partitionLimit?.checkAssignments(command)
-    // The broker's own topics are few and small, and no group could work without them: they are never refused.
-    const needsCapacity = command.type === 'createTopic' || command.type === 'addPartitions'
-    if (!needsCapacity || partitionLimit === undefined) return this.propose(command)
-    const placed = this.member === undefined ? command : { ...command, downBrokers: this.member.control.unfitBrokers() }
-    if (command.type === 'addPartitions') {
-      const { partitions, replicationFactor } = growthOf(this.image(), command)
-      return partitionLimit.admitMore(command.name, partitions, () => this.propose(placed), replicationFactor)
-    }
-    const create = () => this.caseCollisions.admit(command.name, () => this.propose(placed))
-    return partitionLimit.admit(command.name, command.partitions, create, command.replicationFactor)
+  change(command: MetadataCommand): Promise<CommandValue> {
+    return this.changes!.change(command)
   }
 
   private async propose(command: MetadataCommand): Promise<CommandValue> {
@@ -600,24 +594,12 @@ export class Broker implements ClusterAccess {
 
   /** @internal */
   nextProducerId(): Promise<number> {
-    return this.producerIds.take()
+    return this.changes!.producerIds.take()
   }
 
   private async forgetDeletedTopics(imageVersion: number): Promise<void> {
     const { brokerId } = this.config
     await this.running().propose({ type: 'forgetDeletedTopics', version: 1, brokerId, imageVersion })
-  }
-
-  private async allocateProducerIds(): Promise<ProducerIdBlock> {
-    // Resolves when every shard knows of the block: they refuse ids that were never allocated.
-    const value = await this.change({
-      type: 'allocateProducerIds',
-      version: 1,
-      brokerId: this.config.brokerId,
-      count: producerIdsPerBlock,
-    })
-    if (!('start' in value)) throw new StreamBusError('UNKNOWN_SERVER_ERROR', 'no block of producer ids was given')
-    return value
   }
 
   /** @internal */
@@ -641,32 +623,10 @@ export class Broker implements ClusterAccess {
    * @internal
    */
   status(): Readonly<Record<string, unknown>> {
-    const { facts } = this
-    const ofUsers = this.image().topics.filter(({ isInternal }) => isInternal !== true)
     return {
-      clusterId: facts.clusterId,
-      brokerId: facts.brokerId,
-      version: releaseVersion,
-      node: process.version,
-      pid: process.pid,
-      uptimeMs: Date.now() - this.startedMs,
-      dataFolder: facts.dataFolder,
-      durability: 'an acknowledged record is on disk (flush: commit)',
-      commitLatencyMs: facts.commitLatencyMs,
-      frontEnd: facts.frontEnd,
-      shards: facts.shardCount,
-      metadataVersion: this.image().version,
-      topics: ofUsers.length,
-      partitions: ofUsers.reduce((sum, topic) => sum + topic.partitions.length, 0),
-      residentBytes: process.memoryUsage.rss(),
+      ...brokerStatusOf(this.facts, this.image(), Date.now() - this.startedMs),
       clockProblems: this.clockService.problems(),
       cluster: this.member?.control.document(),
     }
   }
-}
-
-function urlHost(host: string): string {
-  if (host === '0.0.0.0') return '127.0.0.1'
-  if (host === '::') return '[::1]'
-  return host.includes(':') ? `[${host}]` : host
 }

@@ -30,3 +30,9 @@ export function advertisedUrlOf(config: BrokerConfig, port: number, tls: TlsMate
   if (host === undefined) return undefined
   return `${tls === undefined ? 'ws' : 'wss'}://${addressText({ host, port: config.advertisedPort || port })}`
 }
+
+/** Returns the address at which a client on this machine reaches the listener. */
+export function localUrlOf(listeningHost: string, port: number, tls: TlsMaterial | undefined): string {
+  const host = listeningHost === '0.0.0.0' ? '127.0.0.1' : listeningHost === '::' ? '::1' : listeningHost
+  return `${tls === undefined ? 'ws' : 'wss'}://${addressText({ host, port })}`
+}

@@ -76,7 +76,7 @@ export interface GatewayOptions {
   readonly log: GatewayLog
   /** How many files the system lets this process have open; undefined: any number. */
   readonly openFiles?: number | undefined
-  /** In place of `authorizeByRole`; tests only. It reaches neither streams nor front ends in workers. */
+  /** In place of `authorizeByRole`; tests only. It does not reach front ends in workers. */
   readonly authorize?: Authorize
   /** Who may connect; undefined: everybody, as an admin. */
   readonly tokens?: TokenTable | undefined
