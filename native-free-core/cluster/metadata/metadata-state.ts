@@ -1,6 +1,6 @@
 /**
- * The metadata state machine: committed commands in, answers and changes of the image out. The same commands give the
- * same answers and the same bytes on every broker.
+ * The metadata state machine: it takes committed commands and produces results and image changes. The same commands
+ * give the same results and the same bytes on every broker.
  * Runs on: the metadata worker, the simulator. Touches: its image.
  */
 import { applyPlacement } from '../placement/apply-placement.js'
@@ -36,7 +36,7 @@ export type CommandValue =
   | { readonly topicId: Uuid; readonly name: string }
   /** A block of producer ids, half open. */
   | { readonly start: number; readonly end: number }
-  /** How many ids of deleted topics are remembered no more. */
+  /** The number of deleted topics whose ids were dropped. */
   | { readonly forgottenTopics: number }
   | { readonly placementVersion: number }
 
@@ -47,12 +47,12 @@ export type CommandResult =
 const partitionIdLimit = 2 ** 32
 
 export class MetadataState {
-  /** Changes with each command that changes anything. */
+  /** Updated in place by each command that changes anything. */
   readonly image: MetadataImage
   private readonly nameByCollisionKey: Map<string, string>
   private changes: MetadataChange[] = []
 
-  /** Goes on from an image: an empty one, or a snapshot's. It belongs to the state machine from now on. */
+  /** Continues from an empty image or from a snapshot's. The state machine takes ownership of it. */
   constructor(image: MetadataImage) {
     this.image = image
     this.nameByCollisionKey = new Map(image.topics.map(({ name }) => [collisionKeyOf(name), name]))
@@ -66,8 +66,8 @@ export class MetadataState {
   }
 
   /**
-   * Applies one committed command. `index`: its place in the raft log, the version of what it changes.
-   * Throws UNSUPPORTED_VERSION for a command of a newer release: this node must stop rather than differ from others.
+   * Applies one committed command. `index` is its raft log index, which becomes the version of its change. Throws
+   * UNSUPPORTED_VERSION for a command from a newer release, because this node must stop rather than diverge.
    */
   apply(command: Uint8Array, index: number): CommandResult {
     assert(index > this.image.version, 'a command is applied a second time')
@@ -147,7 +147,7 @@ export class MetadataState {
     return { topicId: topic.topicId, name: topic.name }
   }
 
-  /** Numbers them from 0, and changes nothing. */
+  /** Numbers the new partitions from 0. Doesn't change the image. */
   private newPartitions(name: string, wanted: NewPartitions, index: number) {
     if (wanted.replicationFactor < 1 || wanted.replicationFactor > this.image.brokers.length) {
       throw new StreamBusError(
@@ -185,7 +185,7 @@ export class MetadataState {
     )
   }
 
-  /** Leaders go round the brokers, and so do the copies behind each. */
+  /** Assigns leaders to the brokers round-robin, and each partition's other copies to the brokers that follow. */
   private placePartitions({ partitions, replicationFactor }: NewPartitions): PartitionImage[] {
     const brokerIds = this.image.brokers.map(({ brokerId }) => brokerId)
     return Array.from({ length: partitions }, (_, partition) => {

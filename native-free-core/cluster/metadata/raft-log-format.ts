@@ -49,7 +49,7 @@ export function snapshotRecord({ index, term }: { index: number; term: number })
   return { type: RaftRecordType.snapshot, index, term, extra: 0, payload: nothing }
 }
 
-/** What a record takes in a commit. */
+/** The bytes that a record occupies in a commit. */
 export function raftRecordBytes(payloadBytes: number): number {
   return (raftRecordHeaderBytes + payloadBytes + 7) & ~7
 }
@@ -65,7 +65,7 @@ export function writeRaftRecord(bytes: Uint8Array, view: DataView, at: number, r
   bytes.fill(0, at + lengthBytes, at + raftRecordBytes(record.payload.length))
 }
 
-/** Payloads are views. Throws JOURNAL_DAMAGED when lengths contradict the body. */
+/** Payloads are views into `body`. Throws JOURNAL_DAMAGED if the record lengths don't match the body. */
 export function readRaftRecords(body: Uint8Array, count: number, onRecord: (record: RaftRecord) => void): void {
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength)
   let at = 0

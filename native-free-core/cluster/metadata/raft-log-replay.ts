@@ -1,5 +1,5 @@
 /**
- * What the records of a raft log add up to: the last snapshot's place, the entries after it, the hard state.
+ * Replays the records of a raft log into the last snapshot's index and term, the entries after it, and the hard state.
  * Runs on: the metadata worker, at its start. Touches: nothing but its own lists.
  *
  * | record                | compared with the log so far              | what is done                                |
@@ -22,12 +22,12 @@ import type { HardState, RaftEntry } from './raft/raft-types.js'
 import { type RaftRecord, RaftRecordType } from './raft-log-format.js'
 
 export class RaftLogReplay {
-  /** Of the last snapshot; undefined before the first record names one. */
+  /** The last snapshot, or undefined until a record names one. */
   snapshot: { readonly index: number; readonly term: number } | undefined
   hardState: HardState | undefined
   private readonly kept: RaftEntry[] = []
 
-  /** After the snapshot, in order, without gaps. */
+  /** The entries after the snapshot, in order and without gaps. */
   get entries(): readonly RaftEntry[] {
     return this.kept
   }
@@ -36,7 +36,7 @@ export class RaftLogReplay {
     return this.kept.at(-1)?.index ?? this.snapshot?.index ?? 0
   }
 
-  /** Throws JOURNAL_DAMAGED or DATA_FORMAT_TOO_NEW by the table above. Payloads are copied. */
+  /** Throws JOURNAL_DAMAGED or DATA_FORMAT_TOO_NEW according to the table above. Payloads are copied. */
   take(record: RaftRecord): void {
     switch (record.type) {
       case RaftRecordType.entry:

@@ -1,5 +1,5 @@
 /**
- * The file of a metadata snapshot: an image with its place in the raft log and the members of the cluster.
+ * The file format of a metadata snapshot: an image, its index and term in the raft log, and the cluster's members.
  * Runs on: the metadata worker, `log dump`. Touches: the bytes it is given. Little-endian.
  *
  *  0         4          8                16               24            28           32         36         40
@@ -25,7 +25,7 @@ export const snapshotMagic = 0x534d4253
 export const snapshotHeaderBytes = 40
 const crcAt = 36
 
-/** Ascending names are ascending indexes. */
+/** The names sort in index order. */
 export function snapshotFileName(index: number): string {
   return `snapshot-${String(index).padStart(20, '0')}`
 }

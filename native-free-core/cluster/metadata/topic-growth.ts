@@ -1,5 +1,5 @@
 /**
- * Whether a topic can get more partitions, and what that takes.
+ * Checks whether a topic can get more partitions, and works out what to add.
  * Runs on: the metadata worker, front-end threads. Touches: nothing.
  */
 import { factorOf, homeOf } from '../placement/partition-load.js'
@@ -10,7 +10,7 @@ import type { MetadataImage, TopicImage } from './metadata-image.js'
 
 interface Growth {
   readonly topic: TopicImage
-  /** How many are new. */
+  /** The number of partitions to add. */
   readonly partitions: number
   readonly replicationFactor: number
 }

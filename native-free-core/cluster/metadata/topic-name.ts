@@ -26,7 +26,7 @@ function brokenRule(name: string): string | undefined {
   return wrong === null ? undefined : `holds the character ${JSON.stringify(wrong[0])}`
 }
 
-/** Names with the same key would be the same metric: Kafka turns dots into underscores there. */
+/** Names with the same key would collide in metric names, where Kafka turns dots into underscores. */
 export function collisionKeyOf(name: string): string {
   return name.replaceAll('.', '_')
 }

@@ -17,17 +17,17 @@ import { partitionAt } from './place-topic.js'
 import { type PlacementChange, placementChange, withoutMove } from './placement-change.js'
 import type { Assignment, PartitionStep, PlacementCommand, SetStep, Step } from './placement-commands.js'
 
-/** Copies that were given up may have seen terms that nobody knows. This is far beyond them. */
+/** Copies that were given up may have reached terms that no other broker knows. This jump is far beyond them. */
 export const epochsAfterLoss = 100_000
 
-/** `version`: of the next image. Throws StreamBusError. */
+/** `version` is the version of the next image. Throws StreamBusError. */
 export function applyPlacement(
   image: MetadataImage,
   command: PlacementCommand,
   version: number,
 ): Omit<MetadataChange, 'previousVersion' | 'version'> {
   demand(image.cluster !== undefined, 'this broker is not in a cluster')
-  // A wish voids the plans that were made without it.
+  // A new placement version invalidates the plans that were made before the operator's request.
   const cluster = { ...image.cluster, placementVersion: version }
   switch (command.type) {
     case 'drainBroker':
@@ -62,7 +62,7 @@ function brokerOf(image: MetadataImage, brokerId: number): BrokerImage {
   return broker
 }
 
-/** The operator's later wish wins, so assignments with another number of copies end. */
+/** The operator's latest request wins, so assignments with a different number of copies are dropped. */
 function keepingAssignmentsOf(factor: number, { assigned, wanted, ...row }: PartitionImage): PartitionImage {
   return { ...row, ...(assigned?.length === factor && { assigned }), ...(wanted?.length === factor && { wanted }) }
 }
@@ -100,7 +100,7 @@ class Draft {
     return placementChange(this.cluster, this.rows.values(), this.version)
   }
 
-  /** A move that is under way ends here, so the move of a partition with `wanted` always leads to those brokers. */
+  /** Cancels any move in progress, so that a partition with `wanted` only ever moves to those brokers. */
   private reassigned(partition: PartitionImage, brokerIds: readonly number[]): PartitionImage {
     if (String(brokerIds) === String(partition.wanted ?? [])) return partition
     const { wanted: _earlier, ...row } = withoutMove(partition)
@@ -231,7 +231,7 @@ class Draft {
     }
   }
 
-  /** Checks that the partition can move from or to there, and keeps later steps from changing the members. */
+  /** Checks that the partition can move from or to `home`, and keeps later steps from changing that set's members. */
   private reserve(home: Home, partitionId: number): void {
     if ('brokerId' in home) return void brokerOf(this.image, home.brokerId)
     const { setId, slot, members } = this.setOf(home.setId)

@@ -11,7 +11,7 @@ import { brokersAt, placesOf } from './placement-change.js'
 import type { Assignment } from './placement-commands.js'
 import { CountMap } from './count-map.js'
 
-/** Throws TOO_MANY_PARTITIONS. The partitions may be new. Whatever doesn't make things worse passes. */
+/** Throws TOO_MANY_PARTITIONS. The partitions may be new. A request that doesn't make things worse is accepted. */
 export function checkAssignmentLimits(image: MetadataImage, asked: readonly Assignment[], maxPartitions: number): void {
   const cluster = image.cluster!
   const copies = new CountMap()

@@ -11,7 +11,7 @@ import { withPinnedSet } from './new-sets.js'
 import { type Home, homeOf } from './partition-load.js'
 import { brokersAt } from './placement-change.js'
 
-/** Undefined: a partition can be assigned to these brokers. */
+/** Returns undefined if a partition can be assigned to these brokers. */
 export function whyNotAssignable(image: MetadataImage, brokerIds: readonly number[]): string | undefined {
   if (brokerIds.length === 0) return 'the assignment is empty; name at least one broker'
   for (const [index, brokerId] of brokerIds.entries()) {
@@ -25,7 +25,7 @@ export function whyNotAssignable(image: MetadataImage, brokerIds: readonly numbe
   return undefined
 }
 
-/** Equal for the assignments that share a pinned set. */
+/** Assignments that share a pinned set have the same key. */
 export function pinnedSetKey(slot: number, brokerIds: readonly number[]): string {
   return `${slot} ${brokerIds[0]} ${brokerIds.slice(1).sort((a, b) => a - b)}`
 }
@@ -37,7 +37,7 @@ function fits(set: SetImage, brokerIds: readonly number[]): boolean {
   return brokerIds.every((brokerId) => voters.includes(brokerId))
 }
 
-/** Undefined: the pinned set has to be created first. */
+/** Returns undefined if the pinned set has to be created first. */
 export function assignedHome(
   cluster: ClusterImage,
   partitionId: number,

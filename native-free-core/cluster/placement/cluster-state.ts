@@ -36,7 +36,7 @@ export class ClusterState {
     for (const move of moves) this.moves.set(`${brokerId} ${move.side} ${move.partitionId} ${move.version}`, move)
   }
 
-  /** Undefined: the broker is down, or reports from another data folder than the registered one. */
+  /** Returns undefined if the broker is down, or reports from a data folder other than the registered one. */
   reportOf(brokerId: number): BrokerReport | undefined {
     const report = this.reports.get(brokerId)?.report
     return report?.storageId === this.image.brokerById(brokerId)?.storageId ? report : undefined
@@ -51,7 +51,7 @@ export class ClusterState {
     return this.isUp(brokerId) ? 0 : this.nowMs - (this.reports.get(brokerId)?.seenMs ?? this.nowMs)
   }
 
-  /** It is up, and all its shards store records. */
+  /** Whether the broker is up and all its shards can store records. */
   isWorking(brokerId: number): boolean {
     const report = this.reportOf(brokerId)
     if (report === undefined || report.shards.length < report.shardCount) return false
@@ -67,7 +67,9 @@ export class ClusterState {
     return this.reportOf(brokerId)?.shards.find(({ trouble }) => trouble !== undefined)?.trouble
   }
 
-  /** Whether it may get a copy of an existing set or partition: nothing is left there of an earlier one. */
+  /**
+   * Whether the broker may get a copy of an existing set or partition. Nothing of an earlier copy may be left there.
+   */
   mayReceive(brokerId: number): boolean {
     if (!this.isWorking(brokerId)) return false
     return this.reportOf(brokerId)!.shards.every(
@@ -97,7 +99,8 @@ export class ClusterState {
       .filter(({ isInSync }) => isInSync)
       .map(({ raftId }) => brokerOfCopy(raftId))
     if (leading !== undefined) return { brokerId: brokerOfCopy(leading.raftId), term, inSync }
-    // A leader that reports is announced when it takes writes. For one that doesn't, its followers' word counts.
+    // A leader that reports is announced only once it accepts writes. If it doesn't report, rely on its followers'
+    // reports.
     const reporting = set.members.filter((one) => this.copies.has(one.raftId)).map(({ raftId }) => brokerOfCopy(raftId))
     const named = copies.find(({ leader, isInSync }) => isInSync && leader >= 0 && !reporting.includes(leader))
     if (named === undefined) return { brokerId: -1, term, inSync }
@@ -115,12 +118,15 @@ export class ClusterState {
     return set.members.every((member) => {
       if (brokerOfCopy(member.raftId) !== brokerId) return true
       if (member.state !== 'leaving') return this.copyOf(member)?.isInSync === true
-      // While raft counts a lost copy as a voter, the set can't spare another broker.
+      // While raft counts a lost copy as a voter, the set can't afford to lose another broker.
       return !this.isLost(member) || this.leadOf(set)?.members.every(({ raftId }) => raftId !== member.raftId) === true
     })
   }
 
-  /** It has no leader, and too few copies report. While members change, any of them may count as raft's voters. */
+  /**
+   * Whether the set has no leader and too few copies report. During a membership change, any member may count as a raft
+   * voter.
+   */
   lacksMajority(set: SetImage): boolean {
     if (set.members.length === 0 || this.leaderOf(set).brokerId >= 0) return false
     return [[], ['joining'], ['leaving'], ['joining', 'leaving']].some((without: string[]) => {
@@ -129,7 +135,7 @@ export class ClusterState {
     })
   }
 
-  /** The reports about the present phase of a move: of its best source, and of every broker that it goes to. */
+  /** Returns the reports on the current phase of a move, from its best source and from every target broker. */
   progressOf(partition: PartitionImage): { source: MoveReport | undefined; targets: (MoveReport | undefined)[] } {
     const { to, version } = partition.move!
     const reportsAt = (home: Home, side: MoveReport['side']) =>
@@ -139,7 +145,7 @@ export class ClusterState {
     return { source, targets: reportsAt(to, 'target') }
   }
 
-  /** Those in the highest term. Copies that the image has given up don't count, whatever their term. */
+  /** Returns the copies in the highest term. Copies that the image has given up don't count, whatever their term. */
   private newestCopies({ members }: SetImage): CopyReport[] {
     const copies = members.flatMap((member) => this.copyOf(member) ?? [])
     const newest = Math.max(...copies.map(({ term }) => term))

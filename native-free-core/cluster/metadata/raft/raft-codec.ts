@@ -1,5 +1,5 @@
 /**
- * The little-endian buffers of the raft module's boundary; tools/raft/go/main.go is the other side.
+ * Reads and writes the little-endian buffers exchanged with the raft module. The other side is tools/raft/go/main.go.
  * Runs on: the metadata worker, shards with sets. Touches: the bytes it is given.
  */
 import { readUint64LE, writeUint64LE } from '#core/base/bytes/int64.js'

@@ -1,11 +1,12 @@
 /**
- * One Go runtime in WebAssembly; it hosts any number of raft nodes. Clock, randomness and the module's bytes are given.
+ * One Go runtime in WebAssembly, which hosts any number of raft nodes. The caller supplies the clock, randomness and
+ * the module's bytes.
  * Runs on: the metadata worker, shards with sets. Touches: the module's memory.
  *
- * A Go panic in a call poisons that node only. Anything else that Go dies of (memory, deadlock, a panic on another
- * goroutine) ends the instance: `ended` says so and refuses every later call.
+ * A Go panic during a call poisons only that node. Any other fatal Go error (out of memory, deadlock, a panic on
+ * another goroutine) ends the instance: `ended` reports it, and every later call is refused.
  */
-// Programs outside the core include this file by import only, and would not find the declarations.
+// Programs outside the core reach this file only by import, and wouldn't otherwise find the declarations.
 // oxlint-disable-next-line typescript/triple-slash-reference
 /// <reference path="../../../webassembly.d.ts" />
 import { RaftWriter } from './raft-codec.js'
@@ -27,7 +28,7 @@ export class RaftError extends Error {
 }
 
 export interface RaftHost extends WasiHost {
-  /** Election timeouts come from here and nowhere else: seeded, the same inputs give the same trace. */
+  /** The only source of randomness for election timeouts. If it is seeded, the same inputs give the same trace. */
   readonly fillElectionRandom: FillRandom
   /** `level` as in RaftConfig.logLevel. */
   readonly log: (nodeId: number, level: number, text: string) => void
@@ -75,7 +76,7 @@ export class RaftInstance {
     this.reserve(firstInputBytes)
   }
 
-  /** Why no call is taken any more; undefined while the instance lives. */
+  /** The error that ended the instance, or undefined while it is alive. */
   get ended(): Error | undefined {
     return this.deadBy
   }
@@ -100,21 +101,21 @@ export class RaftInstance {
     return result
   }
 
-  /** A copy of what the last call answered. */
+  /** Returns a copy of the last call's output. */
   output(): Uint8Array<ArrayBuffer> {
     this.refresh()
     const at = this.view.getUint32(this.controlAt + 8, true)
     return this.bytes.slice(at, at + this.view.getUint32(this.controlAt + 12, true)) as Uint8Array<ArrayBuffer>
   }
 
-  /** Copies into the input buffer; returns the length, which the call wants. */
+  /** Copies `data` into the input buffer and returns its length, to pass to the call. */
   put(data: Uint8Array): number {
     this.reserve(data.length)
     this.bytes.set(data, this.inputAt)
     return data.length
   }
 
-  /** Several items, each after its length as u32. */
+  /** Copies several items into the input buffer, each prefixed with its length as a u32. */
   putMany(items: readonly Uint8Array[]): number {
     let total = 0
     for (const item of items) total += 4 + item.length
@@ -133,7 +134,7 @@ export class RaftInstance {
     this.call('raft_gc')
   }
 
-  /** Of the module; it never shrinks. */
+  /** The size of the module's memory, which never shrinks. */
   get memoryBytes(): number {
     return this.exports.memory.buffer.byteLength
   }

@@ -2,8 +2,9 @@
  * One node of etcd's raft: bytes in, a Ready out. No clock, no I/O; the host ticks it.
  * Runs on: the metadata worker, shards with sets. Touches: its instance's memory.
  *
- * The order that raft demands: take `ready`, persist it, send its messages, apply its committed entries, `advance`;
- * again until `ready` gives nothing. A single node becomes leader and commits only through such rounds.
+ * Raft requires this order: take `ready`, persist it, send its messages, apply its committed entries, and call
+ * `advance`. Repeat until `ready` returns nothing. Even a single node needs these rounds to become leader and to
+ * commit.
  */
 import { RaftReader, RaftWriter } from './raft-codec.js'
 import type { RaftInstance } from './raft-instance.js'
@@ -20,7 +21,7 @@ export class RaftNode {
     this.id = id
   }
 
-  /** One unit of time. */
+  /** Advances raft's logical clock by one tick. */
   tick(): void {
     this.instance.call('raft_tick', this.handle)
   }
@@ -30,7 +31,7 @@ export class RaftNode {
     return this.instance.call('raft_step_many', this.handle, this.instance.putMany(messages))
   }
 
-  /** All or none enter the log, as one append. Throws RaftError `dropped` when no leader takes them. */
+  /** Appends all the entries together, or none. Throws RaftError `dropped` if no leader accepts them. */
   propose(data: readonly Uint8Array[]): void {
     this.instance.call('raft_propose_many', this.handle, this.instance.putMany(data))
   }
@@ -42,18 +43,20 @@ export class RaftNode {
     this.instance.call('raft_propose_conf_change', this.handle, size)
   }
 
-  /** For a committed entry of type confChange or confChangeV2; answers the members from now on. */
+  /** Applies a committed entry of type confChange or confChangeV2, and returns the new membership. */
   applyConfChange(entry: RaftEntry): ConfState {
     this.instance.call('raft_apply_conf_change', this.handle, entry.type, this.instance.put(entry.data))
     return new RaftReader(this.instance.output()).confState()
   }
 
-  /** Stands for election now instead of after the election timeout. */
+  /** Starts an election without waiting for the election timeout. */
   campaign(): void {
     this.instance.call('raft_campaign', this.handle)
   }
 
-  /** The leader is known to be gone: this node grants votes without waiting for its election timeout. */
+  /**
+   * Call this when the leader is known to be gone. The node then grants votes without waiting for its election timeout.
+   */
   forgetLeader(): void {
     this.instance.call('raft_forget_leader', this.handle)
   }
@@ -66,18 +69,18 @@ export class RaftNode {
     this.instance.call('raft_report_unreachable', this.handle, id)
   }
 
-  /** Whether a snapshot message reached its node; until then raft sends it nothing. */
+  /** Reports whether a snapshot message reached its node. Until then, raft sends that node nothing. */
   reportSnapshot(id: number, arrived: boolean): void {
     this.instance.call('raft_report_snapshot', this.handle, id, arrived ? 0 : 1)
   }
 
-  /** The work that waits; undefined when there is none. */
+  /** Returns the pending work, or undefined if there is none. */
   ready(): Ready | undefined {
     if (this.instance.call('raft_ready', this.handle) === 0) return undefined
     return new RaftReader(this.instance.output()).ready()
   }
 
-  /** The last Ready is persisted and applied. Returns whether another one waits. */
+  /** Call this once the last Ready is persisted and applied. Returns whether another one is pending. */
   advance(): boolean {
     return this.instance.call('raft_advance', this.handle) === 1
   }
@@ -103,7 +106,7 @@ export class RaftNode {
     this.instance.call('raft_destroy', this.handle)
   }
 
-  /** Tests only: dies in one of the ways that go/main.go lists. */
+  /** For tests only: crashes in one of the ways that go/main.go lists. */
   crash(kind: number): void {
     this.instance.call('raft_crash', this.handle, kind)
   }

@@ -22,22 +22,22 @@ export const ConfChangeType = { addNode: 0, removeNode: 1, updateNode: 2, addLea
 export interface RaftEntry {
   readonly index: number
   readonly term: number
-  /** Of EntryType. */
+  /** An EntryType value. */
   readonly type: number
   readonly data: Uint8Array
 }
 
 export interface HardState {
   readonly term: number
-  /** The node that got this node's vote in the term; 0: none. */
+  /** The node that this node voted for in the term, or 0 if it hasn't voted. */
   readonly vote: number
   readonly commit: number
 }
 
 export interface SoftState {
-  /** 0: none is known. */
+  /** 0 if no leader is known. */
   readonly leader: number
-  /** Of RaftRole. */
+  /** A RaftRole value. */
   readonly role: number
 }
 
@@ -50,7 +50,7 @@ export interface ConfState {
 }
 
 export interface RaftSnapshot {
-  /** The last entry that it holds. */
+  /** The index of the last entry that the snapshot covers. */
   readonly index: number
   readonly term: number
   readonly confState: ConfState
@@ -66,20 +66,23 @@ export interface RaftMessage {
 
 export interface Ready {
   readonly softState: SoftState | undefined
-  /** To persist together with the entries. */
+  /** Persist this together with the entries. */
   readonly hardState: HardState | undefined
-  /** From the leader: replaces the log and the state. */
+  /** A snapshot from the leader, which replaces the log and the state. */
   readonly snapshot: RaftSnapshot | undefined
-  /** False: nothing in it must be on disk before the messages leave. */
+  /** False if nothing in this Ready has to be on disk before the messages are sent. */
   readonly mustSync: boolean
-  /** To persist BEFORE the messages that `waitsForDisk` names are sent. */
+  /** Persist these BEFORE sending the messages for which `waitsForDisk` is true. */
   readonly entries: readonly RaftEntry[]
   readonly messages: readonly RaftMessage[]
-  /** To apply, after persisting. */
+  /** Apply these after persisting. */
   readonly committed: readonly RaftEntry[]
 }
 
-/** These answer for the sender's disk; all others, a leader's appends among them, may be sent at once. */
+/**
+ * True for messages that vouch for what is on the sender's disk. All others, including a leader's appends, may be sent
+ * at once.
+ */
 export function waitsForDisk(message: RaftMessage): boolean {
   const { type } = message
   return type === MessageType.appendReply || type === MessageType.voteReply || type === MessageType.preVoteReply
@@ -116,7 +119,7 @@ export interface RaftStatus {
   readonly progress: readonly RaftProgress[]
 }
 
-/** What a node is started with; limits in bytes, 0 or undefined: none. */
+/** The settings that a node starts with. A limit in bytes that is 0 or undefined means no limit. */
 export interface RaftConfig {
   /** Not 0. */
   readonly id: number

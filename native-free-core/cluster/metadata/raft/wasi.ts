@@ -6,11 +6,11 @@
 export type FillRandom = (into: Uint8Array<ArrayBuffer>) => void
 
 export interface WasiHost {
-  /** Milliseconds of any clock, for Go's collector. Raft counts ticks and never asks. */
+  /** Milliseconds on any clock, for Go's garbage collector. Raft counts ticks and never reads it. */
   readonly nowMs: () => number
   /** Go draws its hash seeds here; they do not change what raft does. */
   readonly fillRandom: FillRandom
-  /** What Go's runtime writes before it dies. */
+  /** Receives what Go's runtime prints before it crashes. */
   readonly write: (text: string) => void
 }
 
@@ -77,7 +77,7 @@ export function wasiCalls(memory: () => ArrayBuffer, host: WasiHost): Record<(ty
     },
     fd_fdstat_get: (_file: number, at: number) => {
       const state = new Uint8Array(memory(), at, 24).fill(0)
-      // A character device: Go then writes without seeking.
+      // Report a character device, so that Go writes without seeking.
       state[0] = 2
       return 0
     },
@@ -98,7 +98,10 @@ export function wasiCalls(memory: () => ArrayBuffer, host: WasiHost): Record<(ty
   }
 }
 
-/** Go polls only to sleep until a timer of its runtime; raft starts none. Nothing here may wait: all are due. */
+/**
+ * Go polls only to sleep until one of its runtime's timers fires; raft starts none. Nothing here may block, so every
+ * subscription is reported as due.
+ */
 function reportAllDue(view: DataView, subscriptions: number, events: number, count: number): void {
   for (let index = 0; index < count; index++) {
     view.setBigUint64(events + 32 * index, view.getBigUint64(subscriptions + 48 * index, true), true)
