@@ -1,9 +1,9 @@
 /**
- * Reads that are not at the tail: whole batches out of segment files, straight into the front end's ring.
+ * Serves reads behind the tail, copying whole batches from segment files straight into the front end's ring.
  * Runs on: read worker. Touches: segment files (read only), the front ends' rings.
- * Bytes up to the limit never change. A segment may be deleted before it is opened here: then the front end asks the
- * shard again. One that is open stays readable until it is closed. It also asks again if compaction has replaced
- * files meanwhile, whatever was read: the segment, its index and the limit may not belong together.
+ * Bytes up to the limit never change. If a segment is deleted before it is opened here, the front end asks the shard
+ * again; an open one stays readable until it is closed. The front end also asks again if compaction replaced files
+ * during the read, because the segment, its index and the limit may then not match.
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -25,7 +25,7 @@ import { type Disk, systemErrorCode } from '../shared/disk.js'
 import { type FoundRange, SegmentReader } from './segment-reader.js'
 
 interface FrontEnd {
-  /** 0: it is there from the start. */
+  /** 0 for a front end that exists from startup. */
   readonly id: number
   readonly requests: RingConsumer
   readonly replies: RingProducer
@@ -34,7 +34,7 @@ interface FrontEnd {
 
 type Tell = (partitionId: number, message: string) => void
 
-/** So that a file that every consumer meets makes no flood of lines. */
+/** Keeps a bad file that every consumer reads from flooding the log. */
 const logIntervalMs = 1000
 
 export class ReadLoop {
@@ -44,7 +44,7 @@ export class ReadLoop {
   private nextLogMs = 0
   private frontEnds: readonly FrontEnd[]
 
-  /** `tell`: of a read that failed, at most once a second. */
+  /** `tell` reports a failed read, at most once a second. */
   constructor(
     disk: Disk,
     frontEnds: readonly RingPair[],
@@ -57,7 +57,7 @@ export class ReadLoop {
     this.frontEnds = frontEnds.map((pair) => frontEndOf(0, pair))
   }
 
-  /** Front ends come and go. */
+  /** Adds or removes a front end. */
   change(change: FrontEndChange): void {
     if (change.kind === 'openFrontEnd') this.frontEnds = [...this.frontEnds, frontEndOf(change.id, change.rings)]
     else this.frontEnds = this.frontEnds.filter(({ id }) => id !== change.id)
@@ -67,12 +67,12 @@ export class ReadLoop {
     return this.frontEnds.some((frontEnd) => !frontEnd.requests.isEmpty())
   }
 
-  /** Call it after each step, and when the time is over that it returns in ms; infinity: not before the next read. */
+  /** Call it after each step, and again after the ms that it returns. Infinity means not before the next read. */
   tidy(nowMs: number): number {
     return this.reader.tidy(nowMs)
   }
 
-  /** One read of each front end in turn. Returns how many were done. */
+  /** Serves one read for each front end in turn. Returns how many it served. */
   step(): number {
     let count = 0
     for (const frontEnd of this.frontEnds) {
@@ -106,7 +106,7 @@ export class ReadLoop {
       else this.reply(replies, requestId, segmentRewritten, undefined)
     } catch (error) {
       if (this.rewrites.of(partitionId) !== rewrites) return this.reply(replies, requestId, segmentRewritten, undefined)
-      // Where the shard has named the file twice, it should be there.
+      // If the shard has named the file twice, it should exist.
       const isRepeated = view.getUint32(at + ColdReadRequest.isRepeatedAt, true) === 1
       const isGone = !isRepeated && systemErrorCode(error) === 'ENOENT'
       this.reply(replies, requestId, isGone ? segmentGone : this.codeOf(error, partitionId), undefined)
@@ -126,7 +126,7 @@ export class ReadLoop {
   private reply(replies: RingProducer, requestId: number, code: number, range: FoundRange | undefined): void {
     const spaceBytes = range?.lengthBytes ?? 0
     const at = replies.claim(ReplyType.coldRead, ColdReadReply.bytesAt + spaceBytes)
-    // The front end reserves room for maxBytes and one batch before it asks.
+    // The front end reserves space for maxBytes plus one batch before it sends the request.
     if (at < 0) throw new StreamBusError('UNKNOWN_SERVER_ERROR', `no room for a cold read of ${spaceBytes} bytes`)
     const { view } = replies
     view.setUint32(at + requestIdAt, requestId, true)
@@ -136,7 +136,7 @@ export class ReadLoop {
     replies.publish()
   }
 
-  /** A disk that does not answer fails this read and no other. */
+  /** A disk error fails only this read. */
   private readInto(range: FoundRange, view: DataView, at: number): void {
     const { partitionId, position, segment } = range
     try {

@@ -1,5 +1,5 @@
 /**
- * What the read worker's thread does, a step at a time: cold reads. Only the sleep between steps is not in here.
+ * Runs the read worker's cold reads, a step at a time. The caller sleeps between steps.
  * Runs on: read worker. Touches: segment files (read only), the front ends' rings.
  */
 import type { FromRead, ReadSettings, ToRead } from '#core/threads/mailbox/control.js'
@@ -33,7 +33,7 @@ export class ReadThread {
     )
   }
 
-  /** As of ShardThread. */
+  /** See ShardThread.step. */
   step(): number {
     const worked = this.loop.step() > 0
     const tidyMs = this.loop.tidy(this.clock())
@@ -47,7 +47,7 @@ export class ReadThread {
     if (message === undefined) return tidyMs
     if (message.kind === 'stop') return ended
     this.loop.change(message)
-    // There may be another one.
+    // Another message may be waiting.
     this.doorbell.unpark()
     return 0
   }

@@ -6,7 +6,7 @@
 import type { Disk, FileHandle } from '../shared/disk.js'
 import { findBatch, type WantedBatch, wholeBatches } from '../shared/segmented-log/batch-finder.js'
 
-/** What is wanted of a segment. The file may hold more than is below the high watermark: see WantedBatch. */
+/** The range to read from a segment. The file may extend past the high watermark: see WantedBatch. */
 export interface WantedRange extends Omit<WantedBatch, 'fromPosition'> {
   /** At least one batch is read, whatever its size. */
   readonly maxBytes: number
@@ -16,7 +16,7 @@ export interface FoundRange {
   readonly segment: OpenSegment
   readonly partitionId: number
   readonly position: number
-  /** Enough for the first batch. The last one may be cut off. */
+  /** Covers at least the first batch. The last batch may be cut off. */
   readonly lengthBytes: number
   readonly highWatermark: number
 }
@@ -25,15 +25,17 @@ export interface OpenSegment {
   readonly path: string
   readonly file: FileHandle
   readonly baseOffset: number
-  /** Where reads ended, by the offset that comes next: most readers go on there, and need no index. */
+  /**
+   * The positions where reads ended, keyed by the next offset. Most readers continue there and need no index lookup.
+   */
   readonly ends: Map<number, number>
-  /** Since `tidy` looked. */
+  /** True if it was read since the last `tidy` pass. */
   isUsed: boolean
 }
 
-/** So many are open at most, and one more for a moment. */
+/** The limit on open segments, briefly exceeded by one. */
 export const maxOpenSegments = 64
-/** Readers of one segment that are remembered. */
+/** How many readers' positions are remembered per segment. */
 const maxEnds = 32
 const tidyIntervalMs = 2000
 const indexEntryBytes = 8
@@ -49,8 +51,8 @@ export class SegmentReader {
   }
 
   /**
-   * Finds the first wanted batch of the segment at `path`. Throws SEGMENT_DAMAGED when its headers form no chain.
-   * `rewrites` tells the files apart that compaction puts under one name.
+   * Finds the first wanted batch of the segment at `path`. Throws SEGMENT_DAMAGED if the batch headers don't form a
+   * chain. `rewrites` distinguishes the files that compaction writes under the same name.
    */
   find(path: string, partitionId: number, wanted: WantedRange, rewrites = 0): FoundRange {
     const { endPosition, highWatermark, maxBytes, offset } = wanted
@@ -66,8 +68,8 @@ export class SegmentReader {
   }
 
   /**
-   * Reads a range into bytes[at, ...), of which `view` is a view; returns how many bytes of whole batches there are.
-   * 0: the file ends before the first one.
+   * Reads a range into `view` at `at`, and returns the length of the whole batches in it. Returns 0 if the file ends
+   * before the first batch does.
    */
   read({ segment, position, lengthBytes, highWatermark }: FoundRange, view: DataView, at: number): number {
     const into = new Uint8Array(view.buffer, view.byteOffset + at, lengthBytes)
@@ -112,7 +114,10 @@ export class SegmentReader {
     return position < limit ? position : 0
   }
 
-  /** A topic deleted and made anew has the same paths: the partition id, never reused, tells them apart. */
+  /**
+   * A topic that is deleted and recreated has the same paths, so the key includes the partition id, which is never
+   * reused.
+   */
   private segment(path: string, partitionId: number, rewrites: number): OpenSegment {
     const key = `${partitionId}:${rewrites}:${path}`
     const known = this.open.get(key)
@@ -139,13 +144,13 @@ export class SegmentReader {
     try {
       this.disk.close(file)
     } catch {
-      // It was read only: nothing hangs on it.
+      // The file was read-only, so a failed close loses nothing.
     }
   }
 
   /**
-   * Every two seconds closes what was not read since the last time, or was removed. Returns in how many ms it is due;
-   * infinity while nothing is open.
+   * Every two seconds, closes the segments that were removed or not read since the last pass. Returns the ms until the
+   * next pass, or infinity if nothing is open.
    */
   tidy(nowMs: number): number {
     if (this.open.size === 0) this.nextTidyMs = Number.POSITIVE_INFINITY

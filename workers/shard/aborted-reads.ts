@@ -21,7 +21,7 @@ export function abortedBetween(partition: Partition, offset: number, endOffset: 
     Object.assign(first, { producerId, baseOffset, lastOffset }),
   )
   if (first.lastOffset < window.endOffset) return window
-  // Too many were open at this very offset, so the batches go one at a time.
+  // Too many transactions were open at this offset, so return one batch at a time.
   for (const one of abortedFrom(partition, first.baseOffset)) {
     const isOwn = one.producerId === first.producerId && one.firstOffset <= first.baseOffset
     if (isOwn) return { aborted: [one], endOffset: first.lastOffset + 1 }

@@ -1,7 +1,7 @@
 /**
  * Decides whether a produced batch may enter a partition, and reads from it what appending needs.
  * Runs on: shard worker, once per batch. Touches: the request ring's bytes (reads).
- * Free functions on primitives and one reused result: nothing is allocated.
+ * It uses free functions on primitives and one reused result, so that nothing is allocated.
  */
 import { readInt64 } from '#core/base/bytes/int64.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
@@ -20,23 +20,23 @@ import { RecordCheck } from '#core/storage/log/record-check.js'
 
 /** Filled by `admitBatch` when it returns 0. */
 export interface BatchFacts {
-  /** The offsets that it takes. */
+  /** The number of offsets that the batch occupies. */
   recordCount: number
-  /** -1: none. */
+  /** -1 if the batch has no producer id. */
   producerId: number
   producerEpoch: number
   baseSequence: number
   isTransactional?: boolean
-  /** The earliest and the latest timestamp of its records; of a compressed batch, what its header says. */
+  /** The earliest and latest record timestamps. For a compressed batch they come from the header. */
   minTimestamp: number
   maxTimestamp: number
-  /** Goes with a refusal: the record with the problem, counted from 0, or the wrong timestamp; -1: nothing. */
+  /** Set with a refusal: the index of the bad record, or the invalid timestamp. -1 if there is no detail. */
   refusalDetail: number
 }
 
 const records = new RecordCheck()
 
-/** 0, or a code as `refusalCode` makes it. */
+/** Returns 0 if the batch is accepted, or else a code from `refusalCode`. */
 export function admitBatch(
   bytes: Uint8Array,
   view: DataView,
@@ -49,7 +49,8 @@ export function admitBatch(
   facts.refusalDetail = -1
   const { isMigrating } = config
   if (isCopied(view, at, lengthBytes) !== isMigrating) return refusalCode(isMigrating ? 'migrating' : 'copied')
-  // The source has accepted a copied batch, perhaps under earlier settings: its size and its times are not judged.
+  // The source already accepted a copied batch, perhaps under earlier settings, so its size and timestamps aren't
+  // checked.
   if (lengthBytes > config.maxMessageBytes && !isMigrating) return errorTable.MESSAGE_TOO_LARGE.code
   records.needsKeys = config.isCompacted
   const problem = problemOf(bytes, view, at, lengthBytes, facts)
@@ -59,7 +60,7 @@ export function admitBatch(
   facts.producerEpoch = view.getInt16(at + BatchLayout.producerEpochAt)
   facts.baseSequence = view.getInt32(at + BatchLayout.baseSequenceAt)
   facts.isTransactional = (view.getUint16(at + BatchLayout.attributesAt) & BatchAttribute.transactional) !== 0
-  // A power cut could take the records or the marker of a transaction that is committed elsewhere.
+  // A power cut could lose the records or the marker of a transaction that is committed elsewhere.
   if (facts.isTransactional && config.flush !== 'commit') return refusalCode('unsynced')
   if (facts.isTransactional && view.getInt32(at + BatchLayout.leaderEpochAt) < 0) return refusalCode('transactional')
   if (config.hasAppendTimes) facts.minTimestamp = facts.maxTimestamp = Math.floor(nowMs)
@@ -110,7 +111,7 @@ function checkRecords(
   return areExact ? 'ok' : 'number'
 }
 
-/** A time far in the future would keep its segment for ever; -1 means that the producer set none. */
+/** A timestamp far in the future would keep its segment forever. -1 means that the producer set none. */
 function checkTimes(facts: BatchFacts, config: TopicConfig, nowMs: number): number {
   const { minTimestamp, maxTimestamp } = facts
   const oldest = minTimestamp === -1 ? maxTimestamp : minTimestamp

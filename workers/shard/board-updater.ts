@@ -1,5 +1,5 @@
 /**
- * Keeps the shard's board up to date: partitions that changed soon, the others one after another.
+ * Keeps the shard's board up to date: refreshes changed partitions promptly, and the others in rotation.
  * Runs on: shard worker. Touches: the board, partitions (reads).
  */
 import { PartitionBoard } from '#core/threads/mailbox/partition-board.js'
@@ -7,11 +7,13 @@ import type { Partition } from './partition.js'
 
 /** A step runs ten times a second and takes up to 0.3 ms. */
 const changesPerStep = 2000
-/** Finds deleted partitions, and sizes that changed without a commit. */
+/** Reviews find deleted partitions, and sizes that changed without a commit. */
 const reviewsPerStep = 200
 
 export class BoardUpdater {
-  /** Counts the changes of partitions that have producers. Without one, no producer or transaction has appeared. */
+  /**
+   * Counts changes to partitions that have producers. While it stays the same, no producer or transaction has appeared.
+   */
   changesWithProducers = 0
   private readonly board: PartitionBoard
   private readonly partitions: ReadonlyMap<number, Partition>
@@ -26,7 +28,7 @@ export class BoardUpdater {
     this.partitions = partitions
   }
 
-  /** After each commit that the partition is part of. */
+  /** Call it after each commit that includes the partition. */
   note(partition: Partition): void {
     this.changed.add(partition)
     if (partition.producers.producerCount > 0) this.changesWithProducers++
@@ -63,7 +65,7 @@ export class BoardUpdater {
     if (slot >= 0) this.board.write(slot, partition.identity.partitionId, partition.figures())
   }
 
-  /** -1: the board is full, and nobody sees the partition's figures. */
+  /** Returns -1 if the board is full, in which case the partition's figures aren't published. */
   private takeSlot(partition: Partition): number {
     const slot = this.free.pop() ?? this.shown.length
     if (slot === this.board.capacity) return -1

@@ -16,7 +16,7 @@ export class ChangeFeed {
     this.endOf = endOf
   }
 
-  /** The next changes answer this request. */
+  /** Holds the request, to be answered with the next changes. */
   await(requestId: number): void {
     this.requestId = requestId
   }

@@ -7,8 +7,8 @@
  *      |  changes, old and live  |  live state, in slices; new changes  |
  *                                ^ the log start, once the last slice is agreed
  *
- * From S on the log always has the whole state: what changed after S has its latest value there, and the slices have
- * the rest. A crash before the log start moves leaves both copies, which load to the same state.
+ * From S on, the log always holds the whole state: anything that changed after S has its latest value there, and the
+ * slices hold the rest. A crash before the log start moves leaves both copies, which load to the same state.
  */
 import type { Machine, MachineRecord } from '#core/coordinators/common/machine.js'
 import type { Partition } from './partition.js'
@@ -18,18 +18,18 @@ const minGrowthBytes = 1 << 20
 
 export class Checkpoint {
   private readonly partition: Partition
-  /** Of the log since the last checkpoint. */
+  /** How much the log has grown since the last checkpoint. */
   private grownBytes: number
   /** What the last checkpoint wrote. */
   private liveBytes = 0
-  /** S, while one is under way. */
+  /** S, while a checkpoint is in progress. */
   private startOffset = -1
   private cursor: unknown
-  /** Where the last slice ended; -1: it is not written yet. */
+  /** Where the last slice ended, or -1 if it isn't written yet. */
   private endOffset = -1
   private writtenBytes = 0
 
-  /** `loadedBytes`: the size of the log. How much of it is live shows at the first checkpoint. */
+  /** `loadedBytes` is the size of the log. How much of it is live isn't known until the first checkpoint. */
   constructor(partition: Partition, loadedBytes: number) {
     this.partition = partition
     this.grownBytes = loadedBytes
@@ -41,7 +41,7 @@ export class Checkpoint {
     if (this.startOffset >= 0) this.writtenBytes += bytes
   }
 
-  /** There is something to do in this turn: not while the last slice waits for its majority. */
+  /** True if there is work for this turn. False while the last slice waits for a majority. */
   get hasWork(): boolean {
     return this.startOffset >= 0 ? this.partition.isAgreed(this.endOffset) : this.isDue
   }
@@ -50,7 +50,10 @@ export class Checkpoint {
     return this.grownBytes > Math.max(minGrowthBytes, 2 * this.liveBytes)
   }
 
-  /** The next slice, to be appended in this turn, of about `sliceBytes`; undefined: nothing is to be written now. */
+  /**
+   * Returns the next slice, of about `sliceBytes`, which the caller must append in this turn. Returns undefined if
+   * there is nothing to write.
+   */
   nextSlice(machine: Machine, sliceBytes: number): readonly MachineRecord[] | undefined {
     if (this.startOffset < 0) {
       if (!this.isDue) return undefined
@@ -68,12 +71,12 @@ export class Checkpoint {
     return records
   }
 
-  /** The slice is in the open commit. */
+  /** Call it once the slice is in the open commit. */
   appended(): void {
     if (this.cursor === undefined) this.endOffset = this.partition.logEndOffset
   }
 
-  /** Moves the log start when all slices are agreed, and the journal has room to say so. */
+  /** Moves the log start once all slices are agreed and the journal has space to record the move. */
   private finish(): void {
     const { partition, startOffset } = this
     if (!partition.isAgreed(this.endOffset)) return

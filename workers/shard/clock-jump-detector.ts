@@ -1,22 +1,25 @@
 /**
- * Notices that the wall clock was set, or that the machine slept: retention by time then waits, so that a clock that is
- * wrong for a moment takes no records for good. For less than a minute nothing waits: retention goes on by the clock as
- * it was, and takes over the step little by little.
+ * Detects that the wall clock was set or the machine slept. Retention by time then pauses, so that a briefly wrong
+ * clock destroys no records. A step of less than a minute causes no pause: retention continues by the old clock and
+ * adopts the step gradually.
  * Runs on: shard worker. Touches: nothing; both clocks are arguments.
  */
 import { trueTimeOr } from '#core/base/chaos/true-time.js'
 
-/** Clocks that are kept by slewing drift apart by far less between two looks. */
+/** Clocks that are adjusted by slewing drift apart by far less than this between two samples. */
 const minJumpMs = 60_000
-/** For whoever set the clock wrong to see it and set it right. */
+/** Gives whoever set the clock wrong time to notice and correct it. */
 export const distrustMs = 600_000
-/** How fast a smaller step ahead is believed, of the time that passes: a record keeps that much less of its time. */
+/**
+ * The rate at which a smaller forward step is adopted, as a fraction of elapsed time. A record's retention shrinks by
+ * that fraction.
+ */
 const beliefRate = 0.001
 
 export class ClockJumpDetector {
   private offsetMs: number
   private lookedMs: number
-  /** Small steps ahead that are not believed yet. */
+  /** The sum of small forward steps that aren't adopted yet. */
   private leadMs = 0
   private trustedFromMs = Number.NEGATIVE_INFINITY
 
@@ -25,7 +28,10 @@ export class ClockJumpDetector {
     this.lookedMs = steadyMs
   }
 
-  /** Returns by how much the wall clock was set since the last look, or in small steps ahead; 0: not by much. */
+  /**
+   * Returns how far the wall clock jumped, since the last sample or in small forward steps. Returns 0 below the
+   * threshold.
+   */
   look(wallMs: number, steadyMs: number): number {
     const jumpMs = wallMs - steadyMs - this.offsetMs
     this.offsetMs += jumpMs
@@ -38,7 +44,10 @@ export class ClockJumpDetector {
     return setByMs
   }
 
-  /** `wallMs` where it is to be trusted, less what is not believed yet; else a time at which no record is old. */
+  /**
+   * Returns `wallMs` minus the steps not adopted yet or, while the clock isn't trusted, a time at which no record is
+   * old.
+   */
   trustedMs(wallMs: number, steadyMs: number): number {
     if (steadyMs < this.trustedFromMs) return Number.NEGATIVE_INFINITY
     return Math.min(wallMs - this.leadMs, trueTimeOr(wallMs))

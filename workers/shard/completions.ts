@@ -1,5 +1,5 @@
 /**
- * Completions that answer the requests of one front end: a ticket is the id of its request.
+ * Completions that answer one front end's requests. The ticket is the request id.
  * Runs on: shard worker. Touches: the front end's reply port.
  */
 import type { Completion } from '#core/storage/replica/completions.js'
@@ -7,10 +7,13 @@ import type { Replica } from '#core/storage/replica/replica.js'
 import type { ReplyPort } from './reply-port.js'
 import type { ShardMetrics } from './shard-metrics.js'
 
-/** An acknowledgement, with any `acks` but 0. It waits for agreement: a producer never loses what it was told. */
+/**
+ * Acknowledges a produce request with any `acks` but 0. It waits for agreement, so an acknowledged record is never
+ * lost.
+ */
 export class ProduceCompletion implements Completion {
   private readonly port: ReplyPort
-  /** Of requests whose stages are timed: says when the commit ended. */
+  /** Set for requests whose stages are timed. It reports when the commit ended. */
   private readonly metrics: ShardMetrics | undefined
   private readonly appendMs: number
 
@@ -37,7 +40,7 @@ export class ProduceCompletion implements Completion {
   }
 }
 
-/** The log start after a deletion, or the end of a partition in a set. */
+/** Replies with the log start offset after a deletion, or with the end offset of a partition in a replica set. */
 export class OffsetCompletion implements Completion {
   private readonly port: ReplyPort
 
@@ -58,7 +61,7 @@ export class OffsetCompletion implements Completion {
   }
 }
 
-/** The last stable offset of a partition in a set, once it is certain that this broker leads. */
+/** Replies with the last stable offset of a partition in a replica set, once this broker's leadership is confirmed. */
 export class StableOffsetCompletion extends OffsetCompletion {
   override agreed(requestId: number, replica: Replica): void {
     super.agreed(requestId, replica, replica.lastStableOffset)

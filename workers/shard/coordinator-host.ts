@@ -1,12 +1,12 @@
 /**
  * Runs a coordinator: a state machine whose log is one partition. The host loads the machine from the partition, writes
- * what its steps want to store, and sends its answers when nothing can take back any more what they say.
+ * the records that its steps produce, and sends its replies once those records can't be rolled back.
  * Runs on: shard worker. Touches: its partition, the open commit, reply ports.
  *
  *   idle --lead--> loading (requests wait) --> serving --unlead--> idle
  *
- * One turn: requests -> steps -> one batch for all their records -> the shard's commit -> answers. Reads wait as well:
- * they may tell of records that the same commit holds.
+ * One turn: requests -> steps -> one batch for all their records -> the shard's commit -> replies. Reads wait too,
+ * because they may reveal records that are in the same commit.
  *
  * A machine has no undo. If the journal is full, the batch stays here and no further step is taken until it fits. If
  * the records can't be stored at all, the machine is dropped and loaded again.
@@ -28,9 +28,9 @@ import { LogReplay } from './log-replay.js'
 import { noJournalSpace, Origin, type Partition, type PartitionHost } from './partition.js'
 import { type ReplyPort, shortAnswerBytes } from './reply-port.js'
 
-/** What one turn loads: about a millisecond. */
+/** How much one turn loads, which takes about a millisecond. */
 const loadSliceBytes = 128 * 1024
-/** Steps share a batch up to this. */
+/** Steps share a batch up to this size. */
 const sharedBatchBytes = 64 * 1024
 /** Larger buffers are not kept. */
 const keptBuilderBytes = 256 * 1024
@@ -46,9 +46,9 @@ export interface HostOptions {
 }
 
 export interface CoordinatorClock {
-  /** Of the wall. */
+  /** Wall-clock time. */
   readonly nowMs: number
-  /** Never jumps, and stands still while the shard does. */
+  /** Never jumps, and stops while the shard is stalled. */
   readonly steadyMs: number
 }
 
@@ -61,7 +61,7 @@ interface ReplyAddress {
   readonly requester: Requester
 }
 
-/** What is sent when the log is agreed. */
+/** Output that is held back until the log is agreed. */
 interface Held {
   readonly replies: MachineReply[]
   readonly events: MachineEvent[]
@@ -76,14 +76,14 @@ export class CoordinatorHost implements Completion {
   private machine: Machine | undefined
   private replay: LogReplay | undefined
   private checkpoint: Checkpoint | undefined
-  /** Why it serves nobody, though it leads. */
+  /** Why the host refuses all requests although it leads. */
   private refusal: StreamBusError | undefined
-  /** The log start of records that can't be read; -1: they can. */
+  /** The log start offset if the records can't be read, or else -1. */
   private damagedStart = -1
-  /** Requests that came while the machine loads, and have not been served since. */
+  /** Requests that arrived while the machine was loading and aren't served yet. */
   private readonly waiting: HostRequest[] = []
   private waitingBytes = 0
-  /** Who waits for an answer, by ticket. */
+  /** The callers waiting for a reply, by call id. */
   private readonly unanswered = new Map<number, ReplyAddress>()
   private nextCallId = 1
   private builder = new RecordBatchBuilder(1024)
@@ -93,7 +93,7 @@ export class CoordinatorHost implements Completion {
   /** Answers that wait for the log to be agreed, by the ticket of their completion. */
   private readonly unagreed = new Map<number, Held>()
   private nextCompletion = 1
-  /** The journal had no room for the batch. */
+  /** True if the journal had no space for the batch. */
   private isFull = false
   /** The partition's leader epoch when the machine was made. */
   private epoch = -1
@@ -113,7 +113,7 @@ export class CoordinatorHost implements Completion {
     if (servingEpoch >= 0) this.lead()
   }
 
-  /** This broker leads the partition from now on, and has all of its log. */
+  /** Call it when this broker becomes the partition's leader and has all of its log. */
   lead(): void {
     this.machine = this.options.makeMachine()
     this.replay = new LogReplay(this.partition)
@@ -121,12 +121,12 @@ export class CoordinatorHost implements Completion {
     this.damagedStart = -1
   }
 
-  /** Its records can't be read: it serves nobody until an operator has restored or deleted them. */
+  /** True if its records can't be read. It then refuses requests until an operator restores or deletes them. */
   get isDamaged(): boolean {
     return this.damagedStart >= 0
   }
 
-  /** Another broker may lead it, or nobody: everybody who waits is told so, and nothing is remembered. */
+  /** Gives up leadership, whether or not another broker leads: fails every waiting request and drops all state. */
   unlead(reason: ErrorName = 'NOT_COORDINATOR', message = 'another broker coordinates this group now'): void {
     this.machine?.close()
     this.machine = undefined
@@ -145,7 +145,9 @@ export class CoordinatorHost implements Completion {
 
   // ---- requests
 
-  /** False when the request has to wait for room in the journal. The request's body may be overwritten afterwards. */
+  /**
+   * Returns false if the request must wait for journal space. The caller may overwrite the request's body afterwards.
+   */
   take(request: HostRequest): boolean {
     if (this.isFull) return false
     if (this.isDamaged && this.partition.logStartOffset > this.damagedStart && this.epoch >= 0) this.lead()
@@ -202,8 +204,8 @@ export class CoordinatorHost implements Completion {
   }
 
   /**
-   * The machine has a change that is not stored, or half of one after a mistake of ours. Nobody has heard of it, so the
-   * log still tells the truth: the machine is loaded again. One request must not end the broker for all others.
+   * Reloads the machine when it holds a change that isn't stored, or half of one after a bug. No client has seen that
+   * change, so the log is still correct. One request must not bring down the broker for everyone else.
    */
   private startOver(why: string): void {
     this.options.log('error', `${this.partition.name}: the coordinator loads again, because ${why}`)
@@ -213,13 +215,13 @@ export class CoordinatorHost implements Completion {
 
   // ---- turns
 
-  /** Does a slice of what `hasWork` tells of. */
+  /** Does one slice of the work that `hasWork` reports. */
   work(): void {
     if (this.replay !== undefined || this.waiting.length > 0) this.load()
     else this.writeCheckpoint()
   }
 
-  /** Loads a slice, or serves those who waited for the last one. */
+  /** Loads a slice or, after the last one, serves the waiting requests. */
   private load(): void {
     const { machine, replay } = this
     if (machine === undefined) return
@@ -238,7 +240,7 @@ export class CoordinatorHost implements Completion {
     this.serveWaiting(machine)
   }
 
-  /** In a set, what an earlier machine wrote can be read only once it is agreed. */
+  /** In a replica set, what an earlier machine wrote can be read only once it is agreed. */
   private get canLoad(): boolean {
     const { partition } = this
     return partition.set === undefined || partition.isAgreed(partition.logEndOffset)
@@ -253,7 +255,10 @@ export class CoordinatorHost implements Completion {
     }
   }
 
-  /** What is stored can't be read: a coordinator that guessed would give away records that nobody has read. */
+  /**
+   * Refuses all requests because the stored state can't be read. A coordinator that guessed could skip records that
+   * nobody has read.
+   */
   private refuseAll(error: unknown): void {
     if (!StreamBusError.is(error)) throw error
     const what = damagedGroupsText(this.partition.identity, error.message)
@@ -269,7 +274,7 @@ export class CoordinatorHost implements Completion {
     this.damagedStart = this.partition.logStartOffset
   }
 
-  /** Deadlines; call it when the requests that had come are served. `trustedMs`: see Machine.tick. */
+  /** Handles deadlines. Call it once the pending requests are served. For `trustedMs`, see Machine.tick. */
   tick(trustedMs: number): void {
     const { machine } = this
     const { nowMs, steadyMs } = this.options.clock
@@ -288,7 +293,7 @@ export class CoordinatorHost implements Completion {
   /** Writes a slice of a checkpoint, if one is due. */
   private writeCheckpoint(): void {
     const { machine, checkpoint } = this
-    // A slice has a batch of its own: with what steps have written it might be too large.
+    // A slice gets its own batch, because together with the steps' records it might be too large.
     this.flush()
     if (machine === undefined || checkpoint === undefined || !this.isServing) return
     const slice = checkpoint.nextSlice(machine, this.sharedBytes)
@@ -298,31 +303,31 @@ export class CoordinatorHost implements Completion {
     checkpoint.appended()
   }
 
-  /** It takes steps: it has loaded, and the journal had room for the last one. */
+  /** True if the machine can take steps: it has loaded, and the journal had space for the last step. */
   private get isServing(): boolean {
     const { failure, isStopping } = this.options.shard.gate
     return this.replay === undefined && !this.isFull && failure === undefined && !isStopping
   }
 
-  /** Somebody waits until it has loaded. */
+  /** True if requests are waiting for the machine to load. */
   get hasWaiting(): boolean {
     return this.waiting.length > 0 && (this.replay === undefined ? this.isServing : this.canLoad)
   }
 
-  /** There is something to do at once, without any request. */
+  /** True if there is work to do right away, even without a request. */
   get hasWork(): boolean {
     if (this.replay !== undefined) return this.canLoad
     return this.isServing && (this.waiting.length > 0 || this.checkpoint?.hasWork === true)
   }
 
-  /** By the coordinators' clock. */
+  /** Measured on the coordinators' clock. */
   get nextDeadlineMs(): number {
     return this.isServing && this.machine !== undefined ? this.machine.nextDeadlineMs : Number.POSITIVE_INFINITY
   }
 
   // ---- storing, answering
 
-  /** Puts what the steps wrote into the open commit, and lets go of their answers when that is agreed. */
+  /** Appends the steps' records to the open commit, and releases their replies once that is agreed. */
   flush(): void {
     const { partition, builder, held } = this
     if (builder.isEmpty && held.replies.length === 0 && held.events.length === 0) return
@@ -351,14 +356,14 @@ export class CoordinatorHost implements Completion {
     this.held = nothingHeld()
   }
 
-  /** Nothing takes back any more what the answers say. */
+  /** Sends the held replies, whose records can't be rolled back any more. */
   agreed(callId: number): void {
     const held = this.unagreed.get(callId)
     this.unagreed.delete(callId)
     if (held !== undefined) this.answer(held)
   }
 
-  /** The shard writes nothing any more, or another broker leads. */
+  /** Called when the shard has stopped writing, or another broker leads. */
   takenBack(_ticket: number, _replica: Replica, code: number): void {
     this.giveUp(code)
   }

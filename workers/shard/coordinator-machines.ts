@@ -1,5 +1,5 @@
 /**
- * Which coordinators a shard runs: by the topic that holds their state.
+ * The coordinators that a shard runs, keyed by the topic that holds their state.
  * Runs on: shard worker. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -11,7 +11,7 @@ import { TransactionBudget } from '#core/coordinators/transaction/transaction-bu
 import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'
 import type { MachineMakers } from './coordinators.js'
 
-/** The metadata in force: a snapshot may replace the image, and a machine lives longer. */
+/** Always reads the current metadata, because a snapshot may replace the image during a machine's lifetime. */
 function currentTopics(image: () => TopicView): TopicView {
   return {
     get topics() {
@@ -22,7 +22,7 @@ function currentTopics(image: () => TopicView): TopicView {
   }
 }
 
-/** A shortage of memory is met by request after request, so each message is logged once an hour. */
+/** A memory shortage affects one request after another, so each message is logged once an hour. */
 function hourly(warn: (message: string) => void): (message: string) => void {
   const loggedMs = new Map<string, number>()
   return (message) => {
@@ -33,7 +33,7 @@ function hourly(warn: (message: string) => void): (message: string) => void {
   }
 }
 
-/** For one shard. Its groups share one part of its heap, and its transactional ids another. */
+/** Returns the makers for one shard. Its groups share one part of its heap, and its transactional ids another. */
 export function coordinatorMachines(config: BrokerConfig, logWarning: (message: string) => void): MachineMakers {
   const warn = hourly(logWarning)
   const groupBytes = config.shardHeapBytes * fixedLimits.coordinatorsHeapShare

@@ -11,13 +11,13 @@ import { type CoordinatorClock, CoordinatorHost, type HostRequest } from './coor
 import { MemberEvents } from './member-events.js'
 import type { Partition, PartitionHost } from './partition.js'
 
-/** Makes the machine for one partition of a topic. `topics` returns those that there are now. */
+/** Creates the machine for one partition of a topic. `topics` returns the current topics. */
 export type MachineMaker = (topics: () => TopicView, largestBatchBytes: () => number) => Machine
 export type MachineMakers = Partial<Readonly<Record<InternalTopicName, MachineMaker>>>
 
 /**
- * The shard sleeps for a second at most, and wakes a little late on a busy machine. What is beyond this was no sleep:
- * the process was stopped, or the disk hung. Heartbeats could not arrive then, so the time does not count.
+ * The shard sleeps for at most a second, and wakes a little late on a busy machine. A longer pause means that the
+ * process was stopped or the disk hung. Heartbeats couldn't arrive then, so the excess doesn't count.
  */
 const longestPauseMs = 1500
 
@@ -33,13 +33,13 @@ class AwakeClock implements CoordinatorClock {
     this.nowMs = nowMs
   }
 
-  /** Of the clock that the shard sleeps by. */
+  /** Converts a deadline to the clock that the shard sleeps by. */
   wakeMs(deadlineMs: number): number {
     return this.lastMs + deadlineMs - this.steadyMs
   }
 }
 
-/** Clients cause these lines, so there is a limit. */
+/** Rate-limits log lines that clients can cause. */
 class NoteLog {
   private static readonly linesPerMinute = 20
   private readonly write: (line: string) => void
@@ -70,9 +70,9 @@ export class Coordinators {
   private readonly clock = new AwakeClock()
   private readonly notes = new NoteLog((line) => this.log('info', line))
   private image: MetadataImage | undefined
-  /** Minus infinity while the wall clock is not to be trusted: then nothing is old. */
+  /** Minus infinity while the wall clock isn't trusted, so that nothing counts as old. */
   private trustedMs = Number.NEGATIVE_INFINITY
-  /** Deadlines wait while requests do: the next turn for those comes by itself. */
+  /** Deadlines are deferred while requests are pending, since those requests trigger another turn anyway. */
   private isCaughtUp = true
 
   constructor(
@@ -87,9 +87,9 @@ export class Coordinators {
 
   // ---- partitions
 
-  /** Its coordinator runs whenever this broker leads it. */
+  /** The partition's coordinator runs whenever this broker leads the partition. */
   opened(partition: Partition, { name, isInternal }: TopicImage): void {
-    // A user's topic with such a name has other records.
+    // A user's topic of the same name holds ordinary records.
     const maker = isInternal === true ? this.makers[name as InternalTopicName] : undefined
     if (maker === undefined) return
     const largestBatchBytes = (): number =>
@@ -121,7 +121,7 @@ export class Coordinators {
     return this.image
   }
 
-  /** The metadata in force; machines look at it when they need to. */
+  /** Sets the current metadata, which the machines read on demand. */
   follow(image: MetadataImage): void {
     this.image = image
   }
@@ -132,7 +132,7 @@ export class Coordinators {
 
   // ---- requests
 
-  /** False when the request has to wait for room in the journal. */
+  /** Returns false if the request must wait for journal space. */
   take(partitionId: number, request: HostRequest): boolean {
     const host = this.hostOf(partitionId)
     if (host !== undefined) return host.take(request)
@@ -147,13 +147,13 @@ export class Coordinators {
 
   // ---- turns
 
-  /** The time of a turn, before its requests. */
+  /** Sets the time of a turn. Call it before the turn's requests. */
   begin(nowMs: number, steadyMs: number): void {
     this.clock.turn(nowMs, steadyMs)
     for (const host of this.hosts.values()) host.followLeader()
   }
 
-  /** After the requests, before the commit. `isCaughtUp`: all requests that had come are served. */
+  /** Call it after the requests and before the commit. `isCaughtUp` means that all pending requests were served. */
   beforeCommit(isCaughtUp: boolean): void {
     this.isCaughtUp = isCaughtUp
     this.busiest()?.work()
@@ -163,7 +163,7 @@ export class Coordinators {
     }
   }
 
-  /** One works in each turn, so that nobody else's records wait long: first one that keeps somebody waiting. */
+  /** Only one host works per turn, so that other records don't wait long. A host with waiting requests goes first. */
   private busiest(): CoordinatorHost | undefined {
     let busy: CoordinatorHost | undefined
     for (const host of this.hosts.values()) {
@@ -173,13 +173,13 @@ export class Coordinators {
     return busy
   }
 
-  /** There is something to do at once, without any request. */
+  /** True if there is work to do right away, even without a request. */
   get hasWork(): boolean {
     for (const host of this.hosts.values()) if (host.hasWork) return true
     return false
   }
 
-  /** By the clock that the shard sleeps by. */
+  /** Measured on the clock that the shard sleeps by. */
   get nextDeadlineMs(): number {
     let nextMs = Number.POSITIVE_INFINITY
     if (!this.isCaughtUp) return nextMs
@@ -187,12 +187,12 @@ export class Coordinators {
     return this.clock.wakeMs(nextMs)
   }
 
-  /** The broker stops: nobody is kept waiting. */
+  /** Fails all waiting requests because the broker is stopping. */
   beginStop(): void {
     for (const host of this.hosts.values()) host.unlead('SHUTTING_DOWN', 'the broker is being stopped')
   }
 
-  /** Now and then: the wall clock as far as it is to be trusted. */
+  /** Call it periodically with the wall-clock time, as far as that is trusted. */
   trustClock(trustedMs: number): void {
     this.trustedMs = trustedMs
   }

@@ -1,9 +1,9 @@
 /**
- * Stops writes before the disk is full. What lies in the journals has been acknowledged and still needs its room in
- * segments, so as much as all journals hold stays free besides the reserve.
+ * Stops writes before the disk is full. Records in the journals are acknowledged and still need space in segments, so
+ * the capacity of all journals is kept free on top of the reserve.
  *
- * Between two looks at the disk the shards count together what they append. So the reserve is still free once all is
- * settled, but for a batch of each shard and what others write to that disk until the next look.
+ * Between two free-space checks, the shards count their appends together. So the reserve is still free once everything
+ * is settled, except for one batch per shard and whatever others write to the disk before the next check.
  *
  * Runs on: shard worker. Touches: a counter of all shards; asks the file system for free space, the more often the less
  * there is.
@@ -13,9 +13,9 @@ import type { AppendCounter } from '#core/threads/mailbox/append-counter.js'
 import type { Disk } from '../shared/disk.js'
 
 const checkIntervalMs = 1000
-/** While less room is left than has to stay free: somebody else may take it. */
+/** Applies while the spare space is less than what must stay free, because another program may take it. */
 const nearIntervalMs = 100
-/** Between two looks at least; one costs some microseconds. */
+/** The minimum time between two checks. A check costs a few microseconds. */
 const shortestIntervalMs = 10
 
 export class DiskReserve {
@@ -24,12 +24,12 @@ export class DiskReserve {
   private readonly journalsBytes: number
   private reserveBytes: number
   readonly counter: AppendCounter
-  /** Where the counter stood when free space was asked for. */
+  /** The counter's value at the last free-space check. */
   private markAtCheck = 0
   private checkedMs = Number.NEGATIVE_INFINITY
   freeBytes = Number.POSITIVE_INFINITY
 
-  /** `journalsBytes`: what the journals of all shards hold; `counter`: of what all append. */
+  /** `journalsBytes` is the capacity of all shards' journals. `counter` counts what all shards append. */
   constructor(disk: Disk, folder: string, reserveBytes: number, journalsBytes: number, counter: AppendCounter) {
     this.journalsBytes = journalsBytes
     this.counter = counter
@@ -38,7 +38,7 @@ export class DiskReserve {
     this.reserveBytes = this.bytesOf(reserveBytes)
   }
 
-  /** What must stay free; 0: the smaller of 5 % of the disk and 1 GiB. */
+  /** Sets how much must stay free. 0 means the smaller of 5 % of the disk and 1 GiB. */
   set(reserveBytes: number): void {
     this.reserveBytes = this.bytesOf(reserveBytes)
   }
@@ -57,10 +57,10 @@ export class DiskReserve {
   }
 
   check(nowMs: number): void {
-    // Also when the clock was set back.
+    // The absolute value also triggers a check after the clock was set back.
     if (Math.abs(nowMs - this.checkedMs) < this.intervalMs) return
     this.checkedMs = nowMs
-    // In this order what is appended meanwhile counts twice rather than never.
+    // In this order, a concurrent append is counted twice rather than missed.
     this.markAtCheck = this.counter.mark
     this.freeBytes = this.disk.freeBytes(this.folder)
   }
@@ -71,14 +71,14 @@ export class DiskReserve {
     return spaceBytes < this.bytes ? nearIntervalMs : checkIntervalMs
   }
 
-  /** By all shards since free space was asked for. */
+  /** Bytes appended by all shards since the last free-space check. */
   private get countedBytes(): number {
     return this.counter.bytesSince(this.markAtCheck)
   }
 
   /**
-   * A follower may use half of the reserve. When all disks fill up alike, leaders stop first, and the entries that
-   * delete records still reach everybody.
+   * A follower may use half of the reserve. When all disks fill at the same rate, leaders stop first, and the entries
+   * that delete records still reach every replica.
    */
   get isExhausted(): boolean {
     return this.freeBytes - this.countedBytes < this.bytes - this.reserveBytes / 2

@@ -1,6 +1,6 @@
 /**
- * Decides when to settle although the journal has room. Recovery opens every log that has records in the journal,
- * however few, so one small record in each of very many partitions would make it slow.
+ * Decides when to settle even though the journal has space. Recovery opens every log that has any records in the
+ * journal, so one small record in each of very many partitions would make it slow.
  * Runs on: shard worker. Touches: its partitions (reads).
  *
  * Writes that keep coming to all partitions would keep the settler busy for ever. So a log is settled early only once
@@ -9,7 +9,7 @@
 import type { Journal } from '../shared/journal.js'
 import type { Partition } from './partition.js'
 
-/** Recovery takes one or two seconds for so many logs. */
+/** Recovery takes one or two seconds for this many logs. */
 const manyLogs = 4096
 /** The oldest go first, in small rounds: only a finished round spares recovery any work. */
 const logsPerRound = 2048
@@ -18,7 +18,7 @@ const refillMs = 120_000
 
 export interface EarlyRound {
   readonly endPosition: number
-  /** Logs come faster than they are settled. */
+  /** True if logs become unsettled faster than they are settled. */
   readonly isFarBehind: boolean
 }
 
@@ -28,9 +28,9 @@ export class EarlySettling {
   private readonly partitions: Logs
   private readonly journal: Pick<Journal, 'committedPosition'>
   private nextCountMs = Number.NEGATIVE_INFINITY
-  /** Where the journal ended when few logs were unsettled. An idle shard doesn't count again. */
+  /** Where the journal ended when few logs were unsettled, so that an idle shard doesn't count again. */
   private calmPosition = -1
-  /** The early rounds so far have used up the allowance until then. */
+  /** Earlier rounds have used up the allowance until this time. */
   private paidUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(partitions: Logs, journal: Pick<Journal, 'committedPosition'>) {
@@ -38,7 +38,7 @@ export class EarlySettling {
     this.journal = journal
   }
 
-  /** Call it between rounds, by a clock that never jumps. Undefined: none is due. */
+  /** Call it between rounds, with a monotonic clock. Returns undefined if no round is due. */
   nextRound(nowMs: number): EarlyRound | undefined {
     const { partitions, journal } = this
     if (partitions.size < manyLogs || journal.committedPosition === this.calmPosition) return undefined

@@ -33,7 +33,7 @@ export class CompactionPass {
   private phase: 'preparing' | 'working' | 'swapping' = 'preparing'
   /** All records of the pass lie below this position of the journal. */
   private readonly position: number
-  /** The settler's round that it waits for. */
+  /** The settler round that the pass is waiting for. */
   private round: number
   private jobEnd: PassOutcome | undefined
   private hasRefused = false
@@ -51,7 +51,7 @@ export class CompactionPass {
     this.round = shard.settler.syncSoon(partition)
   }
 
-  /** False: its folder may be another topic's by now, or the disk has failed. */
+  /** False if the disk has failed, or if the partition's folder may belong to another topic by now. */
   private get mayWrite(): boolean {
     const { partition } = this.goal
     return this.shard.failure === undefined && this.shard.partitions.get(partition.identity.partitionId) === partition
@@ -73,7 +73,10 @@ export class CompactionPass {
     return this.mayWrite && !this.hasRefused ? this.jobEnd : { kind: 'cancelled' }
   }
 
-  /** Recovery compares journals with segments, and takes a gap above the recovery point for the end of the log. */
+  /**
+   * Waits for the records to be settled and synced, because recovery compares journals with segments and treats a gap
+   * above the recovery point as the end of the log.
+   */
   private prepare(): void {
     const { journal, settler } = this.shard
     const { partition, endOffset } = this.goal
@@ -87,7 +90,7 @@ export class CompactionPass {
     assert(partition.isAgreed(endOffset), 'records are compacted before they are agreed')
     // Recovery falls back on the older superblock if the newer one is damaged.
     if (journal.reclaimedPosition < this.position) journal.repeatHead()
-    // The journal's memory would go on serving what the segments lose.
+    // Otherwise the journal's memory would keep serving records that compaction removes from the segments.
     partition.extents.trimBelowOffset(endOffset)
     this.say({ kind: 'compact', plan: this.plan() })
     log.compaction.begin()

@@ -15,14 +15,17 @@ export interface CompactorPort {
 
 /** After a failed pass, its partition sits out this many checks. */
 const pausedChecks = 20
-/** Of one check. Each change creates a file, and nobody is answered meanwhile. */
+/** The limit per check. Each change creates a file, and no request is answered meanwhile. */
 const maxChanges = 32
 
 export class Compactor {
   private readonly shard: Shard
   private readonly port: CompactorPort
   private pass: CompactionPass | undefined
-  /** The next one last. It is refilled only when it is empty, so that a busy partition can't starve the others. */
+  /**
+   * The next partition is last. The queue is refilled only when empty, so that a busy partition can't starve the
+   * others.
+   */
   private queue: Partition[] = []
   private readonly pausedUntil = new WeakMap<Partition, number>()
   private checkCount = 0
@@ -38,7 +41,7 @@ export class Compactor {
     return this.pass === undefined && this.queue.length === 0
   }
 
-  /** `nowMs` is of the wall clock, or minus infinity while that isn't trusted. */
+  /** `nowMs` is wall-clock time, or minus infinity while that clock isn't trusted. */
   check(nowMs: number): void {
     if (this.shard.failure !== undefined) return
     this.checkCount++
@@ -119,7 +122,7 @@ export class Compactor {
   private end(pass: CompactionPass, outcome: PassOutcome): void {
     const { partition } = pass.goal
     this.pass = undefined
-    // Retention had to wait.
+    // Retention had to wait for the pass.
     this.shard.settler.trim(partition)
     if (outcome.kind === 'compacted') this.record(pass, outcome.result)
     if (outcome.kind !== 'compactionFailed') return

@@ -63,7 +63,7 @@ export function needsSettling(partition: Partition, nowMs: number): boolean {
   const { config, extents, log, isSettled, sizeBytes } = partition
   if (isSettled) return false
   if (log.endPosition + sizeBytes - log.sizeBytes > config.segmentBytes) return true
-  // Records without a time only age in a segment.
+  // Records without a timestamp start to age only once they are in a segment.
   const timestamp = extents.maxTimestampAt(extents.settledCount)
   return timestamp < 0 || nowMs - timestamp > Math.min(config.segmentMs, maxLagMs(config))
 }
