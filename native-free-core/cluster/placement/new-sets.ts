@@ -2,7 +2,7 @@
  * Creates replica sets: for each replication factor and slot in use, every broker gets one to lead.
  * Runs on: the metadata worker, main. Touches: nothing.
  *
- * The state machine runs this, so every release of a feature level must compute the same.
+ * The state machine runs this, so all releases of a feature level must compute the same result.
  */
 import type { BrokerImage } from '../metadata/metadata-image.js'
 import { type ClusterImage, copyIdOf, type SetImage, type SetMember } from './cluster-image.js'
@@ -57,7 +57,7 @@ export function newMember(copyNumber: number, broker: BrokerImage, state: SetMem
   return { raftId: copyIdOf(copyNumber, broker.brokerId), storageId: broker.storageId ?? '', state }
 }
 
-/** How many of `others` fail together with the broker. */
+/** Counts the brokers in `others` that share the broker's rack, and so fail together with it. */
 export function inSameRack({ rack = '' }: BrokerImage, others: readonly BrokerImage[]): number {
   return rack === '' ? 0 : others.filter((other) => other.rack === rack).length
 }

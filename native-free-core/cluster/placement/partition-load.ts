@@ -24,12 +24,12 @@ interface HomeCount {
   count: number
 }
 
-/** The partitions of each home and slot. It follows an image by counting only the topics that have changed. */
+/** Counts the partitions of each home and slot. An update recounts only the topics that have changed. */
 class HomeCounts {
   private readonly counts = new Map<number, HomeCount>()
   private counted: ReadonlySet<TopicImage> = new Set()
 
-  /** An image replaces a topic that changes, and its number of slots is fixed. */
+  /** Relies on the image replacing any topic that changes, and on its slot count being fixed. */
   update(topics: readonly TopicImage[], slotCount: number): Iterable<HomeCount> {
     const current = new Set(topics)
     for (const topic of this.counted) if (!current.has(topic)) this.add(topic, slotCount, -1)
@@ -53,7 +53,7 @@ class HomeCounts {
 
 const countsByImage = new WeakMap<MetadataImage, HomeCounts>()
 
-/** Of the partitions with one replication factor. A partition that moves counts where it is going. */
+/** The load of the partitions with one replication factor. A moving partition counts at its destination. */
 export class PartitionLoad {
   private readonly cluster: ClusterImage
   private readonly byLeader = new CountMap()
@@ -88,7 +88,10 @@ export class PartitionLoad {
     return this.byLeader.of(this.leaderOf(home))
   }
 
-  /** Spreads the topic first, then all partitions over brokers, their shards and their sets. The first wins a tie. */
+  /**
+   * Spreads the topic first, then all partitions over brokers, their shards and their sets. The earlier home wins a
+   * tie.
+   */
   best(homes: readonly Home[], partitionId: number, ofTopic: PartitionLoad): Home | undefined {
     let best: Home | undefined
     let minOfTopic = Number.POSITIVE_INFINITY

@@ -9,7 +9,7 @@ import { openBrokers, setsOfKind, withSetsOfKind } from './new-sets.js'
 import { type Home, PartitionLoad } from './partition-load.js'
 
 export interface NewPartitions {
-  /** Absent: the topic is new. */
+  /** Absent if the topic is new. */
   readonly topic?: TopicImage
   readonly partitions: number
   readonly replicationFactor: number
@@ -23,7 +23,10 @@ interface Placed {
   readonly cluster: ClusterImage
 }
 
-/** `cluster` is there if the topic needs new sets. `version`: of the image that will have the topic. */
+/**
+ * The result has `cluster` only if the topic needs new sets. `version` is that of the image that will contain the
+ * topic.
+ */
 export function placeTopic(
   image: MetadataImage,
   wanted: NewPartitions,
@@ -70,7 +73,7 @@ function placeEvenly(
   return { partitions, cluster }
 }
 
-/** The row of a partition that rests at `home`. */
+/** Builds the row of a partition that is at `home` and isn't moving. */
 export function partitionAt(
   home: Home,
   { partition, partitionId }: Pick<PartitionImage, 'partition' | 'partitionId'>,

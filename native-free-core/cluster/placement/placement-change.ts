@@ -11,7 +11,7 @@ import { type Home, homeOf } from './partition-load.js'
 
 export type PlacementChange = Pick<MetadataChange, 'cluster' | 'moved'>
 
-/** Every partition but those that each broker has for itself. */
+/** Returns every partition except those of local topics, which each broker keeps for itself. */
 export function placesOf(image: MetadataImage): PartitionPlace[] {
   const places: PartitionPlace[] = []
   for (const topic of image.topics) {
@@ -48,7 +48,10 @@ export function placementChange(
   return { cluster: { ...cluster, placementVersion: version }, moved }
 }
 
-/** A broker's data folder is gone: its partitions with one copy are lost, and the moves that it took part in end. */
+/**
+ * Handles the loss of a broker's data folder: marks its single-copy partitions as lost, and cancels the moves that
+ * involve it.
+ */
 export function afterLostDisk(image: MetadataImage, brokerId: number, version: number): PlacementChange {
   const { cluster } = image
   if (cluster === undefined) return {}

@@ -1,5 +1,5 @@
 /**
- * The metadata commands about who holds what: the wishes of operators, and the steps that carry them out.
+ * The metadata commands for placement: operators' requests, and the steps that carry them out.
  * Runs on: the metadata worker; main creates them. Touches: nothing.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -7,15 +7,15 @@ import { isCount, listOf, objectOf, oneOf, type Shape } from '#core/base/text/js
 import type { Home } from './partition-load.js'
 
 export type SetStep =
-  /** `refound`: gives up all copies, and begins again with an empty one. */
+  /** `refound` gives up all copies and starts again with an empty one. */
   | { readonly do: 'join' | 'prefer' | 'refound'; readonly setId: number; readonly brokerId: number }
-  /** `recover`: gives up all copies but this one. */
+  /** `recover` gives up all copies except this one. */
   | { readonly do: 'promote' | 'leave' | 'forget' | 'recover'; readonly setId: number; readonly raftId: number }
   /** A set without partitions loses its members, and is never used again. */
   | { readonly do: 'retire'; readonly setId: number }
 
 export type PartitionStep =
-  /** `restart`: gives up the only copy, and begins again with an empty one. */
+  /** `restart` gives up the only copy and starts again with an empty one. */
   | { readonly do: 'move' | 'restart'; readonly partitionId: number; readonly to: Home }
   | { readonly do: 'close' | 'reopen' | 'cancel' | 'endReassignment'; readonly partitionId: number }
   | { readonly do: 'finish'; readonly partitionId: number; readonly leaderEpoch: number }
@@ -33,7 +33,7 @@ export type Step =
   | { readonly do: 'addPinnedSet'; readonly partitionId: number }
   | { readonly do: 'endRebalance' }
 
-/** All steps or none. Refused if the placement has changed since they were planned. */
+/** Applies all the steps or none. Refused if the placement has changed since they were planned. */
 export interface ChangePlacement {
   readonly type: 'changePlacement'
   readonly version: 1
@@ -43,7 +43,7 @@ export interface ChangePlacement {
 
 export interface Assignment {
   readonly partitionId: number
-  /** The preferred leader comes first. Empty: cancels the partition's reassignment. */
+  /** The preferred leader comes first. An empty list cancels the partition's reassignment. */
   readonly brokerIds: readonly number[]
 }
 
@@ -54,7 +54,7 @@ export type PlacementCommand =
   | { readonly type: 'rebalance'; readonly version: 1 }
   | { readonly type: 'wantCopies'; readonly version: 1; readonly topicId: Uuid; readonly replicationFactor: number }
 
-/** So many fit into one command. */
+/** The number of steps that fit into one command. */
 export const maxSteps = 256
 
 const isHome: Shape = (value) =>

@@ -1,5 +1,5 @@
 /**
- * The partitions of an image, sorted by where they are. They are counted again only when a topic has changed.
+ * The partitions of an image, indexed by location. The index is rebuilt only when a topic has changed.
  * Runs on: the metadata worker, main. Touches: its cache.
  */
 import type { MetadataImage, PartitionPlace, TopicImage } from '../metadata/metadata-image.js'
@@ -11,9 +11,9 @@ const counted = new WeakMap<readonly TopicImage[], PlacementIndex>()
 export class PlacementIndex {
   readonly moving: PartitionPlace[] = []
   readonly lost: PartitionPlace[] = []
-  /** Their topic wants another number of copies, and their move has not begun. */
+  /** Partitions whose topic wants a different number of copies, and whose move hasn't begun. */
   readonly misfits: PartitionPlace[] = []
-  /** An operator has assigned them to other brokers, and their move has not begun. */
+  /** Partitions that an operator has assigned to other brokers, and whose move hasn't begun. */
   readonly reassigned: PartitionPlace[] = []
   private readonly bySet: PartitionPlace[][] = []
   private readonly byBroker: PartitionPlace[][] = []

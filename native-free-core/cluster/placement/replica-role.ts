@@ -1,5 +1,5 @@
 /**
- * Whether a broker holds a partition, and as what. Shards, recovery and routing all decide by this.
+ * Decides whether a broker holds a partition, and in which role. Shards, recovery and routing all rely on this.
  * Runs on: every thread. Touches: nothing.
  */
 import type { MetadataImage, PartitionPlace, TopicImage } from '../metadata/metadata-image.js'
@@ -7,14 +7,14 @@ import { brokerOfCopy, type SetImage, type SetMember } from './cluster-image.js'
 
 export interface Holder {
   readonly brokerId: number
-  /** Names its data folder. */
+  /** Identifies the broker's data folder. */
   readonly storageId: string
 }
 
-/** `incoming`: the partition moves here, and this broker copies its records meanwhile. */
+/** `incoming` means that the partition is moving to this broker, which copies its records in the meantime. */
 export type ReplicaRole = 'only' | 'member' | 'incoming' | 'none'
 
-/** Every broker has its own records in this topic. */
+/** Whether each broker keeps its own records in this topic. */
 export function isLocalTopic({ name, isInternal }: TopicImage): boolean {
   return isInternal === true && name === '__streambus_history'
 }

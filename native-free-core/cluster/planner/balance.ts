@@ -1,5 +1,5 @@
 /**
- * What an even spread is: of copies over racks and brokers, of leaders, and of partitions.
+ * Defines an even spread of copies over racks and brokers, of leaders, and of partitions.
  * Runs on: main. Touches: nothing. It reads the image alone, so a preview can use it, too.
  */
 import type { BrokerImage, MetadataImage, TopicImage } from '../metadata/metadata-image.js'
@@ -47,7 +47,7 @@ export function leadsByBroker(cluster: ClusterImage, kind: SetKind): CountMap {
   return new CountMap(setsOfKind(cluster, kind).map(({ preferredLeader }) => preferredLeader))
 }
 
-/** The costs of taking a broker's copy away: lowest in a crowded rack, then on a crowded broker. */
+/** Returns the costs of removing a broker's copy. They are lowest in a crowded rack, then on a crowded broker. */
 export function costsOfLeaving(
   set: SetImage,
   broker: BrokerImage,
@@ -92,7 +92,7 @@ export function evenLeaders(cluster: ClusterImage, kind: SetKind, ableToLead: (s
   return []
 }
 
-/** Where a partition with that many copies can be. */
+/** Returns the possible homes of a partition with that many copies. */
 export function homesFor(image: MetadataImage, partitionId: number, replicationFactor: number): Home[] {
   const cluster = image.cluster!
   if (replicationFactor === 1) {
@@ -103,7 +103,7 @@ export function homesFor(image: MetadataImage, partitionId: number, replicationF
   }))
 }
 
-/** Moves after which all brokers lead about as many partitions. */
+/** Yields moves after which all brokers lead about the same number of partitions. */
 export function* balancingMoves(image: MetadataImage): Generator<NewMove> {
   const factors = new Set([1, ...kindsInUse(image).map(({ replicationFactor }) => replicationFactor)])
   for (const factor of factors) yield* balancingMovesOf(image, factor)
@@ -119,7 +119,7 @@ function* balancingMovesOf(image: MetadataImage, factor: number): Generator<NewM
   const load = PartitionLoad.ofImage(cluster, image, factor)
   const topics = image.topics.filter((topic) => !isLocalTopic(topic) && (topic.wantedFactor ?? factor) === factor)
   const topicLoads = new Map<TopicImage, PartitionLoad>()
-  // By slot. Only a move changes them.
+  // The least loaded homes, cached by slot. Only a move changes them.
   const leastLoaded = new Map<number, Home[]>()
   const moved = new Set<number>()
   // First the moves that also spread their own topic, then those that leave it as even as it was, then any.

@@ -1,6 +1,6 @@
 /**
- * Remembers what one look at the reports can't show: how long a move has been in its phase, and where its source
- * ended a moment ago. A new metadata leader starts with nothing, which only delays a move.
+ * Tracks what a single sample of the reports can't show: how long a move has been in its phase, and its source's end
+ * offset a moment ago. A new metadata leader starts with no history, which only delays a move.
  * Runs on: main. Touches: nothing.
  */
 import { PlacementIndex } from '../placement/placement-index.js'
@@ -9,7 +9,9 @@ import type { ClusterState } from '../placement/cluster-state.js'
 export interface MoveHistory {
   readonly version: number
   readonly sinceMs: number
-  /** Where the source ended up to a second ago. A target that has come so far is close, at any rate of writes. */
+  /**
+   * The source's end offset up to a second ago. A target that has reached it is nearly caught up, at any write rate.
+   */
   readonly earlierEnd: number | undefined
   readonly sampledEnd: number | undefined
   readonly sampledMs: number

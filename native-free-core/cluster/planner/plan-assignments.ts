@@ -1,5 +1,5 @@
 /**
- * Prepares the moves that operators' assignments call for, and retires the pinned sets that nobody uses.
+ * Prepares the moves that operators' assignments call for, and retires unused pinned sets.
  * Runs on: main. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

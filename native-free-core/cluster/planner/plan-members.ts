@@ -32,7 +32,7 @@ export class MemberPlan {
     this.voters = set.members.filter((member) => member.state === 'voting')
   }
 
-  /** What should happen next. The caller decides whether it may happen now. */
+  /** Returns the steps that should come next. The caller decides whether they may run yet. */
   steps(): SetStep[] {
     if (this.lead === undefined) return this.state.lacksMajority(this.set) ? this.retirement() : []
     const noted = this.bookkeeping(this.lead)

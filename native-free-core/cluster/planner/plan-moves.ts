@@ -1,5 +1,5 @@
 /**
- * Starts, advances and cancels the moves of partitions.
+ * Starts, advances and cancels partition moves.
  * Runs on: main. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -14,11 +14,13 @@ import { homesFor, type NewMove } from './balance.js'
 import type { MoveHistories, MoveHistory } from './move-watch.js'
 import { assignedMoves } from './plan-assignments.js'
 
-/** Producers wait while a partition is closing. Each retry comes later and gets longer, for the sake of slow disks. */
+/**
+ * Producers wait while a partition is closing. Each retry starts later and is given longer, to allow for slow disks.
+ */
 const closingMs = 3000
 const retryAfterMs = 5000
 const maxCountedRetries = 4
-/** A quick restart doesn't waste what was copied. */
+/** Long enough that a quick restart doesn't waste what was already copied. */
 const cancelAfterMs = 10_000
 
 /** The partitions that have to move and have not begun. */
@@ -52,7 +54,7 @@ export class MovePlan {
   private readonly moving: readonly PartitionPlace[]
   private readonly steadySets: ReadonlySet<number>
 
-  /** `changingSets`: those whose members are changing, or have to. That goes before any move. */
+  /** `changingSets` are the sets whose members are changing or need to. That takes priority over any move. */
   constructor(state: ClusterState, changingSets: ReadonlySet<number>) {
     this.state = state
     this.changingSets = changingSets
@@ -69,7 +71,9 @@ export class MovePlan {
     })
   }
 
-  /** Starts the moves to the brokers that an operator has chosen. One that has to wait holds up no other. */
+  /**
+   * Starts the moves to the brokers that an operator has chosen. A move that has to wait doesn't hold up the others.
+   */
   startAssigned(): Step[] {
     const { image } = this.state
     const canBegin = ({ partitionId, to }: NewMove): boolean =>
@@ -77,7 +81,7 @@ export class MovePlan {
     return this.start([...assignedMoves(image)].filter(canBegin))
   }
 
-  /** Starts the moves that a drain or another number of copies calls for. */
+  /** Starts the moves required by a drain or by a change in the number of copies. */
   startWaiting(): Step[] {
     const { image, cluster } = this.state
     const waiting = waitingToMove(image).filter(({ partition }) => partition.wanted === undefined)
@@ -88,7 +92,7 @@ export class MovePlan {
     }
     const newSets = [...kinds.values()].flatMap((kind) => missingSets(this.state, kind))
     if (newSets.length > 0) return newSets
-    // Right after sets were created, the first one with a leader would get everything.
+    // Wait for new sets to elect leaders, or else the first one with a leader would get every partition.
     const isElecting = cluster.sets.some(
       (set) =>
         kinds.has(set.replicationFactor * cluster.slotCount + set.slot) &&
@@ -100,7 +104,7 @@ export class MovePlan {
     return isElecting ? [] : this.start(this.destinationsOf(waiting))
   }
 
-  /** Those of the first moves that may begin now. */
+  /** Takes as many of the first moves as the limit allows, and returns those that can begin now. */
   start(moves: Iterable<NewMove>): Step[] {
     const room = fixedLimits.movingPartitions - this.moving.length
     if (room <= 0) return []

@@ -1,5 +1,6 @@
 /**
- * The last resort: what `cluster recover-set` can bring back by giving up copies. Nothing here happens by itself.
+ * Plans the last resort: what `cluster recover-set` can bring back by giving up copies. None of this happens
+ * automatically.
  * Runs on: main. Touches: nothing.
  */
 import type { PartitionPlace } from '../metadata/metadata-image.js'
@@ -11,11 +12,11 @@ import type { Step } from '../placement/placement-commands.js'
 import { cheapest } from '../placement/count-map.js'
 
 export interface Recovery {
-  /** Names what is recovered and from which copy. The operator's confirmation holds for exactly that. */
+  /** Identifies what is recovered and from which copy. The operator's confirmation applies to exactly that. */
   readonly key: string
-  /** Absent: partitions of one topic that had one copy. */
+  /** Absent if this recovers single-copy partitions of one topic. */
   readonly setId?: number
-  /** The broker whose copy is kept; -1: the partitions restart empty. */
+  /** The broker whose copy is kept, or -1 if the partitions restart empty. */
   readonly survivor: number
   readonly places: readonly PartitionPlace[]
   /** Empty while no broker can take a new copy. */

@@ -14,7 +14,7 @@ import { assignmentSteps } from './plan-assignments.js'
 import { MemberPlan } from './plan-members.js'
 import { missingSets, MovePlan, waitingToMove } from './plan-moves.js'
 
-/** Undefined: there is nothing to do now. `histories`: from `watchMoves`, for this state. */
+/** Returns undefined if there is nothing to do yet. `histories` must come from `watchMoves` for this state. */
 export function plan(
   state: ClusterState,
   histories: MoveHistories,

@@ -1,5 +1,5 @@
 /**
- * What a rebalance would do, played through on a copy of the image.
+ * Previews a rebalance by simulating it on a copy of the image.
  * Runs on: main. Touches: nothing.
  */
 import { MetadataImage } from '../metadata/metadata-image.js'
@@ -16,7 +16,7 @@ import { balancingMoves, evenLeaders, holdersOf, kindsInUse, nextSwap } from './
 
 export interface RebalancePreview {
   readonly brokers: readonly { readonly brokerId: number; readonly before: Share; readonly after: Share }[]
-  /** The first of `moveCount`. */
+  /** The first moves, out of `moveCount` in all. */
   readonly moves: readonly MoveStatus[]
   readonly moveCount: number
 }

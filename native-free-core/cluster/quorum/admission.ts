@@ -14,7 +14,7 @@ export interface Identity extends Registration, FolderFacts {
   readonly founders: string
 }
 
-/** What the judging broker knows. It may be behind, so it refuses for good only what no newer image would admit. */
+/** What the admitting broker knows. It may be behind, so it bans a broker only if no newer image would admit it. */
 export interface AdmissionContext {
   readonly own: Identity
   readonly image: MetadataImage | undefined
@@ -33,7 +33,7 @@ export function readIdentity(value: unknown): Identity | undefined {
   return isWhole ? (value as Identity) : undefined
 }
 
-/** A broker ends when it is refused with these words, so every release must keep them. */
+/** A broker stops when it is refused with this prefix, so every release must keep the wording. */
 function banOf(brokerId: number): string {
   return `broker ${brokerId} can't take part in the cluster: `
 }
@@ -42,7 +42,7 @@ export function isBan(reason: string, brokerId: number): boolean {
   return reason.startsWith(banOf(brokerId))
 }
 
-/** The reason and the remedy; undefined: the broker is admitted. */
+/** Returns the reason and the remedy, or undefined if the broker is admitted. */
 export function refusalOf(peer: Identity, { own, image, voters }: AdmissionContext): string | undefined {
   if (peer.raftId !== 0 && own.raftId !== 0 && peer.clusterId !== own.clusterId) {
     return (
@@ -64,13 +64,13 @@ function whyBanned(peer: Identity, image: MetadataImage, voters: readonly number
   }
   const known = image.brokerById(peer.brokerId)
   const isKnownFolder = known?.storageId === peer.storageId
-  // What a running broker has become can reach the image before it reaches the link.
+  // A running broker's new state can reach the image before it reaches the link.
   if (isKnownFolder && peer.incarnation === known.incarnation) return undefined
   if (peer.state === 'alone') return `its data folder holds the data of a broker on its own. ${startEmpty}`
   const isNewerThanImage = peer.raftId >= copyIdOf(nextCopyNumber, 0)
   if ((peer.state === 'empty' && !isKnownFolder) || isNewerThanImage) return undefined
   if (known === undefined) {
-    // The quorum may need its vote to drop it.
+    // The quorum may need this broker's vote to remove it as a voter.
     if (voters.includes(peer.raftId)) return undefined
     return 'it was removed. To add it again, start it with an empty data folder'
   }

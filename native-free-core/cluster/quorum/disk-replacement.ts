@@ -1,6 +1,6 @@
 /**
- * Whether an empty data folder may take the place of a broker's registered one, which is then banned for good. The
- * registered folder may be intact, on a volume that is not mounted yet.
+ * Decides whether an empty data folder may replace a broker's registered one, which is then banned permanently. The
+ * registered folder may be intact, on a volume that isn't mounted yet.
  * Runs on: main. Touches: nothing.
  */
 import { PlacementIndex } from '../placement/placement-index.js'

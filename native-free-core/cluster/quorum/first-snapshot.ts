@@ -18,7 +18,7 @@ import { voterCountFor } from './voters.js'
 const leap = 1_000_000
 const producerIdLeap = 1_000_000_000
 
-/** `restored` is the log of `founder`, which has been on its own. */
+/** `restored` is the log of `founder`, which was a standalone broker. */
 export function foundingSnapshot(
   restored: RestoredRaft,
   founder: number,
@@ -76,7 +76,7 @@ function checkLoss(image: MetadataImage, voters: readonly number[], own: number,
   })
 }
 
-/** Includes entries that are not known to be agreed: a lost leader may have answered them. */
+/** Includes entries that aren't known to be agreed, because a lost leader may have acknowledged them. */
 function imageAfter({ snapshot, entries }: RestoredRaft): MetadataImage {
   const state = new MetadataState(MetadataImage.parse(snapshot.data))
   for (const { type, index, term, data } of entries) {

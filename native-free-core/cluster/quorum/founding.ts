@@ -12,8 +12,8 @@ export type FoundingStep =
   | { readonly kind: 'wait'; readonly what: string }
 
 /**
- * `listed`: who answers at each address of clusterPeers, this broker included. `linked`: all others that are up.
- * Throws DATA_FOLDER_UNUSABLE when two brokers have data.
+ * `listed` maps each address of clusterPeers to the broker that answers there, including this one. `linked` holds all
+ * other brokers that are up. Throws DATA_FOLDER_UNUSABLE if two brokers have data.
  */
 export function foundingStep(
   own: Identity,

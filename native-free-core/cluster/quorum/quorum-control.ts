@@ -6,18 +6,21 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { Registration } from '../metadata/broker-commands.js'
 
 export interface FolderFacts {
-  /** `alone`: it holds the data of a broker on its own. `joining`: it has a raft id, but no metadata yet. */
+  /**
+   * `alone` means that the folder holds a standalone broker's data. `joining` means that it has a raft id but no
+   * metadata yet.
+   */
   readonly state: 'empty' | 'alone' | 'joining' | 'member'
   /** Means nothing while the folder is empty. */
   readonly clusterId: Uuid
   readonly storageId: string
-  /** In the metadata quorum; 0: none yet. */
+  /** The id in the metadata quorum, or 0 if there is none yet. */
   readonly raftId: number
   readonly generation: number
 }
 
 export interface QuorumStatus {
-  /** A broker; -1: none. */
+  /** The leader's broker id, or -1 if there is none. */
   readonly leader: number
   /** Raft ids. */
   readonly voters: readonly number[]
@@ -33,17 +36,17 @@ export interface MetadataRecovery {
 }
 
 export type ToQuorum =
-  /** `port`: the MessagePort to the peer worker. */
+  /** `port` is the MessagePort to the peer worker. */
   | { readonly kind: 'connect'; readonly port: unknown }
   /** These three are answered with `folder`, once the change is on disk. */
   | { readonly kind: 'found'; readonly founders: readonly Registration[]; readonly slotCount: number }
   | { readonly kind: 'join'; readonly clusterId: Uuid; readonly raftId: number }
   | { readonly kind: 'nextGeneration' }
-  /** Another broker is to lead from now on. */
+  /** Hands the leadership to another broker. */
   | { readonly kind: 'handOver' }
 
 export type FromQuorum =
-  /** Also the first message. */
+  /** Also sent as the first message. */
   | { readonly kind: 'folder'; readonly facts: FolderFacts }
   | { readonly kind: 'status'; readonly status: QuorumStatus }
   | { readonly kind: 'recovered'; readonly recovery: MetadataRecovery }

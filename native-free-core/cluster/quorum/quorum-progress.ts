@@ -1,10 +1,10 @@
 /**
- * How far each broker's copy of the metadata log is, as the leader of the metadata sees it.
+ * The progress of each broker's copy of the metadata log, as the metadata leader sees it.
  * Runs on: the metadata worker, main. Touches: nothing.
  */
 import { isCount, isFlag, isNumber, listOf, objectOf } from '#core/base/text/json-shape.js'
 
-/** -1: not since this leader was elected. */
+/** A field is -1 if the event hasn't happened since this leader was elected. */
 export interface Contact {
   readonly heardAgoMs: number
   readonly caughtUpAgoMs: number
@@ -13,7 +13,7 @@ export interface Contact {
 export interface MemberOfQuorum extends Contact {
   readonly brokerId: number
   readonly isVoter: boolean
-  /** The last entry that it is known to have; 0: unknown. */
+  /** The last entry that the member is known to have, or 0 if unknown. */
   readonly lastIndex: number
 }
 
@@ -21,7 +21,7 @@ export interface QuorumProgress {
   readonly leader: number
   readonly term: number
   readonly commitIndex: number
-  /** Empty: the broker that was asked doesn't lead. */
+  /** Empty if the broker that was asked isn't the leader. */
   readonly members: readonly MemberOfQuorum[]
 }
 
