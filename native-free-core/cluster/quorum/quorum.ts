@@ -1,5 +1,6 @@
 /**
- * A metadata node among others: addresses its messages, and as the leader keeps the voters in line with the image.
+ * Connects a metadata node to its peers: addresses its messages and, on the leader, keeps the voters in line with the
+ * image.
  * Runs on: the metadata worker. Touches: the node. Never: a clock, a disk, a socket. Little-endian.
  *
  *  0                  8                  16
@@ -7,8 +8,8 @@
  *  | to: raft id u64  | from: raft id    | raft's message  |
  *  +------------------+------------------+- - - - - - - - -+
  *
- * Without a message it is a leader's offer to go quiet, or a follower's acceptance; if `to` is 0, a follower's wake-up
- * call. Releases before 0.11 ignore both.
+ * A frame without a message is a leader's offer to go quiet, or a follower's acceptance. If `to` is 0, it is a
+ * follower's wake-up call. Releases before 0.11 ignore both.
  */
 import { readUint64LE, writeUint64LE } from '#core/base/bytes/int64.js'
 import { brokerOfCopy } from '../placement/cluster-image.js'
@@ -32,7 +33,7 @@ const noMessage = new Uint8Array(0)
 export class Quorum {
   private readonly node: MetadataNode
   private readonly post: (brokerId: number, bytes: Uint8Array) => void
-  /** By raft id, in ticks; only while this node leads. */
+  /** Tick numbers by raft id, kept only while this node leads. */
   private readonly lastContactAt = new Map<number, number>()
   private readonly caughtUpAt = new Map<number, number>()
   private readonly snapshotSentAt = new Map<number, number>()
@@ -41,7 +42,7 @@ export class Quorum {
   private campaignAt = -1
   private isLeaving = false
   private readonly quiescence = new Quiescence()
-  /** As of the leader's last tick: the members that are all level, while it has nothing to do. */
+  /** The other members if, at the leader's last tick, it was idle and they had all caught up. */
   private idleWith: readonly number[] | undefined
   private lastEntry = { index: 0, at: 0 }
 
@@ -55,7 +56,7 @@ export class Quorum {
     return { leader: leaderId === 0 ? -1 : brokerOfCopy(leaderId), voters, isCaughtUp }
   }
 
-  /** It needs no tick before its renewal as a leader, or the end of its lease as a follower. */
+  /** A quiet node needs no tick until it renews its offer as a leader, or its lease ends as a follower. */
   get isQuiet(): boolean {
     return this.quiescence.isQuiet && !this.node.hasProposals
   }
@@ -94,7 +95,7 @@ export class Quorum {
     const message = bytes.subarray(headerBytes)
     const type = readRaftMessage(message)?.type
     if (type === undefined) return
-    // A follower that woke for another's vote would forget for how long its leader has been silent.
+    // A follower that woke up for another's pre-vote would lose track of how long its leader has been silent.
     const shouldWake = type !== MessageType.heartbeatReply && (this.node.isLeader || type !== MessageType.preVote)
     if (shouldWake) this.wake(0)
     if (this.node.voters.includes(from) || this.registered.includes(from)) this.lastContactAt.set(from, this.now)
@@ -109,12 +110,12 @@ export class Quorum {
     this.post(brokerOfCopy(from), this.frame(from, noMessage))
   }
 
-  /** A node that was quiet makes so many ticks at once. */
+  /** If the node was quiet, it runs `ticks` ticks at once. */
   private wake(ticks: number): void {
     if (this.quiescence.end()) for (let left = ticks; left > 0; left--) this.node.raft.tick()
   }
 
-  /** No sign of life has come from that broker for so many ticks. */
+  /** Call this when the broker has shown no sign of life for `ticks` ticks. */
   brokerSilent(brokerId: number, ticks: number): void {
     if (this.node.isLeader) {
       const silent = this.idleWith?.find((id) => brokerOfCopy(id) === brokerId)
@@ -128,7 +129,7 @@ export class Quorum {
     }
   }
 
-  /** If it was the leader, the other voters stand for election one after another, without waiting for the timeout. */
+  /** If that broker was the leader, the other voters campaign one after another, without waiting for the timeout. */
   brokerDown(brokerId: number): void {
     const { raft, voters, leaderId } = this.node
     this.brokerSilent(brokerId, 0)
@@ -147,7 +148,7 @@ export class Quorum {
   /** Call it before each tick of the node. */
   tick(): void {
     const { node } = this
-    // With the tick that follows, that makes a leader's heartbeat.
+    // Together with the node's tick that follows, this triggers a leader's heartbeat.
     if (this.quiescence.isQuiet) this.wake(clusterHeartbeatTicks - 1)
     this.idleWith = undefined
     if (++this.now === this.campaignAt && node.leaderId === 0) node.campaign()

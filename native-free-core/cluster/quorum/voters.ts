@@ -7,7 +7,7 @@ import { ConfChangeType } from '../metadata/raft/raft-types.js'
 export interface QuorumMember {
   readonly id: number
   readonly isVoter: boolean
-  /** `active`: it answers and has caught up. `gone`: it has been silent for a long time. */
+  /** An `active` member responds and has caught up. A `gone` member has been silent for a long time. */
   readonly health: 'active' | 'behind' | 'gone'
 }
 
@@ -15,7 +15,7 @@ export function voterCountFor(brokerCount: number): number {
   return brokerCount >= 5 ? 5 : Math.min(3, brokerCount)
 }
 
-/** One change at a time. `registered`: the raft ids that the image lists. */
+/** Returns one change at a time. `registered` holds the raft ids that the image lists. */
 export function nextVoterChange(
   members: readonly QuorumMember[],
   registered: readonly number[],

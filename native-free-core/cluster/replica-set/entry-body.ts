@@ -19,12 +19,12 @@ import { batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import { encodeMembership, type MemberChange, readMembership } from './membership.js'
 
 const ChangeType = { append: 1, logStart: 2, placement: 3, members: 4 } as const
-/** Raft takes this many bytes of a body for one. */
+/** One byte of a reference represents this many bytes of its body in raft's size limits. */
 export const referenceScale = 1024
 export const changeHeaderBytes = 9
 export const emptyBody: Uint8Array = new Uint8Array(0)
 
-/** The memory of a larger body is given back. */
+/** The buffer of a larger body is released instead of reused. */
 const keptBytes = 4 << 20
 
 export class BodyWriter {
@@ -123,7 +123,7 @@ export function referenceTo(body: Uint8Array): Uint8Array {
   return reference
 }
 
-/** For a body from another broker: it is the one that the reference names, and this release can read it. */
+/** Checks that a body from another broker matches its reference, and that this release can read it. */
 export function isBodyOf(reference: Uint8Array, body: Uint8Array): boolean {
   const expected = referenceTo(body)
   if (reference.length !== expected.length) return false

@@ -1,6 +1,7 @@
 /**
- * A copy that is behind what its leader's log still has. Raft's snapshot message holds no records, so the copy keeps it
- * back, pulls what its partitions lack, and hands it to raft only when they hold everything up to its index.
+ * Catches up a copy that is behind the start of its leader's log. Raft's snapshot message holds no records, so the copy
+ * holds it back and pulls what its partitions lack. It passes the message to raft only once they have everything up to
+ * its index.
  * Runs on: shard worker. Touches: nothing.
  */
 import { RecordPuller } from './record-puller.js'
@@ -31,7 +32,7 @@ export class FollowerCatchUp {
     this.offeredMs = nowMs
   }
 
-  /** No leader seems to wait for it any more. */
+  /** Whether no leader seems to be waiting for this catch-up any more. */
   isAbandoned(nowMs: number): boolean {
     return nowMs - this.offeredMs > abandonedAfterMs
   }
@@ -40,7 +41,7 @@ export class FollowerCatchUp {
     return this.completeIndex >= this.snapshot.index
   }
 
-  /** The last answer is written and applied. */
+  /** Call this once the last pull answer is written and applied. */
   applied(nowMs: number): void {
     this.completeIndex = Math.max(this.completeIndex, this.pulling.taken(nowMs).completeIndex)
   }

@@ -10,10 +10,10 @@ export const inSyncMs = 1000
 
 interface Follower {
   standing: FollowerStatus | Quiesce | undefined
-  /** When the leader had nothing that this copy lacks now. */
+  /** The last time at which the leader had nothing that this copy still lacks. */
   caughtUpMs: number
   hasCaughtUp: boolean
-  /** Where the leader stood at some time. Under load a copy is never level, but it passes such marks. */
+  /** The leader's index at an earlier time. Under load a copy never fully catches up, but it does pass such marks. */
   mark: { readonly index: number; readonly timeMs: number }
   behindRecords: number
 }
@@ -45,12 +45,12 @@ export class Followers {
     for (const [raftId, follower] of this.byId) if (brokerOfCopy(raftId) === brokerId) follower.hasCaughtUp = false
   }
 
-  /** Quiet copies report nothing, and count as level until then. */
+  /** Quiet copies send no reports, so they count as caught up until `timeMs`. */
   extendTo(timeMs: number): void {
     for (const follower of this.byId.values()) follower.caughtUpMs = timeMs
   }
 
-  /** Takes back what `extendTo` has promised beyond this time. */
+  /** Undoes any extension by `extendTo` beyond this time. */
   limitTo(timeMs: number): void {
     for (const follower of this.byId.values()) follower.caughtUpMs = Math.min(follower.caughtUpMs, timeMs)
   }
@@ -64,7 +64,7 @@ export class Followers {
     return follower?.hasCaughtUp === true && nowMs - follower.caughtUpMs < inSyncMs
   }
 
-  /** Of the voters that are in sync and have this wish, the one that was level last. */
+  /** Returns the in-sync voter with this `wish` that was caught up most recently. */
   bestWith(wish: FollowerStatus['wish'], voters: readonly number[], nowMs: number): number | undefined {
     const able = voters.filter((id) => this.isInSync(id, nowMs) && this.byId.get(id)!.standing!.wish === wish)
     return able.sort((one, other) => this.byId.get(other)!.caughtUpMs - this.byId.get(one)!.caughtUpMs)[0]

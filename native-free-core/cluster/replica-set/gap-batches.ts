@@ -1,7 +1,7 @@
 /**
- * Batches without records that stand in for deleted or compacted ones, for a copy that catches up. They take up
- * the offsets and carry the producers' last sequences, as the empty batches of Kafka's compaction do. So that copy
- * only ever appends, and still recognises a batch that is sent again.
+ * Empty batches that stand in for deleted or compacted ones when a copy catches up. They fill the offsets and carry the
+ * producers' last sequences, like the empty batches of Kafka's compaction. As a result the copy only ever appends, and
+ * still recognises a resent batch.
  * Runs on: shard worker. Touches: nothing.
  */
 import { writeInt64 } from '#core/base/bytes/int64.js'
@@ -50,7 +50,7 @@ function standInsOf(producers: ProducerState, producerId: number): StandIn[] {
     lastOffset,
     encode: () => emptyBatch(baseOffset, lastOffset + 1, { producerId, epoch, baseSequence }),
   }))
-  // A producer's last marker is gone only if all records before it are deleted, so its outcome no longer matters.
+  // A producer's last marker is gone only if all records before it are deleted, so its outcome doesn't matter.
   const encode = (): Uint8Array => {
     const bytes = encodeMarker({ producerId, epoch, serial, isCommit: false }, 0)
     assignBatch(new DataView(bytes.buffer), 0, markerOffset, -1)

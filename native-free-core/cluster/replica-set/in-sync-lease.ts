@@ -21,12 +21,12 @@ export class InSyncLease {
     this.untilMs = Math.max(this.untilMs, nowMs + inSyncMs)
   }
 
-  /** A quiet leader sends no renewals. */
+  /** Extends the lease, because a quiet leader sends no renewals. */
   extendTo(timeMs: number): void {
     this.untilMs = timeMs
   }
 
-  /** Takes back what `extendTo` has added, as if the last renewal had come at this time. */
+  /** Undoes `extendTo`, as if the last renewal had arrived at `renewedMs`. */
   limitTo(renewedMs: number): void {
     this.untilMs = Math.min(this.untilMs, renewedMs + inSyncMs)
   }

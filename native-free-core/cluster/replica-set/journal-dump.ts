@@ -24,7 +24,7 @@ import {
 } from '#core/storage/journal/superblock.js'
 import { readSetRecord, type SetRecord } from './set-record.js'
 
-/** A command is shown up to here. */
+/** Longer commands are truncated. */
 const maxCommandLength = 400
 
 /** True when the file begins like a journal. */
@@ -76,7 +76,7 @@ function dumpChain(
       `commit ${header.number}: position ${header.position}, ${header.usedBytes} of ${header.totalBytes} bytes, ` +
         `${header.entryCount} entries`,
     )
-    // The metadata log keeps raft's records in its commits, which have a form of their own.
+    // The metadata log's commits hold raft records, which have their own format.
     if (superblock.journal === metadataJournal) {
       readRaftRecords(body, header.entryCount, (record) => say(`  ${describeRaftRecord(record)}`))
     } else readEntries(body, header.entryCount, (entry) => say(`  ${describeEntry(entry)}`))

@@ -25,7 +25,7 @@ export class LeaderDuties {
   private handover: { readonly to: number; readonly untilMs: number; isBegun: boolean } | undefined
   private nextHandoverMs = 0
   private lastChangeIndex = 0
-  /** An entry that follows the removal of these members. */
+  /** An entry that comes after the removal of these members, and so proves it. */
   private proof: { readonly index: number; readonly removed: readonly number[] } | undefined
 
   constructor(node: SetNode, log: SetLog, records: number) {
@@ -34,7 +34,7 @@ export class LeaderDuties {
     this.recordsAtStart = records
   }
 
-  /** Nothing may be proposed meanwhile: raft would refuse it. */
+  /** Nothing may be proposed during a handover, because raft would refuse it. */
   get isHandingOver(): boolean {
     return this.handover !== undefined
   }
@@ -57,13 +57,13 @@ export class LeaderDuties {
     return [...voters, ...learners].filter((id) => id !== this.log.raftId)
   }
 
-  /** Every copy has applied everything, and the lead stays here. */
+  /** Whether every copy has applied everything and no handover is due. */
   isDone(wish: FollowerStatus['wish'], nowMs: number): boolean {
     if (this.isHandingOver || this.heirOf(wish, nowMs) !== undefined) return false
     return this.others.every((id) => this.followers.isLevel(id, this.log.lastIndex, nowMs))
   }
 
-  /** Raft begins only when all entries are agreed, so that no producer is left in doubt. */
+  /** Raft starts the transfer only once all entries are agreed, so that no producer is left in doubt. */
   continueHandover(nowMs: number): void {
     const { handover, node, log } = this
     if (handover === undefined) return
@@ -76,7 +76,7 @@ export class LeaderDuties {
     }
   }
 
-  /** The caller proposes it as entry `index`. */
+  /** Returns the next membership change, if any. The caller proposes it as entry `index`. */
   takeMemberChange(index: number, plan: SetImage, placementVersion: number, nowMs: number): MemberChange | undefined {
     const { node, log } = this
     if (log.appliedIndex < this.lastChangeIndex) return undefined
@@ -104,7 +104,7 @@ export class LeaderDuties {
       const level = { raftId, isVoter, isInSync: this.isInSync(raftId, nowMs), behindRecords: 0, behindMs: 0 }
       if (raftId === this.log.raftId) return level
       const follower = this.followers.of(raftId, this.log.appliedIndex, nowMs)
-      // Of a voter that has been silent since the election, only what was written since is known to be missing.
+      // A voter that has been silent since the election is only known to lack what was written since then.
       const theirs = follower.standing?.records ?? (isVoter ? this.recordsAtStart : 0)
       const behindRecords = level.isInSync ? follower.behindRecords : Math.max(0, records - theirs)
       const behindMs = level.isInSync && behindRecords === 0 ? 0 : Math.max(0, Math.round(nowMs - follower.caughtUpMs))

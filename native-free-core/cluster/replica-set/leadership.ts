@@ -1,6 +1,6 @@
 /**
- * What the leader of a set has accepted and its majority has not agreed on yet, and who waits for it. It lives for one
- * term, so no other leader's entry can answer those who wait here.
+ * Tracks what a set's leader has accepted but its majority hasn't agreed on yet, and the requests that wait for it. It
+ * lasts one term, so another leader's entry can never complete those requests.
  * Runs on: shard worker. Touches: nothing.
  */
 import { commitAlignment } from '#core/storage/journal/commit-format.js'
@@ -11,7 +11,7 @@ import { BodyWriter, changeHeaderBytes } from './entry-body.js'
 export interface SetLimits {
   /** A quarter of the smallest journal that a copy may have. */
   readonly entryBytes: number
-  /** One larger batch passes this limit and the next one alone. */
+  /** A single larger batch may exceed this limit and the next one, but only on its own. */
   readonly bodyBytes: number
   readonly unagreedBytes: number
 }
@@ -22,12 +22,12 @@ interface Proposal {
   readonly completions: Completions
 }
 
-/** At the limit, writers wait only while the set agreed on something within this time. */
+/** At the limit, writers wait only if the set has agreed on something within this time. */
 const patienceMs = 500
 
 export class Leadership {
   readonly term: number
-  /** Of the next entry. */
+  /** The body of the next entry. */
   readonly body = new BodyWriter()
   private completions: Completions | undefined
   private readonly limits: SetLimits
@@ -52,7 +52,7 @@ export class Leadership {
     return body.sizeBytes > 0 && bodyBytes > limits.bodyBytes ? 'soon' : 'now'
   }
 
-  /** Waits for the next entry, and so for all before it. */
+  /** Registers a request that waits for the next entry, and so for all entries before it. */
   push(completion: Completion, requestId: number, replica: Replica, offset: number): void {
     this.completions ??= new Completions()
     this.completions.push(completion, requestId, replica, offset)
@@ -74,7 +74,7 @@ export class Leadership {
     return body
   }
 
-  /** The last proposal is on this broker's disk. */
+  /** Call this once the last proposal is on this broker's disk. */
   written(): void {
     this.proposals.at(-1)?.completions.written()
   }
@@ -87,7 +87,7 @@ export class Leadership {
     completions.complete()
   }
 
-  /** Everybody who waits gets this code of the error table. */
+  /** Fails every waiting request with this code from the error table. */
   end(code: number): void {
     for (const { completions } of this.proposals) completions.takeBack(code)
     this.completions?.takeBack(code)

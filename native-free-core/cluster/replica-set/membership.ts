@@ -17,12 +17,12 @@ export interface Membership {
 }
 
 export interface MemberStep {
-  /** Of ConfChangeType. */
+  /** A ConfChangeType value. */
   readonly type: number
   readonly id: number
 }
 
-/** It carries its result, so recovery needs no raft to apply it. */
+/** A change carries the resulting membership, so that recovery can apply it without raft. */
 export interface MemberChange extends MemberStep {
   readonly result: Membership
 }

@@ -1,15 +1,15 @@
 /**
- * Saves the messages that only say what is agreed, and their answers. Under load they are half of all, and each
- * wakes three threads. Raft copes with any message that is late or lost.
+ * Avoids sending the messages that only announce what is agreed, and their replies. Under load they are half of all
+ * messages, and each wakes three threads. Raft copes with any message being late or lost.
  * Runs on: shard worker. Touches: nothing.
  */
 import { MessageType, type RaftMessage } from '../metadata/raft/raft-types.js'
 
-/** While entries follow each other this closely, readers at followers may wait this long for the news. */
+/** While entries follow each other this closely, readers on followers may see agreed records this much later. */
 const holdMs = 4
 
 export class Outbox {
-  /** When `takeDue` has something. */
+  /** The time at which `takeDue` has messages to return. */
   dueMs = Number.POSITIVE_INFINITY
   private readonly held = new Map<number, RaftMessage>()
   private lastAnswer: Uint8Array | undefined
@@ -26,7 +26,7 @@ export class Outbox {
     this.lastAnswer = undefined
   }
 
-  /** False: the message is held back, or says nothing new. */
+  /** Returns false if the message is held back, or only repeats the last one. */
   mustLeave(message: RaftMessage, entryCount: number): boolean {
     const { type, to, bytes } = message
     if (type === MessageType.appendReply) {

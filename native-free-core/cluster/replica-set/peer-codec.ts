@@ -66,7 +66,10 @@ function writeBounds(bounds: readonly PartitionBounds[]): void {
   }
 }
 
-/** The message has views on `bytes`. Undefined: they are malformed, or of a kind that this release doesn't know. */
+/**
+ * The message holds views into `bytes`. Returns undefined if they are malformed, or of a kind that this release doesn't
+ * know.
+ */
 export function decodePeerMessage(bytes: Uint8Array, slot: number): PeerMessage | undefined {
   try {
     const reader = new ByteReader(bytes)
@@ -113,7 +116,7 @@ function readBounds(reader: ByteReader): PartitionBounds[] {
   return Array.from({ length: reader.count() }, one)
 }
 
-/** One that is cut off won't match its reference. */
+/** A truncated body is caught later, because it won't match its reference. */
 function readBodies(reader: ByteReader, bytes: Uint8Array): Uint8Array[] {
   const count = reader.count()
   const bodies: Uint8Array[] = []

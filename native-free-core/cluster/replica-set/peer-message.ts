@@ -17,23 +17,23 @@ export interface PartitionBounds {
   readonly highWatermark: number
 }
 
-/** From a copy that is behind what raft's log still has. */
+/** Sent by a copy that is behind the start of raft's log. */
 export interface PullRequest {
   readonly kind: 'pull'
-  /** Of the metadata image that `bounds` follows. */
+  /** The version of the metadata image on which `bounds` is based. */
   readonly imageVersion: number
   readonly bounds: readonly PartitionBounds[]
 }
 
 export interface PullAnswer {
   readonly kind: 'pulled'
-  /** Of the request: the changes fit these and no others. */
+  /** The bounds from the request. The changes apply to these bounds only. */
   readonly bounds: readonly PartitionBounds[]
   readonly body: Uint8Array
   readonly reference: Uint8Array
   /**
-   * With these changes the partitions hold all entries up to this index; 0: there is more to pull. For a move: they
-   * hold everything, and are closed as of this placement version.
+   * With these changes the partitions hold all entries up to this index. 0 means that there is more to pull. For a
+   * move, it means that they hold everything and are closed as of this placement version.
    */
   readonly completeIndex: number
 }
@@ -59,11 +59,11 @@ export interface Quiesce extends Omit<FollowerStatus, 'kind'> {
 export interface ExpiredTombstones {
   readonly kind: 'expired'
   readonly placementVersion: number
-  /** The sender has no more use for a partition's tombstones below its offset. */
+  /** For each partition, the offset below which the sender has no more use for tombstones. */
   readonly offsets: readonly { readonly partitionId: number; readonly offset: number }[]
 }
 
-/** `inSync` is the leader's answer to the standing of a copy that is. */
+/** `inSync` is the leader's reply to the status of a copy that is in sync. */
 export type PeerContent =
   | RaftEnvelope
   | PullRequest

@@ -1,18 +1,18 @@
 /**
- * When a raft group that has nothing to do stops its ticks and heartbeats. Replica sets and the metadata both use it.
+ * Decides when an idle raft group stops its ticks and heartbeats. Replica sets and the metadata both use it.
  * Runs on: shard worker, the metadata worker. Touches: nothing.
  *
- * An idle leader adds an offer to each heartbeat. A follower that accepts stops ticking, and the leader does once all
- * have accepted. Meanwhile the peer worker's pings are the sign of life: when they stop, followers make up the ticks
- * that they left out. Only the time to an election depends on this, never agreement. See decision 0052.
+ * An idle leader adds an offer to each heartbeat. A follower that accepts stops ticking, and so does the leader once
+ * all have accepted. Meanwhile the peer worker's pings serve as the sign of life: when they stop, followers run the
+ * ticks that they skipped. This affects only the time to an election, never agreement. See decision 0052.
  */
 
-/** A quiet leader renews its offer this often. That repairs what a lost message has left wrong. */
+/** A quiet leader renews its offer this often, which repairs any state left wrong by a lost message. */
 export const renewalMs = 2000
 /** A group is idle when it has had no entry for this long. */
 export const idleAfterMs = 500
 
-/** How long a follower stays quiet without a renewal. Pings that stop are noticed well before. */
+/** How long a follower stays quiet without a renewal. Missing pings are noticed well before that. */
 export function leaseMsOf(electionTimeoutMs: number): number {
   return renewalMs + 2 * electionTimeoutMs
 }
@@ -26,25 +26,25 @@ export class Quiescence {
     return this.isQuiet || this.awaited.length > 0
   }
 
-  /** For a leader. */
+  /** Called on a leader when it offers to go quiet. */
   offer(followers: readonly number[]): void {
     this.awaited = followers
     this.isQuiet = followers.length === 0
   }
 
-  /** For a leader. Returns whether that was the last of them. */
+  /** Called on a leader. Returns whether this was the last follower to accept. */
   acceptedBy(follower: number): boolean {
     if (!this.awaited.includes(follower)) return false
     this.offer(this.awaited.filter((id) => id !== follower))
     return this.isQuiet
   }
 
-  /** For a follower. */
+  /** Called on a follower when it accepts the offer. */
   accept(): void {
     this.isQuiet = true
   }
 
-  /** Also withdraws an offer. Returns whether it was quiet. */
+  /** Ends the quiet period and withdraws any offer. Returns whether the group was quiet. */
   end(): boolean {
     const { isQuiet } = this
     this.isQuiet = false

@@ -1,5 +1,5 @@
 /**
- * Reads of a raft message what a set has to know before raft gets it: which entries and which snapshot it names.
+ * Extracts what a set must know about a raft message before raft gets it: which entries and which snapshot it names.
  * Runs on: shard worker. Touches: the bytes it is given. The field numbers are those of etcd's raft.proto.
  */
 import { EntryType, type RaftEntry } from '../metadata/raft/raft-types.js'
@@ -8,13 +8,13 @@ import type { MemberStep } from './membership.js'
 
 export interface RaftMessageFacts {
   readonly type: number
-  /** The `data` of each is its reference. */
+  /** Each entry's `data` is the reference to its body. */
   readonly entries: readonly RaftEntry[]
-  /** 0: it has none. */
+  /** 0 if the message has no snapshot. */
   readonly snapshotIndex: number
 }
 
-/** Undefined: the bytes are not protobuf. */
+/** Returns undefined if the bytes aren't valid protobuf. */
 export function readRaftMessage(bytes: Uint8Array): RaftMessageFacts | undefined {
   try {
     const message = new Fields(bytes)

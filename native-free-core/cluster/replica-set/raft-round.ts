@@ -21,7 +21,7 @@ export class RaftRound {
     this.answers = ready.messages.filter(waitsForDisk)
   }
 
-  /** Puts into the open commit as much as there is room for. */
+  /** Adds as much as fits to the open commit. */
   place(): void {
     const { log, unplaced } = this
     const { hardState, snapshot } = this.ready
@@ -46,7 +46,7 @@ export class RaftRound {
     return this.answers.splice(0)
   }
 
-  /** The log's entries are agreed up to here. Beyond it the log may hold some that this round is about to replace. */
+  /** The log is agreed up to this index. Beyond it, the log may hold entries that this round is about to replace. */
   get agreedIndex(): number {
     const { committed, snapshot } = this.ready
     if (snapshot !== undefined && !this.hasPlacedState) return 0

@@ -1,12 +1,12 @@
 /**
- * Asks other copies for records, one request at a time. When one of them doesn't help, it asks the next.
+ * Requests records from other copies, one request at a time. If a copy supplies none, it moves on to the next.
  * Runs on: shard worker. Touches: nothing.
  */
 import { isBodyOf } from './entry-body.js'
 import type { PartitionBounds, PullAnswer } from './peer-message.js'
 
 const lostAfterMs = 500
-/** After an answer without records. */
+/** The pause after an answer without records. */
 const pauseMs = 40
 
 export class RecordPuller {
@@ -15,7 +15,7 @@ export class RecordPuller {
   private hasHelped = true
   private answer: PullAnswer | undefined
 
-  /** Whom to send a request now, if anybody. */
+  /** Returns the copy to send a request to now, or undefined if no request is due. */
   takeRequest(sources: readonly number[], nowMs: number): number | undefined {
     if (this.answer !== undefined || nowMs < this.nextRequestMs) return undefined
     this.nextRequestMs = nowMs + lostAfterMs
@@ -32,13 +32,16 @@ export class RecordPuller {
     if (isBodyOf(answer.reference, answer.body)) this.answer = answer
   }
 
-  /** The changes that wait to be written. They are dropped if the partitions have moved since they were asked for. */
+  /**
+   * Returns the changes that are waiting to be written. Drops them if the partitions' bounds have changed since the
+   * request.
+   */
   answerIf(isCurrent: (bounds: PartitionBounds) => boolean): PullAnswer | undefined {
     if (this.answer?.bounds.every(isCurrent) !== true) this.answer = undefined
     return this.answer
   }
 
-  /** The partitions have taken that answer. */
+  /** Call this once the partitions have applied the answer. */
   taken(nowMs: number): PullAnswer {
     const answer = this.answer!
     this.answer = undefined

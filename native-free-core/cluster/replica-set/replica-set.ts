@@ -36,22 +36,22 @@ export interface ReplicatedPartitions {
   /** False while the body is newer than this broker's metadata. */
   canApply(body: Uint8Array): boolean
   apply(entry: PlacedEntry): void
-  /** From now on they accept writes, and put them into the leadership's next entry. */
+  /** Makes the partitions accept writes and add them to the leadership's next entry. */
   lead(leadership: Leadership): void
-  /** They refuse writes, and return to what is agreed. */
+  /** Makes the partitions refuse writes and roll back to what is agreed. */
   takeBack(): void
   pullRequest(): PullRequest
   isAt(bounds: PartitionBounds): boolean
-  /** Undefined: a segment is damaged. */
+  /** Returns undefined if a segment is damaged. */
   answerPull(request: PullRequest, appliedIndex: number): PullAnswer | undefined
 }
 
 /** What a set needs to know of its shard. */
 export interface ReplicaSetHost {
   readonly placementVersion: number
-  /** False: the broker is about to stop, or its disk is nearly full. */
+  /** False if the broker is about to stop, or its disk is nearly full. */
   readonly mayLead: boolean
-  /** False: its disk is too full even for what other brokers have accepted. */
+  /** False if the disk is too full even for records that other brokers have accepted. */
   readonly mayStore: boolean
   readonly budget: { mayPull(nowMs: number): boolean; pulled(sizeBytes: number, nowMs: number): void }
 }
@@ -63,7 +63,7 @@ export interface ReplicaSetOptions extends SetNodeOptions {
 
 /** The preferred leader claims the lead once it has been in sync for this long. */
 const claimAfterMs = 5000
-/** A copy that waits for its journal or its metadata shows signs of life for this long. */
+/** A copy that is waiting for its journal or its metadata keeps sending heartbeats for this long. */
 const keepAliveMs = 1000
 /** An entry of this size has no room for a batch, whose header alone takes 61 bytes. */
 const recordlessBytes = 60
@@ -71,7 +71,7 @@ const recordlessBytes = 60
 export class ReplicaSet {
   readonly log: SetLog
   plan: SetImage
-  /** Rises when its leader changes, or it gets in sync. */
+  /** Incremented when the copy's leader changes, or when the copy gets in sync. */
   changeCount = 0
   private caughtUpBytes = 0
   private readonly options: ReplicaSetOptions
@@ -80,11 +80,11 @@ export class ReplicaSet {
   private readonly inbox: PeerMessage[] = []
   private inboxBytes = 0
   private round: RaftRound | undefined
-  /** From the moment that this copy has applied an entry of its own term: it knows all that was agreed before. */
+  /** Set once this copy has applied an entry of its own term, and so knows everything that was agreed before. */
   private leadership: Leadership | undefined
   private duties: LeaderDuties | undefined
   private catchUp: FollowerCatchUp | undefined
-  /** In the open commit. */
+  /** The pulled changes that are in the open commit. */
   private pulled: PlacedEntry | undefined
   private readonly ticker = new SetTicker()
   private readonly inSync = new InSyncLease()
@@ -117,34 +117,34 @@ export class ReplicaSet {
     this.quiet.planChanged()
   }
 
-  /** 0: this copy doesn't lead. */
+  /** 0 if this copy isn't the leader. */
   get leadingTerm(): number {
     return this.node.leadingTerm
   }
 
-  /** A round that is left over waits for the settler or for metadata, and both wake the shard. */
+  /** An unfinished round doesn't count as work: it waits for the settler or for metadata, and both wake the shard. */
   get hasWork(): boolean {
     if (this.round !== undefined) return false
     if (this.node.mayHaveReady || this.inbox.length > 0 || this.quiet.hasNewPlan) return true
     return this.leadership?.hasProposal === true && !this.duties!.isHandingOver
   }
 
-  /** It needs no ticks. */
+  /** A quiet copy needs no ticks. */
   get isQuiet(): boolean {
     return this.ticker.quiescence.isQuiet && this.round === undefined
   }
 
-  /** Apart from ticks. */
+  /** The next deadline other than a tick. */
   get nextDeadlineMs(): number {
     return this.isQuiet ? this.ticker.dueMs : this.node.outbox.dueMs
   }
 
-  /** It still needs bytes of messages that it has received. */
+  /** Whether the copy still needs the bytes of messages that it has received. */
   get keepsMessages(): boolean {
     return this.round !== undefined || this.inbox.length > 0 || this.catchUp?.pulling.hasAnswer === true
   }
 
-  /** Keeps the message for the next turn. Drops it when too much waits already: the sender will try again. */
+  /** Queues the message for the next turn. Drops it if too much is queued already, since the sender will retry. */
   receive(message: PeerMessage): void {
     if (message.to !== this.log.raftId || !this.plan.members.some(({ raftId }) => raftId === message.from)) return
     if (this.inboxBytes > 2 * this.options.limits.entryBytes) return
@@ -160,7 +160,7 @@ export class ReplicaSet {
     this.ticker.dueMs = 0
   }
 
-  /** No sign of life has come from that broker, or from one of its shards. */
+  /** Call this when the broker, or one of its shards, has shown no sign of life. */
   brokerSilent(brokerId: number, silentMs: number): void {
     this.quiet.brokerSilent(brokerId, silentMs)
   }
@@ -190,9 +190,9 @@ export class ReplicaSet {
     node.endRound()
   }
 
-  /** Those who wait get this code of the error table. Only the log is used afterwards. */
+  /** Fails waiting requests with this code from the error table. Only the log is used afterwards. */
   close(code: number): void {
-    // A heartbeat without an offer sets the followers' timers going.
+    // A heartbeat without an offer restarts the followers' timers.
     if (this.leadership !== undefined && this.ticker.quiescence.isOffered) this.node.repeatHeartbeats()
     this.resign(code)
     this.node.close()
@@ -224,7 +224,7 @@ export class ReplicaSet {
     }
   }
 
-  /** What raft has sent since the last call, while this copy was not in sync. */
+  /** Returns the bytes that raft has delivered since the last call while this copy wasn't in sync. */
   takeCaughtUpBytes(): number {
     const { caughtUpBytes } = this
     this.caughtUpBytes = 0
@@ -261,7 +261,8 @@ export class ReplicaSet {
     if (duties.isHandingOver) return
     const index = this.log.lastIndex + 1
     const { placementVersion } = this.options.host
-    // The open entry comes first: whoever applies a placement version must have all that was accepted before it.
+    // The open entry comes first, because a copy that applies a placement version must have all that was accepted
+    // before it.
     const count = leadership.hasProposal ? 1 : 0
     if (count > 0) {
       node.propose(index, leadership.propose(index, nowMs))
@@ -321,7 +322,7 @@ export class ReplicaSet {
         if (this.duties?.followers.isInSync(from, nowMs) === true) send(from, { kind: 'inSync' })
         return
       case 'expired':
-        // The shard takes these itself.
+        // The shard handles these itself.
         return
       case 'inSync':
         if (!this.inSync.holds(nowMs)) this.changeCount++
@@ -330,11 +331,12 @@ export class ReplicaSet {
   }
 
   private step(from: number, parcel: RaftEnvelope, nowMs: number): void {
-    // A new leader's first entries hold no records. Without them, a cluster with full disks would have no leaders.
+    // Accept entries without records, such as a new leader's first ones. Otherwise a cluster with full disks would have
+    // no leaders.
     if (!this.options.host.mayStore && parcel.bodies.some(({ length }) => length > recordlessBytes)) return
     const facts = this.node.unpack(parcel)
     if (facts === undefined) return
-    // A follower that woke for another's vote would forget for how long its leader has been silent.
+    // A follower that woke up for another's vote request would lose track of how long its leader has been silent.
     if (from === this.node.leader) this.quiet.wake(0, nowMs)
     else if (this.isQuiet && this.duties !== undefined && facts.type !== MessageType.heartbeatReply) {
       this.quiet.wake(heartbeatTicks, nowMs)
@@ -411,7 +413,7 @@ export class ReplicaSet {
   private askForMore({ pulling, snapshot }: FollowerCatchUp, nowMs: number): void {
     const { host, send } = this.options
     if (!host.budget.mayPull(nowMs)) return
-    // The leader has a turn after each of the others, which may be down.
+    // Alternate between the leader and each of the others, which may be down.
     const others = this.plan.members.map(({ raftId }) => raftId).filter((id) => id !== this.log.raftId)
     const source = pulling.takeRequest(
       others.flatMap((id) => [snapshot.from, id]),
