@@ -1,7 +1,7 @@
 /**
- * Where the batches of one partition lie in the journal's memory: one extent a batch, in offset order.
+ * Locates one partition's batches in the journal's memory: one extent per batch, in offset order.
  * Runs on: shard worker. Touches: nothing but its own arrays.
- * Circular typed arrays, because a shard holds up to some hundred thousand of them and adds one per batch.
+ * It uses circular typed arrays, because a shard holds up to a few hundred thousand extents and adds one per batch.
  */
 import { assert } from '#core/base/errors/assert.js'
 
@@ -16,18 +16,18 @@ export class ExtentIndex {
   private maxTimestamps = noFloats
   private lengths = noIntegers
   private counts = noIntegers
-  /** The bytes of all batches up to the end of this one, since the first that was ever added. */
+  /** The running total of bytes at the end of each batch, counted from the first batch ever added. */
   private endBytes = noFloats
   private addedBytes = 0
   private first = 0
-  /** Extents, resident and perhaps settled. */
+  /** The number of extents in memory, settled or not. */
   count = 0
   /** The first `settledCount` of them are settled. */
   settledCount = 0
 
   /**
-   * `recordCount` is what the batch takes of the offsets. What lies below the floor goes when its place is needed: of a
-   * partition that nobody reads nothing else would drop it.
+   * `recordCount` is the number of offsets that the batch occupies. Extents below the floor are dropped when their
+   * slots are needed, because nothing else would drop them in a partition that nobody reads.
    */
   push(
     baseOffset: number,
@@ -89,15 +89,15 @@ export class ExtentIndex {
     return offset < this.endOffsetAt(low) ? low : -1
   }
 
-  /** The bytes of the extents `first` to `last`, without adding them up: many fetches may ask after each commit. */
+  /** Returns the size of extents `first` to `last` in constant time, because many fetches may ask after each commit. */
   bytesBetween(first: number, last: number): number {
     return this.endBytes[this.slot(last)]! - this.endBytes[this.slot(first)]! + this.lengthAt(first)
   }
 
-  /** Forgets the extents whose memory is below the floor. */
+  /** Drops the extents whose memory is below the floor. */
   trimBelow(floorPosition: number): void {
     while (this.count > 0 && this.positionAt(0) < floorPosition) {
-      // What the floor has passed is settled: the journal's head went first.
+      // Everything below the floor is settled, because the journal's head passed it first.
       assert(this.settledCount > 0, 'an unsettled extent is overwritten')
       this.first = (this.first + 1) & (this.lengths.length - 1)
       this.count--
@@ -105,7 +105,7 @@ export class ExtentIndex {
     }
   }
 
-  /** Forgets the extents below `offset`, which are settled. */
+  /** Drops the extents below `offset`, which must be settled. */
   trimBelowOffset(offset: number): void {
     const last = this.find(offset - 1)
     if (last >= 0) this.trimBelow(this.positionAt(last) + 1)
@@ -116,7 +116,10 @@ export class ExtentIndex {
     this.settledCount = 0
   }
 
-  /** All slots are taken: copied whole, because a closure for each element takes milliseconds (measured: 20 times). */
+  /**
+   * Call it only when all slots are in use. It copies in bulk, because a closure per element takes milliseconds
+   * (measured: 20 times as long).
+   */
   private grow(): void {
     const size = Math.max(initialSize, this.lengths.length * 2)
     this.baseOffsets = unrolled(this.baseOffsets, this.first, new Float64Array(size))
@@ -129,7 +132,7 @@ export class ExtentIndex {
   }
 }
 
-/** Puts a full circle that begins at `first` at the beginning of `into`, which it returns. */
+/** Copies a full circular array that begins at `first` to the start of `into`, and returns `into`. */
 function unrolled<Elements extends Float64Array | Uint32Array>(
   from: Elements,
   first: number,

@@ -1,6 +1,6 @@
 /**
- * How long a shard's thread stands still for each collection: an observer, to which the event loop gives its turn now
- * and then. A shard blocks and has no event loop else; nothing else waits for one there.
+ * Measures how long each garbage collection pauses a shard's thread. A shard blocks instead of running its event loop,
+ * so it gives the loop an occasional turn for this observer. Nothing else on the thread needs the loop.
  * Runs on: shard worker. Touches: the event loop.
  */
 import { PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks'
@@ -14,7 +14,9 @@ export class GcPauseMonitor {
   private readonly observer = new PerformanceObserver((list) => this.report(list.getEntries()))
   private nextMs = 0
 
-  /** `onPause` hears of each collection within a second or two, when `turn` is called as often as it asks for. */
+  /**
+   * `onPause` is called for each collection within a second or two, provided that `turn` is called whenever it is due.
+   */
   constructor(onPause: (pauseMs: number) => void) {
     this.onPause = onPause
     this.observer.observe({ entryTypes: ['gc'] })
@@ -24,7 +26,7 @@ export class GcPauseMonitor {
     return nowMs >= this.nextMs
   }
 
-  /** The event loop's turn. */
+  /** Gives the event loop one turn. */
   async turn(nowMs: number): Promise<void> {
     this.nextMs = nowMs + intervalMs
     await setImmediate()

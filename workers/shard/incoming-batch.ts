@@ -10,10 +10,10 @@ import type { BatchFacts } from './batch-admission.js'
 export class IncomingBatch implements BatchFacts {
   bytes = new Uint8Array(0)
   view = new DataView(this.bytes.buffer)
-  /** Of its first byte. */
+  /** The position of the batch's first byte. */
   at = 0
   lengthBytes = 0
-  /** When its request entered the ring, by the clock of all threads; 0: its stages are not timed. */
+  /** When its request entered the ring, on the clock that all threads share. 0 if its stages aren't timed. */
   enteredMs = 0
   recordCount = 0
   producerId = -1
@@ -26,7 +26,7 @@ export class IncomingBatch implements BatchFacts {
   mayHaveAnySequence = false
   marker: Marker | undefined
 
-  /** `view` is of the same memory as `bytes`. */
+  /** `view` must cover the same memory as `bytes`. */
   set(bytes: Uint8Array, view: DataView, at: number, lengthBytes: number, enteredMs = 0): this {
     this.bytes = bytes as typeof this.bytes
     this.view = view as typeof this.view
@@ -38,12 +38,12 @@ export class IncomingBatch implements BatchFacts {
     return this
   }
 
-  /** Of a client's batch: the transaction that its coordinator has confirmed, or -1. See transactional-writes.ts. */
+  /** For a client's batch, the transaction that its coordinator has confirmed, or -1. See transactional-writes.ts. */
   get serial(): number {
     return this.isTransactional ? this.view.getInt32(this.at + BatchLayout.leaderEpochAt) : -1
   }
 
-  /** For a batch that a broker wrote: its header is believed. */
+  /** Reads the header without checking it. Use it only for a batch that a broker wrote. */
   readHeader(): void {
     const { view, at } = this
     this.recordCount = view.getInt32(at + BatchLayout.lastOffsetDeltaAt) + 1

@@ -1,7 +1,7 @@
 /**
- * Keeps the journal's file filled with zeros ahead of its tail during the first lap, so that commits overwrite
- * allocated blocks (measured: many times faster than first writes) although the first start allocates next to nothing.
- * It begins with the first commit, for which a new file has room: a broker that writes nothing needs no sync thread.
+ * Fills the journal file with zeros ahead of its tail during the first lap. Commits then overwrite allocated blocks
+ * (measured: many times faster than first writes), yet the first start allocates almost nothing. Filling begins with
+ * the first commit, which fits in a new file, so a broker that writes nothing needs no sync thread.
  * Runs on: shard worker. Touches: the sync thread's mailbox.
  * Invariant: no commit is written into a part of the file that is being filled: zeros would overwrite it.
  */
@@ -22,10 +22,10 @@ export class JournalFiller {
   private filled: number
   private fillEnd = 0
   private token = 0
-  /** Why the file is not filled any further. */
+  /** The error that stopped the filling. */
   failure: StreamBusError | undefined
 
-  /** `filledBytes`: how much of the ring the file holds already. */
+  /** `filledBytes` is how much of the ring the file already holds. */
   constructor(journal: Journal, syncPort: SyncPort, filledBytes: number) {
     this.journal = journal
     this.syncPort = syncPort
@@ -39,10 +39,10 @@ export class JournalFiller {
     if (this.token !== 0 || this.filled >= journal.lapBytes) return
     if (journal.committedPosition === this.firstPosition) return
     const tail = journal.indexOf(journal.committedPosition)
-    // One turn with large entries may pass all that was left to fill, and begin the next lap.
+    // One turn with large entries may run past everything that was left to fill, and begin the next lap.
     if (journal.committedPosition - tail > this.firstPosition) this.filled = journal.capacityBytes
     if (tail + aheadBytes < this.filled) return
-    // The tail may have overtaken what is filled; what it wrote is not to be filled again.
+    // The tail may have overtaken the filled part, and what it wrote must not be zeroed.
     const start = Math.max(this.filled, roundUpToCommit(tail + journal.openBytes))
     this.fillEnd = Math.min(start + extentBytes, journal.lapBytes)
     this.filled = start
@@ -58,7 +58,10 @@ export class JournalFiller {
     return !wraps && roundUpToCommit(tail + 64 + sizeBytes) <= this.filled
   }
 
-  /** True when the answer was ours. A failed fill leaves the file as it was: commits then allocate themselves. */
+  /**
+   * Returns true if the token was ours. A failed fill leaves the file as it was, and commits then allocate their own
+   * blocks.
+   */
   onSynced(token: number, code: number, errno: number): boolean {
     if (token !== this.token) return false
     this.token = 0

@@ -1,6 +1,6 @@
 /**
- * Reads a partition's batches in slices, for a coordinator that loads its state or a copy that catches up. Every batch
- * is checked, and none may be missing unless the log is compacted: neither may go on from a part of it.
+ * Reads a partition's batches in slices, for a coordinator that loads its state or a copy that catches up. Neither may
+ * continue from a partial log, so every batch is checked and none may be missing unless the log is compacted.
  * Runs on: shard worker. Touches: segment files (reads), the journal's memory.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -10,9 +10,9 @@ import type { Partition } from './partition.js'
 export class LogReplay {
   private readonly partition: Partition
   private readonly endOffset: number
-  /** Of the next batch. */
+  /** The offset of the next batch. */
   private offset: number
-  /** Of all batches so far. */
+  /** The total size of the batches read so far. */
   readBytes = 0
 
   constructor(partition: Partition, startOffset = partition.logStartOffset, endOffset = partition.logEndOffset) {
@@ -22,8 +22,8 @@ export class LogReplay {
   }
 
   /**
-   * Hands over batches of about `budgetBytes`. Returns whether there are more. Throws SEGMENT_DAMAGED. A batch is valid
-   * during the call only.
+   * Passes about `budgetBytes` of batches to `take`, and returns whether there are more. Throws SEGMENT_DAMAGED. A
+   * batch is valid only during the call.
    */
   step(budgetBytes: number, take: (batch: RecordBatchView) => void): boolean {
     const { partition, endOffset } = this
@@ -43,7 +43,7 @@ export class LogReplay {
     return this.offset < endOffset
   }
 
-  /** Batches that are in no segment yet. */
+  /** Reads batches that aren't in a segment yet. */
   private readJournal(take: (batch: RecordBatchView) => boolean): void {
     const { extents, ring } = this.partition
     const first = extents.find(this.offset)

@@ -4,12 +4,15 @@
  *
  *   trim -> the next recovery point names the log start, and is published -> deleteTrimmed -> names are synced
  *
- * So no recovery ever looks for a segment that is gone, whenever the power fails. Segments also wait, for up to two
- * more rounds, until a synced snapshot holds their producers.
+ * With this order, recovery never looks for a deleted segment, whenever the power fails. Segments also wait, for up to
+ * two more rounds, until a synced snapshot holds their producers.
  */
 import type { Partition } from './partition.js'
 
-/** Their files are deleted in one turn. That makes sync work, and so another round for the rest. */
+/**
+ * The files of this many partitions are deleted in one turn. That creates sync work, which triggers another round for
+ * the rest.
+ */
 const partitionsPerRound = 128
 
 export class LogTrimmer {
@@ -19,8 +22,8 @@ export class LogTrimmer {
   private readonly published = new Map<Partition, number>()
 
   /**
-   * The log start may have moved. What is not settled yet is in no segment and goes at a later call. False: nothing is
-   * to be deleted.
+   * Call it when the log start may have moved. Unsettled records aren't in a segment yet, so a later call trims them.
+   * Returns false if there is nothing to delete.
    */
   trim(partition: Partition): boolean {
     const { log, logStartOffset } = partition
@@ -36,7 +39,7 @@ export class LogTrimmer {
     if (this.waiting.delete(partition)) this.published.set(partition, logStartOffset)
   }
 
-  /** The recovery point is on disk. Returns the partitions whose folders are to be synced. */
+  /** Call it once the recovery point is on disk. Returns the partitions whose folders need a sync. */
   deleteTrimmed(): Partition[] {
     const changed: Partition[] = []
     try {
@@ -54,7 +57,7 @@ export class LogTrimmer {
     return changed
   }
 
-  /** The partition was deleted. */
+  /** Drops a partition that was deleted. */
   delete(partition: Partition): void {
     this.waiting.delete(partition)
     this.published.delete(partition)

@@ -1,6 +1,6 @@
 /**
- * Answers of coordinators that are too long to reserve room for before they are known: the front end hears how long
- * one is, and takes it in parts.
+ * Holds coordinator replies that are too long to reserve space for in advance. The front end receives a reply's length,
+ * and then fetches it in parts.
  * Runs on: shard worker. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -17,12 +17,17 @@ export class LongAnswers {
   private readonly room = new SharedBudget(fixedLimits.longAnswerBytes)
   private nextId = 1
 
-  /** The principal gets no more until the front end has taken some. Short answers need no room. */
+  /**
+   * True if the principal gets no more long replies until the front end has fetched some. Short replies need no budget.
+   */
   isFullFor(principal: string): boolean {
     return principal !== nobodyKnown && this.room.isFullFor(principal)
   }
 
-  /** Returns the answer's id. What the broker itself asks, one thing after the other, takes no room from clients. */
+  /**
+   * Returns the reply's id. The broker makes its own requests one at a time, and they don't count against the clients'
+   * budget.
+   */
   keep(bytes: Uint8Array, principal: string): number {
     const id = this.nextId
     this.nextId = (this.nextId % 0xffff_fffe) + 1
@@ -31,7 +36,7 @@ export class LongAnswers {
     return id
   }
 
-  /** The whole answer, which is forgotten if it ends at or before byte `to`. */
+  /** Returns the whole reply, and drops it if it ends at or before byte `to`. */
   take(id: number, to: number): Uint8Array {
     const answer = this.kept.get(id)
     assert(answer !== undefined, 'a front end takes an answer that it has already')

@@ -1,8 +1,8 @@
 /**
- * Entry of a shard worker: steps of its thread's work, and sleep on its doorbell in between.
+ * A shard worker's entry point: steps its thread, and sleeps on the doorbell between steps.
  * Runs on: shard worker. Touches: its port (read without an event loop).
  *
- * The event loop has a turn each second, for the one observer that there is; nothing that matters may wait for it.
+ * The event loop gets one turn a second, for the garbage collection observer. Nothing important may depend on it.
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

@@ -1,6 +1,6 @@
 /**
- * Events for members of groups, by the front end that has their connection. A shard can only answer requests, so each
- * front end keeps one request waiting here.
+ * Queues events for group members, by the front end that holds their connection. A shard can only answer requests, so
+ * each front end keeps one request waiting here.
  * Runs on: shard worker. Touches: reply ports.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -9,16 +9,16 @@ import { portIdOf, type ReplyPort } from './reply-port.js'
 
 interface Box {
   readonly port: ReplyPort
-  /** Of the request that waits; undefined: the front end is busy with the last answer. */
+  /** The id of the waiting request, or undefined while the front end is busy with the last reply. */
   requestId: number | undefined
   events: MachineEvent[]
 }
 
 export class MemberEvents {
-  /** By the port's id. */
+  /** Keyed by port id. */
   private readonly boxes = new Map<number, Box>()
 
-  /** The front end waits for events: it gets them now, or when there are any. */
+  /** Registers the front end's request, which is answered as soon as there are events. */
   await(port: ReplyPort, requestId: number): void {
     const box = this.boxes.get(port.id) ?? { port, requestId, events: [] }
     box.requestId = requestId
@@ -26,7 +26,7 @@ export class MemberEvents {
     this.deliver(box)
   }
 
-  /** Events are hints: where nobody waits for them, or too many do, they are dropped. */
+  /** Events are only hints, so they are dropped if no front end listens for them or too many are queued. */
   push(events: readonly MachineEvent[]): void {
     for (const event of events) {
       const box = this.boxes.get(portIdOf(event.owner))
@@ -35,7 +35,7 @@ export class MemberEvents {
     for (const box of this.boxes.values()) this.deliver(box)
   }
 
-  /** The front end has ended. */
+  /** Call it when the front end has exited. */
   close(port: ReplyPort): void {
     this.boxes.delete(port.id)
   }
@@ -45,7 +45,7 @@ export class MemberEvents {
     if (requestId === undefined || events.length === 0) return
     const count = box.port.events(requestId, events)
     box.requestId = undefined
-    // A single one that is too long for any answer is dropped, not kept at the head of the line.
+    // An event that is too long for any reply is dropped, so that it doesn't block the queue.
     box.events = events.slice(Math.max(count, 1))
   }
 }

@@ -1,9 +1,8 @@
 /**
- * Which offset a point in time stands for: in segments by their time indexes, in the journal by a walk.
+ * Finds the offset for a timestamp, using the time indexes of segments and a scan of the journal.
  * Runs on: shard worker. Touches: segments and their indexes (reads; rare requests only).
- * Segments hold nothing above the high watermark, but for batches that were refused when a write failed: no answer
- * tells of those.
- * Meaning as Kafka's ListOffsets: the first record whose time is at or after the one asked for.
+ * Segments hold nothing above the high watermark, except batches that were refused when a write failed, and no reply
+ * reveals those. As in Kafka's ListOffsets, the result is the first record at or after the requested time.
  */
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
@@ -16,7 +15,7 @@ export const latest = -1
 const earliest = -2
 const none: TimestampOffset = { offset: -1, timestamp: -1 }
 
-/** Searches no records below `fromOffset`. */
+/** Skips the records below `fromOffset`. */
 export function offsetForTime(partition: Partition, timestamp: number, fromOffset = 0): TimestampOffset {
   if (timestamp === latest) return { offset: partition.highWatermark, timestamp: -1 }
   if (timestamp === latestStable) return { offset: partition.lastStableOffset, timestamp: -1 }
@@ -29,7 +28,7 @@ export function offsetForTime(partition: Partition, timestamp: number, fromOffse
   return found.offset < partition.highWatermark ? found : none
 }
 
-/** The first record at or after `timestamp` in what is not settled yet. */
+/** Returns the first unsettled record at or after `timestamp`. */
 function inRing(partition: Partition, timestamp: number, from: number): TimestampOffset | undefined {
   const { extents, highWatermark } = partition
   for (let index = extents.settledCount; index < extents.count; index++) {

@@ -1,5 +1,5 @@
 /**
- * What the next write of the journal will hold: its entries, the partitions that they belong to, and who waits for it.
+ * Collects the journal's next write: its entries, their partitions, and the requests that wait for it.
  * Runs on: shard worker. Touches: the journal and the volatile ring.
  * Invariant: nothing is readable, and nobody gets an answer, before the write that holds it has returned.
  */
@@ -32,9 +32,9 @@ interface MetadataEntry {
 const noTopic = new Uint8Array(16)
 
 export class OpenCommit {
-  /** Of the wall clock: for times that are compared with those of records. */
+  /** Wall-clock time, for comparing with record timestamps. */
   nowMs = 0
-  /** Of a clock that never jumps: for all that waits. */
+  /** Monotonic time, for all timeouts. */
   steadyMs = 0
   readonly completions = new Completions()
   private readonly options: OpenCommitOptions
@@ -45,25 +45,25 @@ export class OpenCommit {
     this.options = options
   }
 
-  /** What a failed write left open grows no more, and keeps nobody from an answer. */
+  /** 0 after a failed write, because the commit that it left open no longer grows and must not delay replies. */
   get openBytes(): number {
     const { gate, journal, volatileRing } = this.options
     return gate.failure === undefined ? journal.openBytes + volatileRing.openBytes : 0
   }
 
-  /** Some partition has to be told how the next write went. */
+  /** True if some partition must be notified of the next write's outcome. */
   get hasPartitions(): boolean {
     return this.partitions.length > 0
   }
 
-  /** Until the write, of which the partition is told with `written` or `takenBack`. */
+  /** Holds the partition until the write, and then calls its `written` or `takenBack`. */
   add(partition: Partition): void {
     this.partitions.push(partition)
   }
 
   /**
-   * Takes room for an entry of the partition and writes its header. Returns the position of its payload, which the
-   * caller writes; -1: the ring is full, or its file is being filled just there.
+   * Reserves space for an entry of the partition and writes its header. Returns the position at which the caller must
+   * write the payload, or -1 if the ring is full or that part of its file is being filled.
    */
   place(ring: Journal, partition: Partition, type: number, payloadBytes: number): number {
     const position = this.reserve(ring, entryBytes(payloadBytes))
@@ -88,7 +88,7 @@ export class OpenCommit {
     if (!this.options.filler.mayReserve(sizeBytes)) return -1
     try {
       const position = ring.reserve(sizeBytes)
-      // A large entry may lack room before the journal has reached settleStartPercent.
+      // A large entry may not fit even though the journal hasn't reached settleStartPercent.
       if (position < 0) this.options.settler.settleUpTo(ring.nextBoundaryPosition)
       return position
     } catch (error) {
@@ -115,7 +115,7 @@ export class OpenCommit {
     return this.metadataEntries.length > 0
   }
 
-  /** False while some wait for room in the journal. */
+  /** Returns false while some entries still wait for journal space. */
   putMetadataEntries(): boolean {
     while (this.metadataEntries.length > 0) {
       const { partition, type, payload } = this.metadataEntries[0]!
@@ -163,8 +163,9 @@ export class OpenCommit {
   }
 
   /**
-   * After a failed write nothing more is acknowledged: what of it is on the disk is unknown until recovery. Nor is
-   * anything settled: the partitions list batches that are in no commit, and some that never were in the journal.
+   * After a failed write nothing more is acknowledged, because how much of it reached the disk is unknown until
+   * recovery. Nothing is settled either, because the partitions list uncommitted batches, some of which were never in
+   * the journal.
    */
   fail(error: StreamBusError): void {
     this.options.gate.failure ??= error

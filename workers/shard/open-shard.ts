@@ -28,12 +28,15 @@ import { ShardMetrics } from './shard-metrics.js'
 import { SyncPort } from './sync-port.js'
 
 /**
- * Opening a partition replays the headers of what came since its last snapshot. All partitions together
- * have so many journals' worth of it, however many they are: read cold, one header of 64 KiB costs as much as 64 KiB in
- * a row (measured: 0.12 ms).
+ * Opening a partition replays the headers of the batches since its last snapshot. All partitions together have at most
+ * this many journals' worth, however many they are. On a cold read, one header per 64 KiB costs as much as reading all
+ * 64 KiB (measured: 0.12 ms).
  */
 const maxReplayJournals = 8
-/** These take a tenth of a second. Damage in them stops the start; in the others, it takes the shard offline. */
+/**
+ * Opening this many takes a tenth of a second. Damage in them fails the start; damage in the others takes the shard
+ * offline.
+ */
 const maxOpenedAtOnce = 256
 
 export interface OpenShardOptions {
@@ -43,15 +46,15 @@ export interface OpenShardOptions {
   readonly runId: RunId
   readonly image: MetadataImage
   readonly journalBytes: number
-  /** Bytes whose headers the next start replays; without it eight journals' worth. */
+  /** The bytes whose headers the next start may replay. Defaults to eight journals' worth. */
   readonly maxReplayBytes?: number
   /** How many partitions are opened before the first turn; tests choose fewer. */
   readonly maxOpenedAtOnce?: number
-  /** The sync thread has to run from now on. */
+  /** Called when the sync thread is first needed. */
   readonly onFirstSync?: () => void
-  /** The coordinators that it runs; tests bring their own. */
+  /** The coordinators that the shard runs. Tests supply their own. */
   readonly machines?: MachineMakers
-  /** In a cluster. */
+  /** Set only in a cluster. */
   readonly replication?: Replication | undefined
   readonly log?: (level: 'info' | 'warn' | 'error', message: string) => void
 }
@@ -60,9 +63,9 @@ export interface OpenedShard {
   readonly shard: Shard
   readonly placement: Placement
   readonly purgeTracker: PurgeTracker
-  /** In a cluster. */
+  /** Set only in a cluster. */
   readonly reporter: Reporter | undefined
-  /** Of its partitions. */
+  /** The open files of the shard's partitions. */
   readonly files: OpenFiles
   readonly commitLatencyMs: number
 }
@@ -144,7 +147,7 @@ export function openShard(options: OpenShardOptions): OpenedShard {
   return { shard, placement, purgeTracker, reporter, files, commitLatencyMs }
 }
 
-/** Recovery has emptied the journal; one of another size is replaced. */
+/** Recovery has emptied the journal, so it can be replaced if its size differs. */
 function openJournal(options: OpenShardOptions, path: string): Journal {
   const { settings, disk, crc, runId } = options
   const identity = { clusterId: settings.clusterId, brokerId: settings.config.brokerId, journal: settings.shard }
@@ -154,7 +157,8 @@ function openJournal(options: OpenShardOptions, path: string): Journal {
   if (superblock === undefined || superblock.capacityBytes !== options.journalBytes) {
     superblock = createJournalFile(disk, path, identity, options.journalBytes, newRunBefore(runId), crc)
   } else {
-    // Whoever made the file may have ended before its name was synced: a power cut would take all that is written here.
+    // The process that created the file may have died before syncing its name. A power cut would then lose everything
+    // written here.
     disk.syncFolder(folderOf(path))
   }
   return new Journal({
@@ -166,7 +170,7 @@ function openJournal(options: OpenShardOptions, path: string): Journal {
   })
 }
 
-/** The file is created before the run begins: any id but the run's. */
+/** Returns any id other than the run's, because the file is created before the run begins. */
 function newRunBefore(runId: RunId): RunId {
   return runId === '0'.repeat(16) ? '1'.repeat(16) : '0'.repeat(16)
 }
@@ -183,7 +187,10 @@ function loadWhole(disk: Disk, path: string, identity: { clusterId: string; brok
 const measuredCommits = 7
 const blockBytes = 4096
 
-/** Median time of a synced 4 KiB write, in ms, where the first commit will go: zeros, which no commit begins with. */
+/**
+ * Returns the median time of a synced 4 KiB write, in ms, where the first commit will go. It writes zeros, which no
+ * commit begins with.
+ */
 function measureCommit(disk: Disk, journal: Journal, path: string, filled: number): number {
   const at = journal.indexOf(journal.committedPosition)
   if (at + blockBytes > filled) return Number.NaN

@@ -1,12 +1,12 @@
 /**
- * Fetches that wait for data: answered at the next commit that brings enough, or when their time is over.
+ * Fetches that wait for data. Each is answered at the first commit that brings enough, or at its deadline.
  * Runs on: shard worker. Touches: nothing.
  */
 import type { PartitionReads } from './partition-reads.js'
 import type { ReplyPort } from './reply-port.js'
 
 export interface ParkedFetch {
-  /** Of its partition. */
+  /** The reads of the fetch's partition. */
   readonly reads: PartitionReads
   readonly port: ReplyPort
   readonly requestId: number
@@ -18,7 +18,7 @@ export interface ParkedFetch {
   done: boolean
 }
 
-/** Deadlines of parked fetches: a binary heap, earliest first; answered ones are dropped when they surface. */
+/** A binary heap of parked fetches, earliest deadline first. Answered fetches are dropped when they reach the top. */
 export class DeadlineHeap {
   private readonly items: ParkedFetch[] = []
 

@@ -50,7 +50,7 @@ export class PartitionReads {
     flags = 0,
   ): void {
     const { highWatermark, logStartOffset, set, servingEpoch } = this.partition
-    // Another copy, or the target of a move, may be further: a reader that comes from there waits.
+    // Another replica, or the target of a move, may be further ahead. A reader that comes from there waits.
     const lastOffset = set === undefined && servingEpoch >= 0 ? highWatermark : Number.MAX_SAFE_INTEGER
     // Written so that NaN is refused too.
     if (!(offset >= logStartOffset && offset <= lastOffset)) {
@@ -72,13 +72,13 @@ export class PartitionReads {
     return (flags & FetchFlag.committed) === 0 ? partition.highWatermark : partition.lastStableOffset
   }
 
-  /** Bytes from `offset` to the reader's end; at least `enough` where some of them are in segments. */
+  /** Returns the bytes from `offset` to the reader's end, or at least `enough` if some of them are in segments. */
   availableBytes(offset: number, enough: number, flags: number): number {
     const { extents } = this.partition
     const endOffset = this.endFor(flags)
     if (offset >= endOffset) return 0
     const first = extents.find(offset)
-    // In segments there is always more than anybody waits for: what is there was settled in bulk.
+    // Segments are settled in bulk, so they always hold more than any fetch waits for.
     return first < 0 ? enough : extents.bytesBetween(first, extents.find(endOffset - 1))
   }
 
@@ -103,7 +103,7 @@ export class PartitionReads {
     port.fetchRanges(requestId, endOffset, logStartOffset, ring, extents, first, count, bytes, aborted)
   }
 
-  /** At least one. */
+  /** Always counts at least one range. */
   private countRanges(first: number, endOffset: number, maxBytes: number, most: number): number {
     const { extents } = this.partition
     let count = 0
@@ -137,7 +137,7 @@ export class PartitionReads {
     return (flags & FetchFlag.committed) !== 0 && offset <= this.partition.producers.lastAbortedOffset
   }
 
-  /** Without the index, aborted records would pass for committed ones. */
+  /** Refuses the fetch if the index can't be read, because aborted records would then pass for committed ones. */
   private windowOrRefuse(port: ReplyPort, requestId: number, from: number, to: number): AbortedWindow | undefined {
     const { partition } = this
     try {
@@ -151,7 +151,7 @@ export class PartitionReads {
     }
   }
 
-  /** The feed learns of the next change. */
+  /** Notifies the feed of the next change. */
   watch(feed: ChangeFeed): void {
     this.feeds ??= []
     if (!this.feeds.includes(feed)) this.feeds.push(feed)
@@ -163,7 +163,7 @@ export class PartitionReads {
     this.feeds = undefined
   }
 
-  /** Records came: answers the fetches for which there are enough now. */
+  /** Answers the parked fetches that have enough data. Call it when records have arrived. */
   serve(): void {
     this.notifyFeeds()
     if (this.parked.length === 0) return
@@ -175,7 +175,7 @@ export class PartitionReads {
     }
   }
 
-  /** Answers a fetch whose time is over with what there is. */
+  /** Answers a fetch that has timed out with whatever is available. */
   expire(fetch: ParkedFetch): void {
     this.unpark(fetch)
     this.finish(fetch)
@@ -193,7 +193,7 @@ export class PartitionReads {
     this.parked = this.parked.filter((parked) => parked !== fetch)
   }
 
-  /** One that does not wait any more has its answer on the way. */
+  /** If the fetch isn't parked any more, its reply is already on the way. */
   cancel(port: ReplyPort, requestId: number): void {
     const fetch = this.parked.find((parked) => parked.port === port && parked.requestId === requestId)
     if (fetch === undefined) return
@@ -201,7 +201,7 @@ export class PartitionReads {
     this.refuse(fetch, 0)
   }
 
-  /** Answers everybody who waits on a partition that goes away. */
+  /** Fails all parked fetches because the partition is going away. */
   close(code: number): void {
     this.notifyFeeds()
     for (const fetch of this.parked) this.refuse(fetch, code)

@@ -1,13 +1,13 @@
 /**
- * One partition on its shard: what is appended to it, and where its batches are. Its Replica knows how far they are
- * safe. The partition is the only writer of its fields and of its replica: others ask it.
+ * One partition on its shard: appends batches and tracks where they are. Its Replica tracks how far they are safe. Only
+ * the partition writes its fields and its replica; other code calls its methods.
  * Runs on: shard worker. Touches: its segmented log, and the open commit of its shard.
  *
  *   log start      settled end                high watermark          log end
  *      |  segments      |  journal, on disk        |  journal, open commit  |
  *
- * In a replica set, what lies beyond the high watermark is in the set's log. The partition learns where a batch is only
- * when it is agreed, so it can neither show nor settle one that may disappear.
+ * In a replica set, everything past the high watermark is in the set's log. The partition learns a batch's position
+ * only once it is agreed, so it can't serve or settle a batch that may disappear.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -45,14 +45,14 @@ import type { WriteGate } from './write-gate.js'
 export const Origin = {
   /** A producer: its batch is validated and its sequence checked; the partition assigns the offsets. */
   client: 0,
-  /** A coordinator of this broker: its batch is believed; the partition assigns the offsets. */
+  /** A coordinator of this broker: its batch is trusted, and the partition assigns the offsets. */
   coordinator: 1,
-  /** The partition's leader: its batch is believed, and has the offsets that the leader assigned. */
+  /** The partition's leader: its batch is trusted, and has the offsets that the leader assigned. */
   replication: 2,
 } as const
 export type Origin = (typeof Origin)[keyof typeof Origin]
 
-/** Instead of an error code: the journal has no room yet, and nothing was done. Try again in a later turn. */
+/** Returned in place of an error code when the journal has no space yet. Nothing was done, so retry in a later turn. */
 export const noJournalSpace = -0x4000_0000
 
 export interface PartitionIdentity {
@@ -65,28 +65,31 @@ export interface PartitionIdentity {
   readonly isInternal?: boolean
 }
 
-/** What a partition uses of its shard. */
+/** The parts of its shard that a partition uses. */
 export interface PartitionHost extends ShardReads {
   readonly commit: OpenCommit
   readonly gate: WriteGate
   readonly board: BoardUpdater
 }
 
-/** What a partition with several copies uses of its replica set. */
+/** The parts of its replica set that a replicated partition uses. */
 export interface PartitionSet {
-  /** While this broker leads the set. */
+  /** Set while this broker leads the set. */
   readonly leadership: Leadership | undefined
   /** 0 if the set takes a change of this size now; otherwise an error code, or `noJournalSpace`. */
   refusalOf(payloadBytes: number): number
-  /** All that its leaders accepted under older placement versions is applied here. */
+  /** Everything that the set's leaders accepted under older placement versions is applied here. */
   readonly appliedPlacement: number
-  /** No copy applies the next entry before it knows every topic that this broker knows. */
+  /** Ensures that no replica applies the next entry before it knows every topic that this broker knows. */
   announceTopics(): void
   add(partition: Partition): void
   remove(partition: Partition): void
 }
 
-/** `closed`: it is about to move, and can only be read. `incoming`: it is about to arrive, and clients can't see it. */
+/**
+ * A `closed` partition is about to move, and is read-only. An `incoming` one is about to arrive, and clients can't see
+ * it.
+ */
 type Access = 'open' | 'closed' | 'incoming'
 
 const markerBatch = new IncomingBatch()
@@ -109,7 +112,7 @@ export class Partition {
   readonly extents = new ExtentIndex()
   readonly log: SegmentedLog
   readonly replica: Replica
-  /** Undefined: this is the only copy. */
+  /** Undefined if this is the only copy. */
   set: PartitionSet | undefined
   private access: Access = 'open'
   /** In a set, its leader epoch is this plus the term. */
@@ -117,13 +120,13 @@ export class Partition {
   readonly reads: PartitionReads
   private readonly shard: PartitionHost
   config: TopicConfig
-  /** Where its batches go: the shard's journal, or its ring of memory alone. */
+  /** Where its batches go: the shard's journal, or the shard's memory-only ring. */
   ring: Journal
-  /** The ring is about to change: nothing is appended until all that is in it is settled and synced. */
+  /** True while the ring is being changed. Nothing is appended until the old ring's batches are settled and synced. */
   isSwitching = false
-  /** The open commit changes it. */
+  /** True if the open commit changes this partition. */
   isInCommit = false
-  /** Since it was opened. */
+  /** Bytes appended since the partition was opened. */
   private appendedBytes = 0
   private closedToTransactionsUntilMs = 0
   private nextProducerSearchMs = Number.NEGATIVE_INFINITY
@@ -163,7 +166,7 @@ export class Partition {
     return this.replica.logEndOffset
   }
 
-  /** Ahead of the log's own producer state by what is not settled yet. */
+  /** Includes the unsettled batches, so it runs ahead of the log's own producer state. */
   get producers(): ProducerState {
     return this.replica.producers
   }
@@ -171,10 +174,9 @@ export class Partition {
   // ---- appending
 
   /**
-   * Puts a batch into the open commit: call it within the turn of the shard that writes it. Returns 0, and the
-   * completion is called once the batch is safe; or an error code that goes with `batch.refusalDetail`; or
-   * `noJournalSpace`.
-   * The completion is called from within if the batch is a repeated one that is safe already.
+   * Puts a batch into the open commit; call it within the shard turn that writes the commit. Returns 0 and calls the
+   * completion once the batch is safe, or returns an error code (see `batch.refusalDetail`) or `noJournalSpace`. For a
+   * duplicate that is already safe, the completion is called synchronously.
    */
   append(batch: IncomingBatch, origin: Origin, completion: Completion | undefined, requestId: number): number {
     batch.refusalDetail = -1
@@ -212,14 +214,14 @@ export class Partition {
     return 0
   }
 
-  /** A batch that only stands in for a deleted one has the time 0. */
+  /** A placeholder for a deleted batch has the timestamp 0. */
   private withTime(completion: Completion | undefined, timestamp: number): Completion | undefined {
     return this.config.hasAppendTimes && timestamp > 0
       ? (completion?.withAppendTime?.(timestamp) ?? completion)
       : completion
   }
 
-  /** Appends the marker unless the partition has it, or a later one. Returns as `append` does. */
+  /** Appends the marker unless the partition already has it or a later one. Returns the same as `append`. */
   endTransaction(marker: Marker, completion: Completion, requestId: number): number {
     const refusal = this.refusalOfChange(markerBytes, Origin.coordinator)
     if (refusal !== 0) return refusal
@@ -238,7 +240,7 @@ export class Partition {
     return code
   }
 
-  /** Where its producer has no records, a marker only keeps out batches that come late. */
+  /** If its producer has no records here, a marker only serves to fence off late batches. */
   private needsMarker(marker: Marker): boolean {
     const { producerId } = marker
     const { gate, commit } = this.shard
@@ -248,7 +250,7 @@ export class Partition {
     if (this.config.isMigrating) return producers.isInTransaction(producerId)
     if (producers.has(producerId)) return true
     if (gate.refusalOfProducer(this, producerId, 0, commit.steadyMs) !== tooManyProducers) return true
-    // There is no room to remember this producer, so for a while no new one may begin a transaction here.
+    // There is no space to remember this producer, so for a while no new producer may begin a transaction here.
     this.closedToTransactionsUntilMs = commit.steadyMs + lateBatchMs
     return false
   }
@@ -288,7 +290,8 @@ export class Partition {
 
   /**
    * A leader may have been replaced without knowing it, and then lacks the producer's latest batches. Its refusal would
-   * make the producer start over with a new id and store records twice. So it asks the majority first.
+   * make the producer restart with a new id and store records twice. So it confirms its leadership with a majority
+   * first.
    */
   private refuseSequence(
     code: number,
@@ -302,7 +305,7 @@ export class Partition {
     return 0
   }
 
-  /** A repeated batch is acknowledged when the original is safe; in a set, also after all who wait already. */
+  /** A duplicate is acknowledged once the original is safe. In a set, it also queues behind all waiting completions. */
   private repeat(
     producerId: number,
     baseOffset: number,
@@ -317,7 +320,7 @@ export class Partition {
     else this.awaitAgreement(completion, requestId, baseOffset)
   }
 
-  /** False when the ring has no room. */
+  /** Returns false if the ring has no space. */
   private place(batch: IncomingBatch, origin: Origin): boolean {
     if (this.isSwitching) return false
     const { ring, logEndOffset: baseOffset } = this
@@ -333,13 +336,13 @@ export class Partition {
   }
 
   private propose({ bytes, at, lengthBytes, maxTimestamp }: IncomingBatch, origin: Origin, { body }: Leadership): void {
-    // A successor would take the offsets of a topic that it doesn't know for those of a deleted one.
+    // Otherwise a successor would mistake the offsets of a topic that it doesn't know for those of a deleted one.
     if (origin === Origin.coordinator) this.set!.announceTopics()
     const copy = body.append(this.identity.partitionId, bytes.subarray(at, at + lengthBytes))
     this.stamp(copy, new DataView(copy.buffer, copy.byteOffset), 0, maxTimestamp, origin)
   }
 
-  /** Writes into the copy of a batch what the broker decides. */
+  /** Writes the broker-assigned fields into the copy of a batch. */
   private stamp(bytes: Uint8Array, view: DataView, at: number, maxTimestamp: number, origin: Origin): void {
     const { logEndOffset, leaderEpoch } = this.replica
     if (origin === Origin.replication) {
@@ -355,7 +358,7 @@ export class Partition {
   private noteAppended({ recordCount, lengthBytes, enteredMs }: IncomingBatch, origin: Origin): void {
     const { metrics, gate } = this.shard
     this.appendedBytes += lengthBytes
-    // Metrics tell what clients produce.
+    // The metrics count only what clients produce.
     const isOfClient = origin === Origin.client && this.identity.isInternal !== true
     if (isOfClient) metrics.appended(recordCount, lengthBytes)
     gate.reserve.appended(lengthBytes)
@@ -369,8 +372,8 @@ export class Partition {
   }
 
   /**
-   * Deletes the records below `beforeOffset`; -1: all that may be read. Returns as `append` does; the completion gets
-   * the log start.
+   * Deletes the records below `beforeOffset`, or all readable records if it is -1. Returns the same as `append`. The
+   * completion receives the log start offset.
    */
   deleteRecords(beforeOffset: number, completion: Completion, requestId: number): number {
     const refusal = this.refusalOfChange(8, Origin.client)
@@ -387,7 +390,7 @@ export class Partition {
     return 0
   }
 
-  /** False when there is no room, or another broker leads. */
+  /** Returns false if there is no space, or another broker leads. */
   moveLogStart(offset: number): boolean {
     const { set } = this
     if (this.access !== 'open') return false
@@ -398,7 +401,7 @@ export class Partition {
     return true
   }
 
-  /** For a partition outside of sets. False when there is no room. */
+  /** For a partition outside any replica set. Returns false if there is no space. */
   writeLogStart(offset: number): boolean {
     const payload = new Uint8Array(8)
     writeUint64LE(new DataView(payload.buffer), 0, offset)
@@ -408,7 +411,9 @@ export class Partition {
     return true
   }
 
-  /** The open commit is on disk; with one copy, that is agreement. True when the log start moved. */
+  /**
+   * Call it once the open commit is on disk, which for a single copy is agreement. Returns true if the log start moved.
+   */
   written(): boolean {
     this.isInCommit = false
     const hasStartMoved = this.replica.agreeWithItself()
@@ -421,14 +426,14 @@ export class Partition {
     this.isInCommit = false
   }
 
-  /** Nothing takes back the records below `endOffset` any more: answers may tell of them. */
+  /** True if the records below `endOffset` can't be rolled back any more, so replies may reveal them. */
   isAgreed(endOffset: number): boolean {
     return endOffset <= this.highWatermark
   }
 
   // ---- in a cluster
 
-  /** The leader epoch in which this broker takes writes for it; -1: it takes none. */
+  /** The leader epoch in which this broker accepts writes for the partition, or -1 if it accepts none. */
   get servingEpoch(): number {
     const isLed = this.set === undefined || this.set.leadership !== undefined
     return isLed && this.access === 'open' ? this.replica.leaderEpoch : -1
@@ -438,7 +443,7 @@ export class Partition {
     return this.access === 'incoming'
   }
 
-  /** No power cut takes anything below its high watermark. */
+  /** True if a power cut can't lose anything below the high watermark. */
   get isSynced(): boolean {
     return this.ring.isDurable && !this.isSwitching
   }
@@ -464,7 +469,10 @@ export class Partition {
     this.replica.takeBack()
   }
 
-  /** The set has agreed on a batch that lies in the journal at `position`. One that is here already is skipped. */
+  /**
+   * Applies a batch that the set has agreed on, which is in the journal at `position`. Skips a batch that is already
+   * here.
+   */
   applyBatch(batch: IncomingBatch, position: number): void {
     batch.readHeader()
     const baseOffset = batchBaseOffset(batch.view, batch.at)
@@ -475,7 +483,7 @@ export class Partition {
     this.shard.board.note(this)
   }
 
-  /** The set has agreed on a log start. True when it moved. */
+  /** Applies a log start that the set has agreed on. Returns true if it moved. */
   applyLogStart(offset: number): boolean {
     this.shard.board.note(this)
     return this.replica.agreeLogStart(offset)
@@ -484,8 +492,8 @@ export class Partition {
   // ---- settling
 
   /**
-   * Appends batches that lie in the ring below `endPosition` to its segments: so many at most, and none after the one
-   * that reaches `budgetBytes`. Returns their bytes. `nowMs` is of the wall clock, by which segments have an age.
+   * Appends the ring's batches below `endPosition` to the segments, stopping after `maxBatches` or once it reaches
+   * `budgetBytes`. Returns their size. `nowMs` is wall-clock time, by which segments age.
    */
   settle(endPosition: number, budgetBytes: number, maxBatches: number, nowMs = this.shard.commit.nowMs): number {
     const { extents, ring, log } = this
@@ -509,7 +517,9 @@ export class Partition {
     return bytes
   }
 
-  /** Its oldest batch outside of segments is older than retention.ms, or has no time and only ages in a segment. */
+  /**
+   * True if the oldest unsettled batch is older than retention.ms, or has no timestamp and so only ages in a segment.
+   */
   hasExpiredInJournal(nowMs: number): boolean {
     const { extents, config } = this
     if (this.isSettled || config.retentionMs < 0) return false
@@ -526,12 +536,12 @@ export class Partition {
     this.log.configure(config)
   }
 
-  /** From now on nothing is appended, until `finishSwitch`. */
+  /** Blocks appends until `finishSwitch`. */
   beginSwitch(): void {
     this.isSwitching = true
   }
 
-  /** All that it has is in synced segments: it goes on in `ring`. */
+  /** Continues in `ring`. Call it once all of the partition's records are in synced segments. */
   finishSwitch(ring: Journal): void {
     assert(this.isSettled, 'a partition leaves a ring that holds records of it')
     this.extents.clear()
@@ -539,14 +549,14 @@ export class Partition {
     this.isSwitching = false
   }
 
-  /** The bytes of its records, in segments and in the journal alone. */
+  /** The size of its records, both those in segments and those only in the journal. */
   get sizeBytes(): number {
     const { extents, log } = this
     const { settledCount, count } = extents
     return log.sizeBytes + (settledCount < count ? extents.bytesBetween(settledCount, count - 1) : 0)
   }
 
-  /** For people to look at. */
+  /** Returns the figures that are shown to operators. */
   figures(): PartitionFigures {
     const { logStartOffset, highWatermark, sizeBytes, appendedBytes, log, extents } = this
     let oldestMs = log.oldestTimestamp
@@ -555,29 +565,29 @@ export class Partition {
     return { logStartOffset, highWatermark, sizeBytes, appendedBytes, oldestMs }
   }
 
-  /** True once in `intervalMs`: a search for silent producers reads all of them. */
+  /** Returns true at most once per `intervalMs`, because a search for idle producers reads all of them. */
   maySearchProducers(nowMs: number, intervalMs: number): boolean {
     if (nowMs < this.nextProducerSearchMs) return false
     this.nextProducerSearchMs = nowMs + intervalMs
     return true
   }
 
-  /** Expires producers that were silent for `expirationMs`; `nowMs` is of a clock that never jumps. */
+  /** Expires producers that were idle for `expirationMs`. `nowMs` is monotonic time. */
   expireProducers(nowMs: number, expirationMs: number): void {
     this.producers.expire(nowMs, expirationMs)
     this.log.producers.deleteUnknownTo(this.producers)
   }
 
-  /** Forgets all but the `most` producers whose last batches are the newest. */
+  /** Evicts all but the `most` producers whose last batches are the newest. */
   keepNewestProducers(most: number): void {
     this.producers.keepNewest(most)
     this.log.producers.deleteUnknownTo(this.producers)
   }
 
   /**
-   * After batches moved into segments. The log's copy follows the partition's and decides nothing: its batches come
-   * later, out of the journal, some after their producer was forgotten. Those are forgotten again at the next look, or
-   * before they are many.
+   * Call it after settling. The log's producer state only follows the partition's: it gets its batches later, from the
+   * journal, some after their producer was evicted. Those producers are evicted again at the next check, or here before
+   * they pile up.
    */
   private boundLogProducers(): void {
     const { log, producers } = this

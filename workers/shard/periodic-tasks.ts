@@ -1,6 +1,6 @@
 /**
- * What a shard does now and then, between turns, by a clock that never jumps: retention, compaction, silent producers,
- * folders of deleted partitions, files of idle ones.
+ * A shard's periodic work, run between turns on a monotonic clock: retention, compaction, expiring idle producers,
+ * removing the folders of deleted partitions, and closing the files of idle ones.
  * Runs on: shard worker. Touches: its partitions and their folders.
  */
 import type { BrokerClock } from '#core/base/clock/broker-clock.js'
@@ -13,24 +13,24 @@ import type { OpenedShard } from './open-shard.js'
 import { ProducerMonitor } from './producer-monitor.js'
 
 const removalIntervalMs = 1000
-/** Files of partitions that were not written for so long, or up to twice that, are closed. */
+/** A partition's files are closed after this long without a write, or up to twice that. */
 const idleFilesMs = 10_000
-/** While more deleted folders or idle files wait. */
+/** The interval while more deleted folders or idle files are waiting. */
 const busyIntervalMs = 20
-/** After a disk refused: the space of what is deleted can wait. */
+/** The pause after a disk error. Freeing deleted data can wait. */
 const removalPauseMs = 60_000
-/** The front end is still being made ready: what pinning has to load would take its time. */
+/** The front end is still starting up, and loading the code for pinning would slow it down. */
 const pinDelayMs = 100
-/** By then what the start needed is free. */
+/** By then the memory used during startup is free. */
 const trimDelayMs = 1500
 
-/** A topic takes timestamps that are this far ahead by default. */
+/** By default, a topic accepts timestamps up to this far ahead. */
 const usualLeadMs = 3_600_000
 
-/** What the thread does with the system around it. */
+/** The thread's calls to the operating system. */
 export interface ThreadTuning {
   pin(core: number): void
-  /** Gives back to the system what the start has freed. */
+  /** Returns the memory that was freed after startup to the system. */
   trimMemory(): void
 }
 
@@ -143,7 +143,7 @@ export class PeriodicTasks {
     const { isReached, freeBytes, bytes, counter } = this.opened.shard.gate.reserve
     if (isReached === this.isReserveReached) return
     this.isReserveReached = isReached
-    // The others see the same disk.
+    // Only shard 0 logs this, because all shards see the same disk.
     if (this.settings.shard !== 0) return
     const free = `${freeBytes} bytes are free on the disk of ${this.settings.dataFolder}`
     const now = `${free}, the reserve is ${Math.ceil(bytes)}`
@@ -155,7 +155,7 @@ export class PeriodicTasks {
   private trustedMs(nowMs: number): number {
     const wallMs = Date.now()
     const jumpMs = this.watch.look(wallMs, nowMs)
-    // The others see the same.
+    // Only shard 0 logs this, because all shards see the same jump.
     if (jumpMs !== 0 && this.settings.shard === 0) this.warn(jumpText(jumpMs))
     return this.clock.forExpiry(this.watch.trustedMs(wallMs, nowMs))
   }
