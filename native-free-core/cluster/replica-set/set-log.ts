@@ -6,11 +6,11 @@
  *   segments |  applied: in the journal       |  tail: in the journal or the    |
  *            |                                |  recovery point                 |
  *
- * A set may be without a majority for hours while others turn the journal over. So the head may pass the tail: those
- * entries go into the recovery point, and are carried back into the journal when they are agreed.
+ * A set may lack a majority for hours while other sets keep cycling through the journal, so the journal's head may pass
+ * the tail. Those entries go into the recovery point, and are carried back into the journal once they are agreed.
  *
- * Invariant: entries are applied at rising positions, none of them below a target of the settler.
- * Every method that writes returns false when the journal has no room, and has changed nothing then.
+ * Invariant: entries are applied at increasing positions, never below a target of the settler. Every method that writes
+ * returns false, without changing anything, if the journal is full.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { assert } from '#core/base/errors/assert.js'
@@ -29,7 +29,7 @@ export interface SetJournal {
 
 export interface PlacedEntry extends SetEntry {
   readonly serial: number
-  /** Of its body in the journal; -1: it is in the recovery point only. */
+  /** The position of the body in the journal, or -1 if the entry is only in the recovery point. */
   readonly position: number
 }
 
@@ -45,13 +45,13 @@ export class SetLog {
   private serial: number
   private hardState: Pick<SetPoint, 'term' | 'vote'>
   private lastApplied: SetBase
-  /** While the journal's memory holds them. */
+  /** Applied entries, kept for as long as the journal's memory holds them. */
   private readonly applied: AppliedEntry[] = []
   private readonly tail: PlacedEntry[]
   /** An entry at or below this position has to be carried before it is applied. */
   private passedPosition = 0
 
-  /** `reserve` takes room in the open commit and returns its position, or -1. */
+  /** `reserve` reserves space in the open commit and returns its position, or -1 if there is none. */
   constructor(point: SetPoint, journal: SetJournal, reserve: (payloadBytes: number) => number) {
     this.journal = journal
     this.reserve = reserve
@@ -62,7 +62,7 @@ export class SetLog {
     this.tail = point.entries.map((entry) => ({ ...entry, serial: 0, position: -1 }))
   }
 
-  /** This copy is one of those that the set begins with. */
+  /** Marks this copy as one of the set's founders. */
   found(): void {
     if (this.appliedIndex > 0) return
     this.lastApplied = { ...this.lastApplied, ...foundingEntry }
@@ -101,7 +101,7 @@ export class SetLog {
     return this.write('vote', { index: 0, term: 0, body: emptyBody }, { term, vote }) !== undefined
   }
 
-  /** Replaces the entry with its index and all behind it. */
+  /** Appends the entry, replacing any entry at its index and all later ones. */
   append(entry: SetEntry): boolean {
     assert(entry.index > this.appliedIndex, 'an applied entry is replaced')
     assert(entry.index <= this.lastIndex + 1, 'an entry leaves a gap')
@@ -112,7 +112,7 @@ export class SetLog {
     return true
   }
 
-  /** Writes the tail again where it could not be applied from its place, as far as there is room. */
+  /** Rewrites the tail entries that can't be applied from their current position, as far as space allows. */
   carry(): void {
     let passed = this.passedPosition
     for (const [index, entry] of this.tail.entries()) {
@@ -123,14 +123,16 @@ export class SetLog {
     }
   }
 
-  /** Apply the changes right after the journal's next write. Undefined: there is no room. */
+  /**
+   * The caller must apply the changes right after the journal's next write. Returns undefined if the journal is full.
+   */
   writePulled(body: Uint8Array): PlacedEntry | undefined {
     const placed = this.write('pulled', { index: 0, term: 0, body })
     if (placed !== undefined) this.passedPosition = placed.position
     return placed
   }
 
-  /** The partitions hold everything up to this entry: the log continues behind it. */
+  /** Restarts the log after this entry. The partitions must already hold everything up to it. */
   restartAfter(index: number, term: number, members: Uint8Array): boolean {
     if (index <= this.appliedIndex) return true
     const placed = this.write('snapshot', { index, term, body: members })
@@ -160,12 +162,12 @@ export class SetLog {
     return this.tail[0]
   }
 
-  /** Whether the entry is written, at a place that the settler has yet to reach. */
+  /** Whether the entry is written, at a position that the settler hasn't reached yet. */
   isInPlace({ position }: PlacedEntry): boolean {
     return position > this.passedPosition && position <= this.journal.committedPosition
   }
 
-  /** The partitions have taken `firstUnapplied`. */
+  /** Call this once the partitions have applied `firstUnapplied`. */
   advance(): void {
     const entry = this.tail.shift()!
     this.noteApplied(entry, memberChangeOf(entry.body)?.result ?? this.members)
@@ -180,7 +182,10 @@ export class SetLog {
 
   // ---- reading
 
-  /** Valid until the journal is written to. Undefined: the entry was replaced, or its memory was overwritten. */
+  /**
+   * The result is valid until the next write to the journal. Returns undefined if the entry was replaced or its memory
+   * overwritten.
+   */
   bodyOf(index: number, term: number): Uint8Array | undefined {
     const { journal, appliedIndex } = this
     if (index > appliedIndex) {
@@ -193,7 +198,7 @@ export class SetLog {
     return journal.bytes.subarray(at, at + entry.lengthBytes)
   }
 
-  /** Forgets the entries whose memory was overwritten. Returns the index of the last one; 0: there was none. */
+  /** Drops the entries whose memory was overwritten. Returns the index of the last one, or 0 if there were none. */
   forgetOverwritten(): number {
     const kept = this.applied.findIndex(({ position }) => position >= this.journal.floorPosition)
     return this.applied.splice(0, kept < 0 ? this.applied.length : kept).at(-1)?.index ?? 0
@@ -207,17 +212,18 @@ export class SetLog {
     return first !== undefined && this.isInPlace(first) ? first.position - 1 : Number.POSITIVE_INFINITY
   }
 
-  /** The settler begins to settle everything below `target`. Returns what its recovery point must say. */
+  /** Call this when the settler starts on everything below `target`. Returns the set's part of the recovery point. */
   pointAt(target: number): SetPoint {
     const { point } = this
     const settled = this.applied.filter(({ position, lengthBytes }) => position + lengthBytes <= target).at(-1)
     const base = settled !== undefined && settled.index > point.base.index ? settled : point.base
     this.passedPosition = Math.max(this.passedPosition, target)
-    // A target may be lower than the one before it; what an earlier point had to keep, this one must keep as well.
+    // A target may be lower than the previous one, but this point must still keep whatever an earlier point had to
+    // keep.
     const entries: PlacedEntry[] = []
     for (const [at, entry] of this.tail.entries()) {
       if (entry.position > this.passedPosition) continue
-      // Its memory in the journal may be overwritten from now on.
+      // Copy the body, because its memory in the journal may be overwritten from here on.
       if (entry.body.buffer === this.journal.bytes.buffer) this.tail[at] = { ...entry, body: entry.body.slice() }
       entries.push(this.tail[at]!)
     }

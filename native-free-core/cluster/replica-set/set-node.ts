@@ -1,6 +1,6 @@
 /**
- * etcd's raft for one copy of a set. Raft sees references only: this takes the bodies off arriving messages, and
- * attaches them to those that leave.
+ * Wraps etcd's raft for one copy of a set. Raft sees only references, so this detaches the bodies from incoming
+ * messages and attaches them to outgoing ones.
  * Runs on: shard worker. Touches: the raft module, the set's log (reads).
  */
 import { brokerOfCopy, type SetImage } from '../placement/cluster-image.js'
@@ -31,17 +31,17 @@ import type { SetEntry } from './set-record.js'
 
 export const tickMs = 40
 export const heartbeatTicks = 3
-/** After that many, the election timeout takes over. */
+/** After this many ticks of hurried campaigning, the election timeout takes over. */
 const hurriedTicks = 10
 
 export interface SetNodeOptions {
   readonly raft: RaftInstance
   readonly log: SetLog
-  /** As of the copy's start. */
+  /** The plan at the time that the copy started. */
   readonly plan: SetImage
   readonly limits: SetLimits
   readonly electionTimeoutMs: number
-  /** Copies the content before it returns. False: the message was dropped. */
+  /** Copies the content before it returns. Returns false if the message was dropped. */
   readonly send: (to: number, content: PeerContent) => boolean
 }
 
@@ -51,25 +51,25 @@ export class SetNode {
   private readonly log: SetLog
   private readonly founders: Membership
   private readonly sendContent: SetNodeOptions['send']
-  /** Of the entries that raft has got since its last Ready, by index and term. */
+  /** The bodies of the entries that raft has received since its last Ready, by index and term. */
   private readonly bodies = new Map<string, Uint8Array>()
   /** For each member that was sent a snapshot: the ticks until it is sent again. */
   private readonly snapshotTicks = new Map<number, number>()
   private snapshotIndex: number
   private compactedIndex: number
   private hasNewMembers = false
-  /** The last heartbeat to each member, or answer to one. */
+  /** The last heartbeat or heartbeat reply sent to each member. */
   private readonly heartbeats = new Map<number, RaftMessage>()
-  /** Nobody leads in this term, so these voters stand for election in turn, without waiting for a timeout. */
+  /** Set when this term has no leader, so that these voters campaign in turn without waiting for a timeout. */
   private hurry: { readonly term: number; readonly voters: readonly number[]; ticks: number } | undefined
   /** As of the last round. */
   term: number
-  /** 0: none is known. */
+  /** 0 if no leader is known. */
   leader = 0
   private role: number = RaftRole.follower
   /** Raft may have a Ready. */
   mayHaveReady = true
-  /** Sent as the leader. */
+  /** The number of heartbeats sent as the leader. */
   heartbeatCount = 0
 
   constructor({ raft, log, plan, limits, electionTimeoutMs, send }: SetNodeOptions) {
@@ -82,8 +82,8 @@ export class SetNode {
     this.snapshotIndex = this.compactedIndex = base.index
     this.term = term
     const entries = tail.map((entry) => this.raftEntryOf(entry))
-    // A leader proposes a change only after the one before it is agreed. A copy that forgot that could be elected by
-    // members of two changes ago, whose majority need not overlap with the present one.
+    // A leader proposes a change only after the previous one is agreed. A copy that lost track of that could be elected
+    // by the membership of two changes ago, whose majority need not overlap with the current one.
     const commit = entries.filter(({ type }) => type !== EntryType.normal).at(-2)?.index ?? base.index
     const maxMessageBytes = Math.max(256, Math.floor(limits.bodyBytes / referenceScale))
     this.node = raft.createNode({
@@ -105,7 +105,7 @@ export class SetNode {
     if (isFirst || this.members.voters.length === 1) this.hurry = { term, voters: [raftId], ticks: 0 }
   }
 
-  /** As of the last applied entry. A copy that joins knows of none until its snapshot. */
+  /** The membership as of the last applied entry. A joining copy knows of no members until it gets its snapshot. */
   get members(): Membership {
     const { members, appliedIndex } = this.log
     const isVoid = members.voters.length === 0 || members.version < this.founders.version
@@ -132,19 +132,22 @@ export class SetNode {
     return this.node.status()
   }
 
-  /** As of the last round; 0: this copy doesn't lead. */
+  /** The term that this copy leads as of the last round, or 0 if it isn't the leader. */
   get leadingTerm(): number {
     return this.role === RaftRole.leader ? this.term : 0
   }
 
-  /** Call it before `step` and `tick`: then raft is as the last round left it, and can neither refuse nor forward. */
+  /**
+   * Call this before `step` and `tick`. Raft is then as the last round left it, and can neither refuse nor forward the
+   * proposal.
+   */
   propose(index: number, body: Uint8Array): void {
     this.bodies.set(`${index}/${this.term}`, body)
     this.node.propose([referenceTo(body)])
     this.mayHaveReady = true
   }
 
-  /** As `propose`; the change before it must be applied. */
+  /** Like `propose`, for a membership change. The previous change must already be applied. */
   proposeMembers(index: number, change: MemberChange): void {
     const body = new BodyWriter().members(change).take()
     this.bodies.set(`${index}/${this.term}`, body)
@@ -152,7 +155,7 @@ export class SetNode {
     this.mayHaveReady = true
   }
 
-  /** The log has just passed this entry. */
+  /** Call this right after the log has advanced past this entry. */
   applied(entry: SetEntry): void {
     if (this.memberChangeIn(entry.body) === undefined) return
     const { voters } = this.node.applyConfChange(this.raftEntryOf(entry))
@@ -165,7 +168,7 @@ export class SetNode {
     this.mayHaveReady = true
   }
 
-  /** The leader's process is gone. Call `tick` next. */
+  /** Call this when the leader's process is gone, and then call `tick`. */
   replaceLeader(): void {
     this.hurry = { term: this.term, voters: this.members.voters.filter((id) => id !== this.leader), ticks: 0 }
     this.node.forgetLeader()
@@ -181,12 +184,18 @@ export class SetNode {
     else if (voters[(ticks >> 1) % voters.length] === this.node.id) this.node.campaign()
   }
 
-  /** For a round that has to wait: raft can't speak meanwhile, and any message may arrive twice. */
+  /**
+   * Resends the last heartbeats while a round has to wait and raft can't send. That is safe, since any message may
+   * arrive twice.
+   */
   repeatHeartbeats(): void {
     for (const { to, bytes } of this.heartbeats.values()) this.sendContent(to, { kind: 'raft', bytes, bodies: [] })
   }
 
-  /** Keeps the message's bodies. Undefined: drop it, because it is a proposal or a body is missing or wrong. */
+  /**
+   * Stores the message's bodies. Returns undefined if the message must be dropped, because it is a proposal or a body
+   * is missing or wrong.
+   */
   unpack({ bytes, bodies }: RaftEnvelope): RaftMessageFacts | undefined {
     const facts = readRaftMessage(bytes)
     if (facts === undefined || facts.type === MessageType.proposal || facts.type === MessageType.transferLeader)
@@ -217,7 +226,7 @@ export class SetNode {
     }
   }
 
-  /** Raft forgets the entries up to `index`: whoever needs them gets a snapshot. Call it between rounds. */
+  /** Drops raft's entries up to `index`. A member that needs them gets a snapshot instead. Call this between rounds. */
   compact(index: number): void {
     if (index <= this.compactedIndex) return
     this.renewSnapshot()
@@ -234,7 +243,7 @@ export class SetNode {
     this.hasNewMembers = false
   }
 
-  /** A leader's entries leave at once, so its own write and those of its followers overlap. */
+  /** A leader's entries are sent at once, so that its own write overlaps with those of its followers. */
   beginRound(): RaftRound | undefined {
     const ready = this.mayHaveReady ? this.node.ready() : undefined
     this.mayHaveReady = false
@@ -257,10 +266,10 @@ export class SetNode {
     return new RaftRound(ready, entries, this.log)
   }
 
-  /** The round is written and applied. */
+  /** Call this once the round is written and applied. */
   endRound(): void {
     this.mayHaveReady = this.node.advance()
-    // Raft ignores a snapshot that doesn't name its receiver.
+    // Raft ignores a snapshot that doesn't list its receiver as a member.
     if (this.hasNewMembers) this.renewSnapshot()
   }
 

@@ -21,17 +21,17 @@ export interface SetBase {
 export interface SetPoint {
   readonly setId: number
   readonly raftId: number
-  /** Rises with each point. Several files may name the set, and the newest counts. */
+  /** Increases with each point. Several files may contain the set, and the newest point wins. */
   readonly generation: number
   readonly term: number
   readonly vote: number
   /** The last entry that is in synced segments. Recovery skips the journal's records up to `serial`. */
   readonly base: SetBase
-  /** Those above the base that the journal doesn't keep. */
+  /** The entries above the base that the journal doesn't keep. */
   readonly entries: readonly SetEntry[]
 }
 
-/** Founders begin behind this entry. Every later member begins before it, so it gets a snapshot and pulls. */
+/** Founders start after this entry. Every later member starts before it, so it gets a snapshot and pulls. */
 export const foundingEntry = { index: 1, term: 1 } as const
 
 export function firstPoint(setId: number, raftId: number): SetPoint {

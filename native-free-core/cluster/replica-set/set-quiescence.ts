@@ -14,7 +14,7 @@ export interface QuietCopy {
   readonly node: Pick<SetNode, 'leader'>
   readonly ticker: SetTicker
   readonly inSync: InSyncLease
-  /** Undefined: it doesn't lead. */
+  /** Undefined if the copy isn't the leader. */
   duties(): LeaderDuties | undefined
   isCatchingUp(): boolean
   wish(nowMs: number): FollowerStatus['wish']
@@ -24,7 +24,7 @@ export interface QuietCopy {
 export class SetQuiescence {
   private readonly copy: QuietCopy
   private readonly options: SetNodeOptions
-  /** The wish that it went quiet with. Another one wakes it. */
+  /** The copy's `wish` when it went quiet. A different value wakes it. */
   private quietWish: FollowerStatus['wish'] = 'accepts'
   private isPlanNew = false
   /** Ticks that this copy has skipped since a peer stopped answering pings. It is 0 while all peers answer. */
@@ -61,13 +61,13 @@ export class SetQuiescence {
     if (isPlanNew) ticker.worked(nowMs)
     if (!ticker.quiescence.isQuiet) return
     if (missedTicks === 0 && !isPlanNew && nowMs < ticker.dueMs && copy.wish(nowMs) === this.quietWish) return
-    // Enough for a leader's heartbeat or a follower's standing, which wake the others.
+    // Enough ticks to send a leader's heartbeat or a follower's status, which wakes the others.
     const ticks = Math.max(heartbeatTicks, copy.duties() === undefined ? missedTicks : 0)
-    // After a leader's end the voters take turns, which are counted in ticks.
+    // When the leader is down, the voters campaign in turns that are counted in ticks, so run only one.
     this.wake(isLeaderDown ? 1 : ticks, nowMs, missedTicks * tickMs)
   }
 
-  /** Makes so many ticks due at once. Does nothing more than withdraw an offer if the copy is awake. */
+  /** Makes `ticks` ticks due at once. If the copy is already awake, this only withdraws any offer. */
   wake(ticks: number, nowMs: number, silentMs = 0): void {
     const { copy } = this
     if (!copy.ticker.quiescence.end()) return
@@ -76,7 +76,7 @@ export class SetQuiescence {
     copy.inSync.limitTo(nowMs - silentMs)
   }
 
-  /** An idle leader does this with each heartbeat. */
+  /** Offers to go quiet. An idle leader does this with each heartbeat. */
   offer(nowMs: number): void {
     const { copy } = this
     const { quiescence } = copy.ticker
@@ -89,7 +89,7 @@ export class SetQuiescence {
     if (quiescence.isQuiet) this.goQuiet(nowMs)
   }
 
-  /** Takes a leader's offer, or a follower's acceptance. */
+  /** Handles a leader's offer or a follower's acceptance. */
   receive(from: number, theirs: Quiesce, nowMs: number): void {
     const { copy } = this
     const { quiescence } = copy.ticker

@@ -35,7 +35,7 @@ export interface SetRecord {
   readonly serial: number
   readonly term: number
   readonly vote: number
-  /** What the copy had applied before it wrote this. */
+  /** The index that the copy had applied before it wrote this record. */
   readonly appliedIndex: number
   readonly entry: SetEntry
 }

@@ -73,7 +73,7 @@ export class SetReplay {
     return entry
   }
 
-  /** The point that replaces the journal, once what was applied is in synced segments. */
+  /** Returns the point that replaces the journal once the applied entries are in synced segments. */
   finish(): SetPoint {
     const { start, base, members } = this
     const { serial, term, vote } = this.newest

@@ -1,5 +1,5 @@
 /**
- * When a copy of a set ticks: 25 times a second, or not at all while its set is quiet.
+ * Decides when a copy of a set ticks: 25 times a second, or not at all while its set is quiet.
  * Runs on: shard worker. Touches: nothing.
  */
 import { idleAfterMs, Quiescence, renewalMs } from './quiescence.js'
@@ -12,12 +12,12 @@ export function nextTickAfter(nowMs: number, intervalMs: number = tickMs): numbe
 
 export class SetTicker {
   readonly quiescence = new Quiescence()
-  /** While it is quiet: when that ends at the latest. */
+  /** When the next tick is due or, while the copy is quiet, the latest time at which it wakes. */
   dueMs = 0
   private ticksDue = 1
   private idleFromMs = 0
 
-  /** It has applied an entry, or got another plan. */
+  /** Call this when the copy has applied an entry or received a new plan. */
   worked(nowMs: number): void {
     this.idleFromMs = nowMs + idleAfterMs
   }
@@ -30,13 +30,13 @@ export class SetTicker {
     this.dueMs = nextTickAfter(nowMs, renewalMs)
   }
 
-  /** Makes so many ticks due at once, or none before the next on the grid. */
+  /** Makes `ticks` ticks due at once. With 0, the next tick is the next one on the grid. */
   resume(ticks: number, nowMs: number): void {
     this.dueMs = ticks > 0 ? nowMs : nextTickAfter(nowMs)
     this.ticksDue = Math.max(1, ticks)
   }
 
-  /** How many ticks to make now. Call it when `dueMs` has come. */
+  /** Returns the number of ticks to run. Call this once `dueMs` is reached. */
   take(nowMs: number): number {
     const { ticksDue } = this
     this.ticksDue = 1

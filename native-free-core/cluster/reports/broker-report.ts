@@ -22,29 +22,29 @@ export interface KafkaAddresses {
 export interface FailingLink {
   readonly brokerId: number
   readonly fault: LinkFault
-  /** The broker that passes the traffic on. Absent: the link is down. */
+  /** The broker that relays the traffic. Absent if the link is down. */
   readonly via?: number | undefined
 }
 
 export interface BrokerReport {
-  /** Absent: there is none, or the release is older than 0.11. */
+  /** Absent if no link is failing, or if the release is older than 0.11. */
   readonly failingLinks?: readonly FailingLink[] | undefined
-  /** Absent: it has no Kafka listener. */
+  /** Absent if the broker has no Kafka listener. */
   readonly kafka?: KafkaAddresses | undefined
   readonly storageId: string
   readonly release: string
   readonly uptimeMs: number
   readonly catchUpBytesPerSecond: number
   readonly shardCount: number
-  /** Leaves out shards that have been silent lately: they are starting, or their disk hangs. */
+  /** Omits shards that have been silent lately, because they are starting or their disk hangs. */
   readonly shards: readonly ShardReport[]
 }
 
 /** What one broker knows about another, or about itself. */
 export interface LatestReport {
-  /** Undefined: the broker is down. */
+  /** Undefined if the broker is down. */
   readonly report: BrokerReport | undefined
-  /** When its last report arrived. Without any: when this broker began to expect one. */
+  /** When the broker's last report arrived or, if none has, when this broker began to expect one. */
   readonly seenMs: number
 }
 

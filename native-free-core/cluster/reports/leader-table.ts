@@ -11,7 +11,7 @@ export class LeaderTable implements Leaders {
   minority: Minority | undefined
   private leaders: readonly SetLeader[] = []
   private state: ClusterState | undefined
-  /** All that listeners may depend on. */
+  /** A summary of everything that listeners may depend on, used to detect changes. */
   private summary = ''
   private readonly listeners: (() => void)[] = []
 

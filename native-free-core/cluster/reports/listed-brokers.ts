@@ -1,8 +1,8 @@
 /**
- * The brokers that Kafka's clients are told about: those that are up, and those that were a moment ago.
+ * The brokers that are advertised to Kafka clients: those that are up, and those that were up a moment ago.
  * Runs on: main. Touches: nothing. Its owner passes the time.
  *
- * librdkafka discards a broker that leaves the list, and a transaction that was talking to it can then hang for good.
+ * librdkafka discards a broker that leaves the list, and a transaction that was talking to it can then hang forever.
  */
 import type { KafkaAddresses } from './broker-report.js'
 import { isCount, isText, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
@@ -10,7 +10,7 @@ import { isCount, isText, listOf, maybe, objectOf } from '#core/base/text/json-s
 export interface ListedBroker {
   readonly brokerId: number
   readonly isUp: boolean
-  /** Undefined: it has no Kafka listener. */
+  /** Undefined if the broker has no Kafka listener. */
   readonly kafka: KafkaAddresses | undefined
 }
 
@@ -21,7 +21,9 @@ export interface KnownAddress {
   readonly ageMs: number
 }
 
-/** Longer than a failover or a restart takes. Tools that ask every broker wait for an absent one meanwhile. */
+/**
+ * Longer than a failover or a restart takes. During this time, tools that query every broker wait for the absent one.
+ */
 export const absentListedMs = 30_000
 
 const address = objectOf({ host: isText, port: isCount })
@@ -32,8 +34,8 @@ export class ListedBrokers {
   private readonly seen = new Map<number, { readonly kafka: KafkaAddresses; readonly atMs: number }>()
 
   /**
-   * `brokers`: all of the cluster, with what they report now. One that starts reports no address until it listens.
-   * A broker that is cut off can't tell who is gone, so it keeps them all.
+   * `brokers` holds all the cluster's brokers with their current reports. A starting broker reports no address until it
+   * listens. A broker that is cut off can't tell which others are gone, so it keeps them all.
    */
   update(brokers: readonly ListedBroker[], isCutOff: boolean, nowMs: number): ListedBroker[] {
     for (const id of this.seen.keys()) if (!brokers.some(({ brokerId }) => brokerId === id)) this.seen.delete(id)
@@ -55,7 +57,7 @@ export class ListedBrokers {
     }))
   }
 
-  /** Takes over what another broker's `known` returned, for brokers that this one has not seen. */
+  /** Adopts the result of another broker's `known`, for the brokers that this one hasn't seen. */
   inherit(known: unknown, nowMs: number): void {
     if (!isKnownList(known)) return
     // The line above has checked the shape.

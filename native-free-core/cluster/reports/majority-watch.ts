@@ -1,20 +1,21 @@
 /**
- * Decides whether this broker is cut off: it reaches neither most brokers, nor most voters of the metadata.
+ * Decides whether this broker is cut off, meaning that it reaches a majority of neither the brokers nor the metadata
+ * voters.
  * Runs on: main. Touches: nothing. Its owner passes the time.
  *
- * Either majority will do. Two of four brokers work on if both vote, and so do 97 of 100 that have lost three voters.
- * Leaders play no part, so an election raises no alarm.
+ * Either majority is enough. Two of four brokers keep working if both are voters, and so do 97 of 100 that have lost
+ * three voters. Leaders aren't considered, so an election raises no alarm.
  */
 import type { Minority } from './leaders.js'
 
 /** Lists of broker ids, at one moment. */
 export interface Reach {
   readonly brokers: readonly number[]
-  /** With an entry for each vote. -1 stands for a voter whose data folder is gone. */
+  /** Has one entry for each vote. -1 represents a voter whose data folder is gone. */
   readonly voters: readonly number[]
-  /** They answer this broker, which is among them. */
+  /** The brokers that respond to this broker, including itself. */
   readonly reached: readonly number[]
-  /** Their hosts answer that nothing listens on their port. */
+  /** The brokers whose hosts report that nothing is listening on their port. */
   readonly stopped: readonly number[]
 }
 
@@ -24,14 +25,14 @@ const pauseMs = 2000
 const connectMs = 2000
 
 export class MajorityWatch {
-  /** Undefined: this broker is not cut off. It stays the same object while nothing changes. */
+  /** Undefined if this broker isn't cut off. It stays the same object while nothing changes. */
   minority: Minority | undefined
   private readonly graceMs: number
   private observedMs = Number.NEGATIVE_INFINITY
   private connectedMs = 0
   private lostMs: number | undefined
 
-  /** `graceMs`: how long the majority may be missing before that counts. */
+  /** `graceMs` is how long the majority may be missing before this broker counts as cut off. */
   constructor(graceMs: number) {
     this.graceMs = graceMs
   }

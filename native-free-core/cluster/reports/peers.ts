@@ -15,13 +15,13 @@ export type LinkFault = 'not running' | 'unreachable' | 'unknown name' | 'wrong 
 
 export interface PeerLink {
   readonly brokerId: number
-  /** It is authenticated and admitted, and has answered within the last second. */
+  /** The broker is authenticated and admitted, and has responded within the last second. */
   readonly isUp: boolean
-  /** NaN: not measured yet. */
+  /** NaN until it has been measured. */
   readonly roundTripMs: number
-  /** Absent: the direct connection works, or nothing is known yet. */
+  /** Absent if the direct connection works, or if nothing is known yet. */
   readonly fault?: LinkFault | undefined
-  /** The broker that passes the traffic on while the direct connection fails. The link is up meanwhile. */
+  /** The broker that relays the traffic while the direct connection is failing. The link counts as up meanwhile. */
   readonly via?: number | undefined
 }
 
@@ -42,12 +42,18 @@ export interface ChannelListener {
   closed(channel: number): void
 }
 
-/** Connections for forwarded requests, by numbers that are never reused. Packets arrive in order and without gaps. */
+/**
+ * Connections for forwarded requests, identified by numbers that are never reused. Packets arrive in order and without
+ * gaps.
+ */
 export interface PeerChannels extends Pick<Peers, 'links' | 'onLink'> {
-  /** The one listener first gets the channels that are open already. Earlier packets were dropped. */
+  /**
+   * Sets the only listener, which is first notified of the channels that are already open. Earlier packets were
+   * dropped.
+   */
   onChannels(listener: ChannelListener): void
-  /** Takes the packet's memory over. */
+  /** Takes ownership of the packet's memory. */
   sendPacket(channel: number, packet: Uint8Array): void
-  /** `reason`: for the log. */
+  /** `reason` is for the log. */
   closeChannel(channel: number, reason: string): void
 }

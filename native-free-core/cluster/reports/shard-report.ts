@@ -6,15 +6,15 @@
 export interface ShardReport {
   readonly shard: number
   /**
-   * The `placementVersion` that it has followed wholly: nothing is left of copies that it had to delete. A broker may
-   * get a copy of an existing set or partition only while all its shards report the newest one.
+   * The `placementVersion` that the shard has fully applied, with nothing left of the copies that it had to delete. A
+   * broker may get a copy of an existing set or partition only while all its shards report the newest version.
    */
   readonly followedVersion: number
-  /** Why it stores no records now. */
+  /** Why the shard can't store records, if it can't. */
   readonly trouble: 'disk failed' | 'disk full' | undefined
   readonly copies: readonly CopyReport[]
   readonly moves: readonly MoveReport[]
-  /** Since it started: what it fetched to catch up, and for moves. */
+  /** The bytes that the shard has fetched for catching up and for moves since it started. */
   readonly pulledBytes: number
 }
 
@@ -22,50 +22,50 @@ export interface CopyReport {
   readonly setId: number
   readonly raftId: number
   readonly term: number
-  /** The broker that leads in that term; -1: this copy knows of none. */
+  /** The broker that leads in that term, or -1 if this copy knows of none. */
   readonly leader: number
-  /** Of the last entry in its log. */
+  /** The index and term of the last entry in the copy's log. */
   readonly lastIndex: number
   readonly lastTerm: number
   /** The sum of the high watermarks of its partitions. */
   readonly records: number
-  /** It votes, has a leader, and is less than a second behind it. */
+  /** The copy is a voter, has a leader, and is less than a second behind it. */
   readonly isInSync: boolean
   /** How often it has become the leader since the shard started. */
   readonly elections: number
-  /** Only while it leads and takes writes. */
+  /** Set only while the copy leads and accepts writes. */
   readonly lead?: LeadReport | undefined
 }
 
 export interface LeadReport {
-  /** As raft has them, the leader included. */
+  /** The members according to raft, including the leader. */
   readonly members: readonly MemberProgress[]
-  /** Members that were `leaving` and are out for good: the image may forget them. */
+  /** Members that were `leaving` and are permanently removed, so the image may drop them. */
   readonly removed: readonly number[]
 }
 
 export interface MemberProgress {
   readonly raftId: number
   readonly isVoter: boolean
-  /** It has answered lately, and is less than a second behind. */
+  /** The member has responded recently, and is less than a second behind. */
   readonly isInSync: boolean
   readonly behindRecords: number
-  /** How long ago it had everything; at most as long as this leader has led. */
+  /** The time since the member last had everything, capped at how long this leader has led. */
   readonly behindMs: number
 }
 
 /**
- * A move may finish when a `source` and the `target` of every broker that it goes to are final, at the same offset and
- * for the move's present version. A broker can be both.
+ * A move may finish once a `source` report and the `target` report of every destination broker are final, at the same
+ * offset and for the move's current version. A broker can be both source and target.
  */
 export interface MoveReport {
   readonly partitionId: number
-  /** Of the move. */
+  /** The version of the move. */
   readonly version: number
   readonly side: 'source' | 'target'
   readonly endOffset: number
-  /** Source: no record can follow. Target: all up to `endOffset` is in synced segments. */
+  /** On a source, no more records can follow. On a target, everything up to `endOffset` is in synced segments. */
   readonly isFinal: boolean
-  /** Source: its batches have no higher epoch. The partition's `leaderEpoch` after the move must be above it. */
+  /** On a source, no batch has a higher epoch. The partition's `leaderEpoch` after the move must be greater. */
   readonly leaderEpoch: number
 }

@@ -1,26 +1,26 @@
 /**
- * The field `cluster` in the answer to ClusterStatus: the whole cluster as one broker sees it. A broker on its own
- * leaves it out.
+ * The `cluster` field of the ClusterStatus response: the whole cluster as one broker sees it. A standalone broker omits
+ * it.
  * Runs on: main, the command line, the console. Touches: types only.
  */
 import type { LinkFault } from '../reports/peers.js'
 
 export interface ClusterDocument {
-  /** -1: none. */
+  /** -1 if the metadata has no leader. */
   readonly metadataLeader: number
   readonly brokers: readonly BrokerStatus[]
   readonly sets: readonly SetStatus[]
   readonly moves: readonly MoveStatus[]
-  /** How many more partitions have to move, for a drain or for another number of copies. */
+  /** How many more partitions have to move, because of a drain or a change in the number of copies. */
   readonly waitingMoves?: number
   readonly isRebalancing?: boolean
-  /** The broker that answers reaches no majority, so all else here may be out of date. */
+  /** The responding broker can't reach a majority, so everything else here may be out of date. */
   readonly isCutOff?: boolean
-  /** Between brokers that both run. */
+  /** Broken links between brokers that are both running. */
   readonly brokenLinks?: readonly BrokenLink[]
-  /** The worst first. Empty: all is well. */
+  /** Sorted worst first. Empty if all is well. */
   readonly problems: readonly ClusterProblem[]
-  /** What happened lately, oldest first: brokers that went and came, new leaders. */
+  /** Recent events, oldest first, such as brokers going down or coming back, and new leaders. */
   readonly events: readonly { readonly timeMs: number; readonly text: string }[]
 }
 
@@ -28,7 +28,7 @@ export interface BrokenLink {
   readonly from: number
   readonly to: number
   readonly fault: LinkFault
-  /** The broker that passes their traffic on. Absent: none does. */
+  /** The broker that relays their traffic, if any. */
   readonly via?: number
 }
 
@@ -41,11 +41,14 @@ export interface BrokerStatus {
   readonly state: 'up' | 'catching up' | 'draining' | 'drained' | 'down'
   /** Why it is down, if that is known. */
   readonly fault?: LinkFault
-  /** How far its clock is ahead of the majority's; negative if behind. Absent: they agree, or it is not known. */
+  /**
+   * How far its clock is ahead of the majority's; negative if behind. Absent if they agree or the difference is
+   * unknown.
+   */
   readonly clockAheadMs?: number
   /** How long it has been up, or down. */
   readonly forMs: number
-  /** From the broker that answers. */
+  /** Measured from the responding broker. */
   readonly roundTripMs: number | null
   readonly catchUpBytesPerSecond: number
   /** Numbers of partitions. */
@@ -55,7 +58,7 @@ export interface BrokerStatus {
 
 export interface SetStatus {
   readonly setId: number
-  /** -1: none. */
+  /** -1 if the set has no leader. */
   readonly leader: number
   readonly term: number
   readonly partitions: number
@@ -64,7 +67,7 @@ export interface SetStatus {
 
 export interface CopyStatus {
   readonly brokerId: number
-  /** `lost`: it was on a disk that its broker no longer has. */
+  /** `lost` means that the copy was on a disk that its broker no longer has. */
   readonly state: 'in sync' | 'behind' | 'joining' | 'leaving' | 'down' | 'lost'
   readonly behindRecords: number
   readonly behindMs: number

@@ -1,6 +1,6 @@
 /**
- * The recent story of a cluster as one broker saw it: brokers that went and came, broken links, wrong clocks, new
- * leaders, copies that moved.
+ * A cluster's recent events as one broker saw them: brokers going down and coming back, broken links, wrong clocks, new
+ * leaders and moved copies.
  * Runs on: main. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -19,15 +19,15 @@ interface Entry {
   readonly setIds: number[]
 }
 
-/** What the history of the console keeps: not every change of a leader. */
+/** An event that the console's history keeps. It doesn't keep every change of leader. */
 export interface NotableEvent {
   readonly kind: 'change' | 'good' | 'bad' | 'warn'
   readonly text: string
-  /** The event ends this trouble. */
+  /** The outage that this event ends. */
   readonly outage?: { readonly text: string; readonly lastedMs: number }
 }
 
-/** The same thing happens to many sets within this time, and makes one line. */
+/** The same event on several sets within this time is merged into one line. */
 const mergeWithinMs = 2000
 /** A broker that has just started lacks some links for a moment. */
 const brokenAfterMs = 2000
@@ -41,10 +41,10 @@ export class ClusterEvents {
   private readonly leaders: number[] = []
   private sets: readonly SetImage[] = []
   private timeMs = 0
-  /** The troubles that go on, by their texts, and since when on the clock of the state. */
+  /** The ongoing outages by their text, each with its start time on the ClusterState's clock. */
   private readonly troubles = new Map<string, number>()
   private nowMs = 0
-  /** By the text of their trouble. */
+  /** The broken links, by the text of their outage. */
   private readonly links = new Map<string, { readonly ends: readonly number[]; readonly sinceMs: number }>()
   private readonly wrongClocks = new Set<number>()
   private readonly log: (line: string) => void
@@ -57,12 +57,12 @@ export class ClusterEvents {
     return this.entries.map(({ timeMs, text, setIds }) => ({ timeMs, text: lineOf(text, setIds) }))
   }
 
-  /** The troubles that go on. `nowMs`: on the clock of the state. */
+  /** Returns the ongoing outages. `nowMs` is on the ClusterState's clock. */
   outages(nowMs: number): NonNullable<NotableEvent['outage']>[] {
     return Array.from(this.troubles, ([text, sinceMs]) => ({ text, lastedMs: nowMs - sinceMs }))
   }
 
-  /** Takes over another broker's list if it begins earlier: a broker never sees its own death. */
+  /** Adopts another broker's list if it starts earlier, because a broker never sees itself go down. */
   inherit(theirs: unknown): void {
     const events = (Array.isArray(theirs) ? theirs.filter(isEvent) : []) as ClusterDocument['events']
     const [own, other] = [this.entries[0], events[0]]
@@ -71,7 +71,7 @@ export class ClusterEvents {
     this.entries.splice(0, this.entries.length, ...kept)
   }
 
-  /** `timeMs`: by the wall clock. */
+  /** `timeMs` is wall-clock time. */
   observe(state: ClusterState, timeMs: number): void {
     this.timeMs = timeMs
     this.nowMs = state.nowMs
@@ -92,7 +92,7 @@ export class ClusterEvents {
     this.sets = state.cluster.sets
   }
 
-  /** `aheadMs`: of the brokers whose clocks disagree with the majority's. Call it after `observe`. */
+  /** `aheadMs` lists the brokers whose clocks disagree with the majority's. Call this after `observe`. */
   observeClocks(aheadMs: ReadonlyMap<number, number>): void {
     for (const [brokerId, byMs] of aheadMs) {
       if (this.wrongClocks.has(brokerId)) continue
@@ -157,7 +157,7 @@ export class ClusterEvents {
     } else if (state === 'draining' || state === 'drained') this.note('change', `${name} is ${state}`)
   }
 
-  /** `ended`: the text of the trouble that this event ends. */
+  /** `ended` is the text of the outage that this event ends. */
   private note(kind: NotableEvent['kind'], text: string, ended = ''): void {
     this.add(text)
     const sinceMs = this.troubles.get(ended)
@@ -181,7 +181,7 @@ export class ClusterEvents {
     this.log(lineOf(text, setIds))
     for (let at = this.entries.length - 1; at >= 0 && setIds.length > 0; at--) {
       const entry = this.entries[at]!
-      // Merging past a broker's event, or past one about the same set, would change the order of the story.
+      // Merging past a broker's event, or past one about the same set, would reorder the events.
       if (entry.setIds.length === 0 || entry.setIds.includes(setIds[0]!) || this.timeMs - entry.timeMs > mergeWithinMs)
         break
       if (entry.text === text) return void entry.setIds.push(...setIds)

@@ -20,7 +20,7 @@ import { nameOf, shareOf } from './shares.js'
 interface Circumstances extends Pick<ClusterDocument, 'metadataLeader' | 'events'> {
   readonly links: readonly PeerLink[]
   readonly replaceAfterMs: number
-  /** Only while this broker has no majority. */
+  /** Set only while this broker has no majority. */
   readonly minority?: Minority | undefined
 }
 

@@ -1,5 +1,5 @@
 /**
- * What the brokers' failing links say, read together: why a broker is silent, and which links are broken.
+ * Combines the brokers' reports of failing links to find why a broker is silent, and which links are broken.
  * Runs on: main. Touches: nothing.
  */
 import { releaseVersion } from '#core/version.js'
@@ -7,14 +7,17 @@ import type { BrokenLink } from './cluster-document.js'
 import type { ClusterState } from '../placement/cluster-state.js'
 import type { LinkFault } from '../reports/peers.js'
 
-/** An answer says more than silence, so the earlier one counts where brokers disagree. */
+/** A response is more informative than silence, so where brokers disagree, the earlier fault in this list wins. */
 const faults: readonly LinkFault[] = ['wrong secret', 'refused', 'not running', 'unknown name', 'unreachable']
-/** By then every broker that has lost a link has reported it. */
+/** Within this time, every broker that has lost a link has reported it. */
 const reportedMs = 3000
-/** By then a broker that has started has tried all its links. */
+/** Within this time of starting, a broker has tried all its links. */
 const settledMs = 15_000
 
-/** Those of brokers that are up, the most telling first. A fault of a later release is left out. */
+/**
+ * Returns the failing links of brokers that are up, most informative first. Faults that only a later release knows are
+ * omitted.
+ */
 function failingLinksOf(state: ClusterState): BrokenLink[] {
   const links = state.image.brokers.flatMap(({ brokerId: from }) =>
     (state.reportOf(from)?.failingLinks ?? []).map(({ brokerId: to, fault, via }) =>
@@ -24,7 +27,7 @@ function failingLinksOf(state: ClusterState): BrokenLink[] {
   return faults.flatMap((fault) => links.filter((link) => link.fault === fault && state.image.brokerById(link.to)))
 }
 
-/** Why the broker is down. Undefined: it is up, or nobody knows yet. */
+/** Returns why the broker is down, or undefined if it is up or no broker knows yet. */
 export function faultOf(state: ClusterState, brokerId: number): LinkFault | undefined {
   if (state.isUp(brokerId)) return undefined
   const seen = state.image.brokers.map(
@@ -45,7 +48,7 @@ export function brokenLinksOf(state: ClusterState): BrokenLink[] {
   return [...pairs.values()]
 }
 
-/** This broker hears it, or another one does. Releases before 0.11 don't report whom they hear. */
+/** Whether this broker or another one can reach it. Releases before 0.11 don't report which brokers they reach. */
 function isRunning(state: ClusterState, brokerId: number): boolean {
   if (state.isUp(brokerId)) return true
   if (state.downForMs(brokerId) < reportedMs || faultOf(state, brokerId) === 'not running') return false

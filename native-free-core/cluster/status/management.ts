@@ -1,5 +1,5 @@
 /**
- * The documents in the answers to ManageCluster, and what serves that message.
+ * The documents in ManageCluster responses, and the interface that serves that request.
  * Runs on: main, the command line. Touches: types only.
  */
 import type { ManageClusterRequest } from '#core/wire/protocol/codecs.generated.js'
@@ -17,11 +17,11 @@ export interface RecoveryList {
 export interface RecoveryRisk {
   /** Send it in `names` to confirm this recovery. */
   readonly key: string
-  /** Null: partitions with one copy. */
+  /** Null if the recovery is for single-copy partitions. */
   readonly setId: number | null
-  /** The broker whose copy is kept; -1: none. */
+  /** The broker whose copy is kept, or -1 if none is. */
   readonly survivor: number
-  /** Records from `atRiskFrom` on may be lost. Null: the survivor didn't say. */
+  /** Records from `atRiskFrom` on may be lost. It is null if the survivor didn't report it. */
   readonly partitions: readonly {
     readonly topic: string
     readonly partition: number

@@ -9,13 +9,13 @@ import type { LinkFault } from '../reports/peers.js'
 import { faultOf } from './link-faults.js'
 import { listed, spanText } from './shares.js'
 
-/** Beyond this, one problem stands for the other links. */
+/** Beyond this number, the remaining links are summarized as one problem. */
 const maxLinks = 6
 
 interface Words {
-  /** Follows "Broker 1". */
+  /** The text that follows "Broker 1". */
   readonly what: string
-  /** `at`: the broker's address for other brokers. */
+  /** `at` is the broker's peer address. */
   remedy(at: string): string
 }
 
@@ -46,7 +46,7 @@ function addressOf(state: ClusterState, brokerId: number): string {
   return state.image.brokerById(brokerId)?.peerAddress ?? 'its peerPort'
 }
 
-/** For a broker that may well be running. */
+/** Describes a silent broker that may well be running. */
 export function silenceOf(state: ClusterState, brokerId: number, fault: LinkFault): Omit<ClusterProblem, 'severity'> {
   const { what, remedy } = words[fault]
   const machine = fault === 'unreachable' ? 'Its machine may be off, or its process frozen. ' : ''
@@ -56,7 +56,7 @@ export function silenceOf(state: ClusterState, brokerId: number, fault: LinkFaul
   }
 }
 
-/** All else that such a broker could say about the cluster is out of date. */
+/** Describes a broker that is cut off. Everything else that it could report about the cluster is out of date. */
 export function cutOffProblem(state: ClusterState, { brokers }: Minority): ClusterProblem {
   const others = state.image.brokers.map(({ brokerId }) => brokerId).filter((id) => !brokers.includes(id))
   const causes = others.map((id) => ({ id, fault: faultOf(state, id) ?? 'unreachable' }))
