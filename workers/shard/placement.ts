@@ -6,7 +6,7 @@
  * A shard therefore opens no partition until all shards have carried out the deletions that it knows of. After that,
  * no other shard uses the folder's name, and a folder of another topic under it is a leftover.
  *
- * Only the first few partitions are opened here and now. The others wait in UnopenedPartitions, and own their folders'
+ * Only the first few partitions are opened immediately. The others wait in UnopenedPartitions, and own their folder
  * names just as open ones do.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -41,13 +41,13 @@ export interface PlacementOptions {
   readonly shard: number
   readonly shardCount: number
   readonly deletions: DeletionProgress
-  /** What recovery left, by partitionKey. */
+  /** The points that recovery left, keyed by partitionKey. */
   readonly recoveryPoints: Map<string, RecoveryPoint>
-  /** How many partitions are opened before the shard starts. Later changes open no more at once. */
+  /** How many partitions are opened before the shard starts. Later changes open at most this many at once. */
   readonly maxOpenedAtOnce: number
 }
 
-/** Partitions that are created or deleted between two turns of the shard: each takes up to a millisecond. */
+/** How many partitions are created or deleted between two turns of the shard. Each takes up to a millisecond. */
 const changesAtOnce = 32
 const freedAtOnce = 4
 const rememberedConfigs = 1000
@@ -58,13 +58,13 @@ export class Placement {
   private readonly configs = new Map<string, TopicConfig>()
   /** The version of the last image that may have deleted a topic, on any shard. */
   private deletionVersion = 0
-  /** Topics that this shard has not followed wholly yet. */
+  /** Topics whose changes this shard hasn't fully applied yet. */
   private readonly changed = new Set<Uuid>()
-  /** The newest; `start` sets it. */
+  /** The newest image, first set by `start`. */
   private image!: MetadataImage
-  /** Every partition that the image has for this shard is open or listed as unopened, and no other. */
+  /** True when the open and unopened partitions are exactly those that the image assigns to this shard. */
   private isFollowed = false
-  /** Of the last image that took a partition from this shard and left it to other brokers. */
+  /** The version of the last image that moved a partition from this shard to other brokers. */
   givenUpVersion = 0
 
   constructor(options: PlacementOptions) {
@@ -72,7 +72,10 @@ export class Placement {
     this.folders = new PartitionFolders(options.disk, options.topicsFolder, options.files)
   }
 
-  /** Takes everything that the image says is here, and creates what is missing. All shards start with one image. */
+  /**
+   * Opens everything that the image assigns to this shard, and creates what is missing. All shards start with the same
+   * image.
+   */
   start(image: MetadataImage, shard: Shard): void {
     this.image = image
     shard.gate.nextProducerId = image.nextProducerId
@@ -87,12 +90,12 @@ export class Placement {
   }
 
   /**
-   * Deletes what is gone, then takes what is new and takes over changed configurations: of the topics that changed, and
-   * of those that were left over. When it isn't known what changed, of all.
+   * Deletes what is gone, then opens what is new and applies changed configurations. Covers the changed topics and
+   * those left over from earlier calls, or all topics if the changes are unknown.
    *
-   * False when there is more to delete than fits between two turns of the shard, or when a new partition has to wait
-   * for another shard's deletions. Call it again soon.
-   * A disk that refuses takes the shard offline; it tries again at the next change.
+   * Returns false if there is more to delete than fits between two turns, or if a new partition must wait for another
+   * shard's deletions; call it again soon. A disk error takes the shard offline, and the work is retried at the next
+   * change.
    */
   apply(image: MetadataImage, shard: Shard, changedTopics?: readonly Uuid[]): boolean {
     this.image = image
@@ -132,14 +135,14 @@ export class Placement {
     if (this.isFollowed && unopened.size === 0) sets?.endImage(this.image)
   }
 
-  /** Returns how many more changes fit before the next turn; -1: there is more to delete. */
+  /** Returns how many more changes fit before the next turn, or -1 if there is more to delete. */
   private deleteGone(shard: Shard): number {
     let left = changesAtOnce
     for (const partitionId of heldIds(shard)) {
       const place = this.image.partitionById(partitionId)
       if (place !== undefined && holds(shard, place.topic, place.partition)) continue
       if (left-- === 0) return -1
-      // Its folder goes the same way as any other, with an entry in the journal.
+      // Open it first, so that its folder is deleted like any other, with an entry in the journal.
       shard.unopened.open(partitionId)
       const partition = shard.partitions.get(partitionId)
       if (partition !== undefined) this.delete(shard, this.image, partition)
@@ -147,7 +150,7 @@ export class Placement {
     return left
   }
 
-  /** Gives open partitions their configuration. Returns those that the shard should have, and doesn't know yet. */
+  /** Reconfigures the open partitions. Returns the partitions that the shard should have but doesn't know yet. */
   private reconfigureAll(topics: readonly TopicImage[], shard: Shard): PartitionPlace[] {
     const missing: PartitionPlace[] = []
     for (const topic of topics) {
@@ -163,7 +166,10 @@ export class Placement {
     return missing
   }
 
-  /** Opens `most` at once, and the others later. Coordinators don't wait: they have deadlines to keep. */
+  /**
+   * Opens `most` partitions at once, and the others later. Coordinators' partitions never wait, because they have
+   * deadlines.
+   */
   private openAll(places: readonly PartitionPlace[], shard: Shard, most: number): void {
     for (const [index, place] of places.entries()) {
       if (index < most || place.topic.isInternal === true) this.open(shard, place)
@@ -190,7 +196,7 @@ export class Placement {
     return this.options.recoveryPoints.get(partitionKey(topic.topicId, partition.partition))
   }
 
-  /** The same object for equal entries: thousands of topics have the defaults. */
+  /** Returns the same object for equal entries, because thousands of topics use the defaults. */
   private configOf({ configs }: TopicImage): TopicConfig {
     const key = JSON.stringify(configs)
     let config = this.configs.get(key)
@@ -206,7 +212,7 @@ export class Placement {
     const config = this.configOf(topic)
     const ids = { partition: row.partition, partitionId: row.partitionId, leaderEpoch: row.leaderEpoch }
     const log = this.folders.openOrCreate(topic.topicId, topic.name, ids.partition, config, this.pointOf(place))
-    // Records that only the page cache holds: recovery left them, because they are in no journal.
+    // Some records may exist only in the page cache. Recovery left them alone, because they aren't in any journal.
     const { isUnproven, isNew } = log
     log.writeAgain()
     log.maxProducers = shard.gate.producerLimits.perPartition
@@ -222,7 +228,8 @@ export class Placement {
     shard.gate.producerLimits.opened(partition)
     shard.settler.adopt(partition, isUnproven)
     shard.coordinators.opened(partition, topic)
-    // The topic was altered just before the end: nothing is acknowledged as synced on top of what is not.
+    // The topic was altered just before the last run ended. Nothing may be acknowledged as synced on top of unsynced
+    // records.
     if (ring !== partition.ring) shard.settler.switchRing(partition, ring)
     if (!isNew) return
     shard.settler.touchFolder(this.folders.root)
@@ -257,9 +264,10 @@ export class Placement {
     shard.settler.touchFolder(this.folders.root)
     try {
       shard.settler.delete(partition, () => partition.log.close())
-      // At once, and not when the sync thread is done with its files: a topic made anew may take the name before that.
+      // Don't wait for the sync thread to finish with the files, because a recreated topic may need the name before
+      // then.
       this.folders.delete(topicId, topicName, number)
-      // Whoever creates and deletes topics all the time must not fill the disk with what is left of them.
+      // A client that keeps creating and deleting topics must not fill the disk with their leftovers.
       if (this.folders.deleted.count > fixedLimits.deletedFolders) this.freeDeleted()
     } catch (error) {
       // The other deletions go on, because other shards wait for them.
@@ -267,7 +275,7 @@ export class Placement {
     }
   }
 
-  /** Frees the space of deleted partitions, a few at a time; false when there are more. */
+  /** Frees the space of deleted partitions, a few at a time. Returns false if more remain. */
   freeDeleted(): boolean {
     this.folders.deleted.free(freedAtOnce)
     return !this.hasDeletedFolders
@@ -282,7 +290,9 @@ function holds({ sets }: Shard, topic: TopicImage, partition: PartitionImage): b
   return sets === undefined || replicaRoleOf(sets.image, { topic, partition }, sets.holder) !== 'none'
 }
 
-/** Records that other brokers copy are always synced: a power cut must not take what they have. */
+/**
+ * Records that other brokers copy are always synced, because a power cut must not lose what those brokers already have.
+ */
 function ringOf(shard: Shard, { setId, move }: PartitionImage, config: TopicConfig): Journal {
   return setId === undefined && move === undefined ? shard.ringFor(config) : shard.journal
 }
@@ -292,7 +302,7 @@ function* heldIds({ partitions, unopened }: Shard): Iterable<number> {
   yield* unopened.ids()
 }
 
-/** Those of the image, and those that have partitions here. */
+/** Returns the image's topics, and the topics that have partitions here. */
 function allTopics(image: MetadataImage, shard: Shard): Uuid[] {
   const open = Array.from(shard.partitions.values(), ({ identity }) => identity.topicId)
   const unopened = Array.from(shard.unopened.values(), ({ topicId }) => topicId)

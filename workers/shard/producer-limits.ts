@@ -3,28 +3,28 @@
  * ids, and each one takes memory.
  * Runs on: shard worker. Touches: the producer states of its partitions.
  *
- * At a limit the producers that were silent longest are forgotten. Those heard within the last minutes stay, because a
- * batch of theirs may still be sent again, and only the partition's memory tells that it is a duplicate. If nobody was
- * silent for that long, new producers are refused until somebody is.
+ * At a limit, the longest-idle producers are evicted. Those active in the last few minutes stay, because they may still
+ * resend a batch, and only this state identifies it as a duplicate. If none has been idle that long, new producers are
+ * refused until one has.
  *
- * A partition may have as many producers as the shard still has room for. So one with few gets new ones even while a
- * client fills others, and many partitions together use nearly all the room.
+ * A partition may have as many producers as the shard still has space for. So a partition with few producers gets new
+ * ones even while a client fills others, and many partitions together can use nearly all the space.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { Partition } from './partition.js'
 
 const { activeProducerMs, heapBytesPerProducer, producersOfPartition } = fixedLimits
-/** A search for silent producers reads all of them, so it is not repeated for each new one. */
+/** A search for idle producers reads all of them, so it isn't repeated for each new producer. */
 const searchIntervalMs = 1000
 
 export class ProducerLimits {
   readonly perShard: number
   readonly perPartition: number
   private readonly partitions: ReadonlyMap<number, Partition>
-  /** So many more fit before they have to be counted again. */
+  /** How many more producers fit before a recount is needed. */
   private room: number
   private nextSearchMs = 0
-  /** How many the files of all partitions named when they were opened. */
+  /** How many producers the files of all partitions listed when they were opened. */
   private storedCount = 0
 
   constructor(partitions: ReadonlyMap<number, Partition>, shardHeapBytes: number) {
@@ -34,7 +34,7 @@ export class ProducerLimits {
     this.room = this.perShard
   }
 
-  /** Whether the partition may remember one more producer. Forgets silent ones if that is needed. */
+  /** Returns whether the partition may remember one more producer, evicting idle ones if necessary. */
   admits(partition: Partition, nowMs: number): boolean {
     if (partition.producers.producerCount >= this.perPartition && !this.evictFrom(partition, nowMs)) return false
     const count = partition.producers.producerCount
@@ -49,7 +49,7 @@ export class ProducerLimits {
     return partition.producers.producerCount < this.perPartition
   }
 
-  /** For more than `least`. */
+  /** Tries to make space for more than `least` producers. */
   private evict(least: number, nowMs: number): boolean {
     if (nowMs < this.nextSearchMs) return false
     this.room = this.perShard - this.count()
@@ -64,7 +64,7 @@ export class ProducerLimits {
     return this.room <= 0
   }
 
-  /** A follower learns of producers without being asked. They take room from the partitions that this shard leads. */
+  /** A follower gains producers without admitting them. They take space from the partitions that this shard leads. */
   recount(nowMs: number): void {
     this.evict(0, nowMs)
   }
@@ -76,13 +76,14 @@ export class ProducerLimits {
   }
 
   /**
-   * A partition was opened with the producers that its files name. More than the limit come from a release without
-   * limits, or from a shard with a larger heap: then the partitions with the most keep only the newest.
+   * Counts the producers listed in a newly opened partition's files. They can exceed the limit if they come from a
+   * release without limits, or from a shard with a larger heap. The partitions with the most then keep only their
+   * newest.
    */
   opened({ producers }: Partition): void {
     this.room -= producers.producerCount
     this.storedCount += producers.producerCount
-    // New producers may have taken the room while this partition was unopened. That costs no active one its place.
+    // New producers may have taken the space while this partition was unopened. That must not evict an active producer.
     if (this.storedCount <= this.perShard || producers.producerCount === 0) return
     for (let most = this.perPartition; this.room < 0; most >>= 1) {
       for (const partition of this.partitions.values()) partition.keepNewestProducers(most)
@@ -91,7 +92,9 @@ export class ProducerLimits {
   }
 }
 
-/** Forgets those silent for `activeProducerMs`, the longest silent first, until an eighth of `limit` is free. */
+/**
+ * Evicts producers that were idle for `activeProducerMs`, the longest idle first, until an eighth of `limit` is free.
+ */
 function expireLongestSilent(partitions: readonly Partition[], limit: number, nowMs: number): void {
   const silences = Float64Array.from(partitions.flatMap(({ producers }) => producers.silences(nowMs))).sort()
   const minMs = silences[Math.floor((limit * 7) / 8)] ?? 0

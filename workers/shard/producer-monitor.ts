@@ -15,12 +15,12 @@ export class ProducerMonitor {
     this.shard = shard
   }
 
-  /** Call it about once a second, by a clock that never jumps. */
+  /** Call it about once a second, with a monotonic clock. */
   look(nowMs: number): void {
     const { board, gate, metrics, partitions, sets } = this.shard
     const hasChanged = board.changesWithProducers !== this.seenChanges
     this.seenChanges = board.changesWithProducers
-    // A full shard goes on counting, because it forgets producers once they have been silent for long enough.
+    // A full shard keeps counting, because it evicts producers once they have been idle for long enough.
     if (sets !== undefined && (hasChanged || gate.producerLimits.isFull)) gate.producerLimits.recount(nowMs)
     if (hasChanged || this.waits.isWaiting) metrics.transactionWait(this.waits.look(partitions.values(), nowMs))
   }

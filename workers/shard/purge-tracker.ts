@@ -1,6 +1,6 @@
 /**
- * Knows up to which image all that was deleted is gone from this shard's journal and folders, for power cuts too: then
- * the ids of those topics need not be remembered.
+ * Tracks the image version up to which everything deleted is gone from this shard's journal and folders, even after a
+ * power cut. The ids of those topics then need not be remembered.
  * Runs on: shard worker, after its turns. Touches: its journal's superblock, and that once in `clearAfterMs` at most.
  *
  * What can name a deleted topic, and when it can't any more:
@@ -15,22 +15,22 @@
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Shard } from './shard.js'
 
-/** A place behind every entry of topics that this image or an earlier one deleted. */
+/** A journal position past every entry of the topics that this image or an earlier one deleted. */
 interface Mark {
   readonly version: number
   readonly position: number
-  /** When to settle what little there is. */
+  /** When to force settling, however little there is to settle. */
   readonly dueMs: number
 }
 
 export class PurgeTracker {
   private readonly shard: Shard
   private readonly clearAfterMs: number
-  /** As was said. */
+  /** The version that was last reported as cleared. */
   private clearedVersion = -1
-  /** The newest image applied, if it or one before deleted something that may be here yet. */
+  /** The newest applied image, if it or an earlier one deleted something that may still be here. */
   private wantedVersion = -1
-  /** One at a time: so the disk is written to for this alone once in `clearAfterMs`. */
+  /** There is one mark at a time, so purging causes a disk write at most once per `clearAfterMs`. */
   private mark: Mark | undefined
 
   constructor(shard: Shard, clearAfterMs: number) {
@@ -38,18 +38,23 @@ export class PurgeTracker {
     this.clearAfterMs = clearAfterMs
   }
 
-  /** Call when every partition is closed here that `image` has not, and every other one open or listed as unopened. */
+  /**
+   * Call it once every partition that `image` lacks is closed here, and every other one is open or listed as unopened.
+   */
   applied({ version, deletedTopics }: MetadataImage): void {
     const last = deletedTopics.at(-1)
     if (last !== undefined && last.version > this.clearedVersion) this.want(version)
   }
 
-  /** Partitions that images up to this version took away are closed. */
+  /** Call it once the partitions that images up to this version removed are closed. */
   want(version: number): void {
     this.wantedVersion = version
   }
 
-  /** Call after each turn, by a clock that never jumps. The version up to which all is gone; undefined: no news. */
+  /**
+   * Call it after each turn, with a monotonic clock. Returns the version up to which everything is gone, or undefined
+   * if that hasn't changed.
+   */
   step(nowMs: number): number | undefined {
     if (this.wantedVersion <= this.clearedVersion || this.shard.failure !== undefined) return undefined
     this.mark ??= this.markNow(nowMs)
@@ -63,7 +68,7 @@ export class PurgeTracker {
     return version
   }
 
-  /** Undefined while an entry is not in a commit yet. */
+  /** Returns undefined while some entry isn't committed yet. */
   private markNow(nowMs: number): Mark | undefined {
     const { journal, commit, unopened } = this.shard
     // The name of an unopened partition may still be on a deleted topic's folder.

@@ -1,5 +1,6 @@
 /**
- * The shard's end of one front-end thread's rings: takes requests, puts replies, rings that thread's bell once a round.
+ * The shard's end of one front-end thread's rings: takes requests, writes replies, and rings that thread's doorbell
+ * once per round.
  * Runs on: shard worker. Touches: its two rings, the front end's doorbell.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -47,7 +48,7 @@ export {
 const connections = 2 ** 32
 let nextPortId = 1
 
-/** What a coordinator's machine knows of a connection, to send events there. */
+/** Returns the id by which a coordinator's machine addresses events to a connection. */
 export function ownerOf(port: ReplyPort, connection: number): number {
   return port.id * connections + connection
 }
@@ -57,14 +58,14 @@ export function portIdOf(owner: number): number {
 }
 
 export class ReplyPort {
-  /** No other port of the shard has or had it. */
+  /** Unique within the shard, and never reused. */
   readonly id = nextPortId++
   readonly requests: RingConsumer
   private readonly replies: RingProducer
   private readonly view: DataView
   private readonly doorbell: Doorbell
   private pending = false
-  /** Long answers of coordinators, until the front end has taken them. */
+  /** Holds long coordinator replies until the front end has fetched them. */
   readonly answers = new LongAnswers()
 
   constructor(pair: RingPair) {
@@ -79,7 +80,7 @@ export class ReplyPort {
     return largestBodyBytes(this.requests.bytes.length) - ProduceRequest.batchAt
   }
 
-  /** Wakes the front end if anything was said since the last call. */
+  /** Wakes the front end if any reply was written since the last call. */
   flush(): void {
     if (!this.pending) return
     this.pending = false
@@ -88,7 +89,7 @@ export class ReplyPort {
 
   private claim(type: number, sizeBytes: number, requestId: number, code: number): number {
     const at = this.replies.claim(type, sizeBytes)
-    // The front end reserves room for the reply before it sends a request.
+    // The front end reserves space for the reply before it sends a request.
     assert(at >= 0, 'the reply ring is full although the front end reserved room')
     this.view.setUint32(at + requestIdAt, requestId, true)
     this.view.setInt32(at + errorCodeAt, code, true)
@@ -100,7 +101,7 @@ export class ReplyPort {
     this.pending = true
   }
 
-  /** `committedMs`: when its commit ended, of one whose stages are timed; 0 of others. */
+  /** `committedMs` is when the commit ended if the request's stages are timed, or else 0. */
   produce(
     requestId: number,
     code: number,
@@ -117,7 +118,7 @@ export class ReplyPort {
     this.publish()
   }
 
-  /** Both kinds of fetch replies begin with them. */
+  /** Both kinds of fetch reply begin with these fields. */
   private setOffsets(at: number, highWatermark: number, logStartOffset: number, abortedCount = 0): void {
     this.view.setFloat64(at + FetchReply.highWatermarkAt, highWatermark, true)
     this.view.setFloat64(at + FetchReply.logStartOffsetAt, logStartOffset, true)
@@ -134,7 +135,7 @@ export class ReplyPort {
     }
   }
 
-  /** A fetch without ranges: nothing came, or an error. */
+  /** Replies to a fetch without ranges, because there is no data or an error occurred. */
   fetchNothing(requestId: number, code: number, highWatermark: number, logStartOffset: number): void {
     const at = this.claim(ReplyType.fetch, FetchReply.rangesAt, requestId, code)
     this.setOffsets(at, highWatermark, logStartOffset)
@@ -143,7 +144,7 @@ export class ReplyPort {
     this.publish()
   }
 
-  /** `rangeCount` extents of the ring from `first` on, of `totalBytes` together. */
+  /** Replies with `rangeCount` extents of the ring, starting at `first` and totalling `totalBytes`. */
   fetchRanges(
     requestId: number,
     highWatermark: number,
@@ -215,13 +216,16 @@ export class ReplyPort {
     this.publish()
   }
 
-  /** A coordinator's answer: a response's body, or an error's message. `principal`: whose room a long one takes. */
+  /**
+   * Sends a coordinator's reply: a response body or an error message. A long one counts against the budget of
+   * `principal`.
+   */
   coordinated(requestId: number, code: number, answer: Uint8Array, principal = nobodyKnown): void {
     const answerId = answer.length > shortAnswerBytes ? this.answers.keep(answer.slice(), principal) : 0
     this.answerPart(requestId, code, answer, answerId, 0, shortAnswerBytes)
   }
 
-  /** A part of an answer that was too long; the last one forgets it. */
+  /** Sends one part of a long reply. Sending the last part drops the reply. */
   restOfAnswer(requestId: number, answerId: number, from: number, maxBytes: number): void {
     const answer = this.answers.take(answerId, from + maxBytes)
     const isLast = from + maxBytes >= answer.length
@@ -245,7 +249,7 @@ export class ReplyPort {
     this.publish()
   }
 
-  /** Tells as many events as one answer has room for, and returns how many. */
+  /** Sends as many events as fit into one reply, and returns how many. */
   events(requestId: number, events: readonly MachineEvent[]): number {
     const { countAt, eventsAt, eventHeadBytes, sizeBytes } = EventsReply
     const encoded = new Uint8Array(sizeBytes - eventsAt)
@@ -271,7 +275,7 @@ export class ReplyPort {
     return count
   }
 
-  /** `states`: as UnreadReply has them. */
+  /** `states` is laid out as in UnreadReply. */
   unread(requestId: number, states: Float64Array): void {
     const { statesAt } = UnreadReply
     const at = this.claim(ReplyType.unread, statesAt + states.length * 8, requestId, 0)
@@ -279,7 +283,7 @@ export class ReplyPort {
     this.publish()
   }
 
-  /** Undefined goes with an error. */
+  /** `state` is undefined for an error. */
   describe(requestId: number, code: number, state: DescribedPartition | undefined): void {
     const at = this.claim(ReplyType.describe, DescribeReply.sizeBytes, requestId, code)
     this.view.setFloat64(at + DescribeReply.logStartOffsetAt, state?.logStartOffset ?? -1, true)
@@ -308,7 +312,7 @@ interface DescribedPartition {
   readonly log: { readonly segmentCount: number }
 }
 
-/** Where a fetch goes on in a segment. */
+/** Where a fetch continues in a segment. */
 interface ColdStretch extends AbortedWindow {
   readonly path: Uint8Array
   readonly limit: number

@@ -1,11 +1,11 @@
 /**
- * One check of retention: looks at every open partition of a shard, a slice in each turn, and moves log starts up.
+ * One retention check: visits every open partition of a shard, a slice per turn, and advances log starts.
  * Runs on: shard worker. Touches: segments (seals expired ones), the open commit.
  */
 import type { Partition } from './partition.js'
 import type { Shard } from './shard.js'
 
-/** Looking at a partition is one unit of work. Sealing its segment makes five files and takes about a millisecond. */
+/** Checking a partition is one unit of work. Sealing its segment creates five files and takes about a millisecond. */
 const sliceWork = 4096
 const sealWork = 128
 
@@ -22,14 +22,14 @@ export class RetentionCheck {
     return this.left !== undefined
   }
 
-  /** Does the first slice. A check under way goes on where it is, so that the last partitions get their turn. */
+  /** Runs the first slice. A check in progress continues where it is, so that the last partitions get their turn. */
   begin(nowMs: number): void {
     this.nowMs = nowMs
     this.left ??= this.shard.partitions.values()
     this.step()
   }
 
-  /** False: no check was under way. */
+  /** Returns false if no check was in progress. */
   step(): boolean {
     if (this.left === undefined) return false
     const { shard } = this
@@ -52,11 +52,11 @@ export class RetentionCheck {
       const retained = partition.log.retentionStart(nowMs, partition.highWatermark)
       const start = Math.max(retained, streams.retentionStart(partition))
       const hasSealed = partition.log.segmentCount > segmentCount
-      // The expired segment can go only once that is synced.
+      // The expired segment can be deleted only once the seal is synced.
       if (hasSealed) settler.volatileFlush.add(partition, 0)
-      // Such a copy stores no entries, not even those that would free its disk.
+      // A replica with an exhausted reserve stores no entries, not even those that would free its disk.
       if (partition.set !== undefined && gate.reserve.isExhausted) partition.applyLogStart(start)
-      // Where the journal is full, at the next check.
+      // If the journal is full, the next check retries.
       if (start > partition.nextLogStartOffset) partition.moveLogStart(start)
       else settler.trim(partition)
       return hasSealed

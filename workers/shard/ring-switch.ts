@@ -13,7 +13,7 @@ export class RingSwitch {
     return this.rings.size === 0
   }
 
-  /** When all that the partition has is on disk, it goes on in `ring`. */
+  /** The partition continues in `ring` once all its records are on disk. */
   begin(partition: Partition, ring: Journal): void {
     partition.beginSwitch()
     this.rings.set(partition, ring)
@@ -27,7 +27,7 @@ export class RingSwitch {
     }
   }
 
-  /** The partition was deleted. */
+  /** Drops a partition that was deleted. */
   delete(partition: Partition): void {
     this.rings.delete(partition)
   }

@@ -22,9 +22,9 @@ interface Moving {
   /** Partitions of one slot, home and phase are pulled together. */
   readonly groupKey: string
   readonly sources: readonly number[]
-  /** Incoming: a source has said that nothing can follow. */
+  /** For an incoming partition, true once a source has confirmed that no more records can follow. */
   hasAll: boolean
-  /** When the journal's head is here, all its records are in synced segments. */
+  /** Once the journal's head reaches this position, all the partition's records are in synced segments. */
   settledAt: number | undefined
 }
 
@@ -42,7 +42,7 @@ export class PartitionMoves {
     return this.moving.size === 0
   }
 
-  /** Follows what the image says about the partition now. */
+  /** Updates the partition's move from the current image. */
   note(partition: Partition): void {
     const { image } = this.context
     const { partitionId } = partition.identity
@@ -88,7 +88,7 @@ export class PartitionMoves {
     return context.pullAnswers.answer(bounds, (id) => served(id)?.partition, finalVersion)
   }
 
-  /** No record can follow those that are here. */
+  /** True if no record can follow those that are here. */
   private hasAll({ partition, move, hasAll }: Moving): boolean {
     if (move.phase !== 'closing' || !partition.isSynced) return false
     if (partition.set !== undefined) return partition.set.appliedPlacement >= move.version
@@ -107,7 +107,7 @@ export class PartitionMoves {
     }
   }
 
-  /** What finds no room is pulled again. */
+  /** Whatever doesn't fit is pulled again. */
   private store({ body, bounds, completeIndex }: PullAnswer, nowMs: number): void {
     const view = new DataView(body.buffer, body.byteOffset, body.length)
     const asked = new Map(bounds.map(({ partitionId }) => [partitionId, this.moving.get(partitionId)!]))
@@ -140,7 +140,7 @@ export class PartitionMoves {
 
   private askForMore({ groupKey, sources, move, partition }: Moving, nowMs: number): void {
     const { budget, image, network, holder, shard } = this.context
-    // Producers wait for a partition that is closing.
+    // A closing partition isn't throttled, because producers are waiting for it.
     if (shard.gate.reserve.isReached || (move.phase === 'copying' && !budget.mayPull(nowMs))) return
     if (!this.pullings.has(groupKey)) this.pullings.set(groupKey, new RecordPuller())
     const to = this.pullings.get(groupKey)!.takeRequest(sources, nowMs)

@@ -15,7 +15,7 @@ import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { loadRaftModule } from '../../shared/raft-module.js'
 import type { PeerNetwork, PeerReceiver, Replication } from './set-context.js'
 
-/** No broker joins a cluster with less. */
+/** No broker may join a cluster with a smaller journal. */
 const smallestJournalBytes = 16 << 20
 
 export function replicationOver(rings: PeerRings, log: (message: string) => void): Replication {
@@ -40,7 +40,7 @@ class PeerPort implements PeerNetwork {
   private readonly incoming: RingConsumer
   private readonly doorbell: Doorbell
   private hasSent = false
-  /** For messages that have left the ring. A new buffer for each would keep the garbage collector busy. */
+  /** Holds messages copied out of the ring. A new buffer for each would keep the garbage collector busy. */
   private readonly received = new Uint8Array(8 << 20)
   private receivedBytes = 0
 

@@ -4,7 +4,7 @@
  */
 import type { SetHost } from './set-context.js'
 
-/** A throttled shard looks again at its next tick, and may make up for that wait. */
+/** A throttled shard checks again at its next tick, and may make up for that wait. */
 const burstMs = 50
 
 export class PullBudget {
@@ -27,7 +27,7 @@ export class PullBudget {
     // A request names open partitions only, so no answer could complete it.
     if (unopened.size > 0) return false
     const isCrowded = journal.usedBytes > journal.lapBytes / 2
-    // With a high settleStartPercent, nothing else would make room.
+    // With a high settleStartPercent, nothing else would free space.
     if (isCrowded) settler.settleUpTo(journal.committedPosition)
     return nowMs >= this.paidUntilMs && !isCrowded && !gate.reserve.isExhausted
   }

@@ -36,7 +36,10 @@ export class PullResponder {
     this.logError = logError
   }
 
-  /** It names `completeIndex` if it holds all that they lack. Undefined: this copy can't help; they ask another. */
+  /**
+   * The reply includes `completeIndex` if it holds everything that the requester lacks. Returns undefined if this copy
+   * can't help, and the requester then asks another.
+   */
   answer(
     bounds: readonly PartitionBounds[],
     partitionOf: (partitionId: number) => Partition | undefined,
@@ -73,7 +76,7 @@ class MissingChanges {
   private readonly maxBytes: number
   private readonly largestBatchBytes: number
   private isFull = false
-  /** Where the other copy of the present partition will end. */
+  /** Where the other copy of the current partition will end. */
   private endOffset = 0
 
   constructor(body: BodyWriter, maxBytes: number, largestBatchBytes: number) {
@@ -82,7 +85,7 @@ class MissingChanges {
     this.maxBytes = maxBytes
   }
 
-  /** False: the body is full, and something may be left. Throws SEGMENT_DAMAGED or MESSAGE_TOO_LARGE. */
+  /** Returns false if the body is full and something may be left. Throws SEGMENT_DAMAGED or MESSAGE_TOO_LARGE. */
   add(partition: Partition, theirs: PartitionBounds): boolean {
     if (this.body.sizeBytes >= this.maxBytes) return false
     const { logStartOffset, highWatermark } = partition
@@ -91,9 +94,9 @@ class MissingChanges {
     for (let hasMore = true; hasMore && !this.isFull; ) {
       hasMore = replay.step(this.maxBytes - this.body.sizeBytes, (batch) => {
         const { baseOffset, bytes, position, sizeBytes } = batch
-        // It only fills a gap, and their copy may end in the middle of it.
+        // Skip a batch that only fills a gap, because the other copy may end in the middle of it.
         if (batch.recordCount === 0 && batch.producerId < 0) return
-        // It was stored before the broker became part of a cluster.
+        // Such a batch was stored before the broker joined a cluster.
         if (sizeBytes > this.largestBatchBytes) {
           const what = `${partition.name} has a batch of ${sizeBytes} bytes at offset ${baseOffset}`
           throw new StreamBusError('MESSAGE_TOO_LARGE', `${what}; a cluster copies up to ${this.largestBatchBytes}`)
@@ -107,7 +110,7 @@ class MissingChanges {
     return !this.isFull
   }
 
-  /** Moves their log start, so that nobody reads the batches that stand in for deleted ones. */
+  /** Moves the other copy's log start, so that nobody reads the placeholders for deleted batches. */
   hideGaps({ logStartOffset }: Partition, theirs: PartitionBounds): void {
     const start = Math.min(logStartOffset, this.endOffset)
     if (start > theirs.logStartOffset) this.body.logStart(theirs.partitionId, start)
@@ -120,7 +123,7 @@ class MissingChanges {
     }
   }
 
-  /** All of them or none. The first batch of a body may be of any size. */
+  /** Appends all of the batches or none. The first batch of a body may be of any size. */
   private append({ identity }: Partition, batches: readonly Uint8Array[]): boolean {
     const { body } = this
     const sizeBytes = batches.reduce((sum, { length }) => sum + length, body.sizeBytes)

@@ -27,7 +27,7 @@ export interface ReplicaSetsOptions {
   readonly replication: Replication
   readonly settings: ShardSettings
   readonly image: MetadataImage
-  /** What recovery left. */
+  /** The points that recovery left. */
   readonly points: readonly SetPoint[]
   readonly logError: (message: string) => void
 }
@@ -49,7 +49,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
   placementVersion = -1
   private readonly options: ReplicaSetsOptions
   private readonly partitions = new Map<number, SetPartitions>()
-  /** In the order in which they get room in the journal; empty once they are closed. */
+  /** The sets in the order in which they get journal space. Empty once they are closed. */
   private running: ReplicaSet[] = []
   private isHandingOver = false
   private isClosed = false
@@ -76,7 +76,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
 
   // ---- metadata
 
-  /** Starts and ends copies, and puts open partitions into their sets. True when the placement has changed. */
+  /** Starts and stops copies, and puts open partitions into their sets. Returns true if the placement has changed. */
   beginImage(image: MetadataImage): boolean {
     const { shard, shardCount } = this.options.settings
     const { placementVersion, sets, slotCount, featureLevel } = image.cluster!
@@ -95,7 +95,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     return true
   }
 
-  /** Every partition that the image has for this shard is open, and no other. */
+  /** Call it once the open partitions are exactly those that the image assigns to this shard. */
   endImage({ version }: MetadataImage): void {
     this.openedVersion = version
   }
@@ -135,7 +135,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     return log
   }
 
-  /** Gives an open partition the part that the image has for it. */
+  /** Gives an open partition the role that the image assigns to it. */
   place(partition: Partition): void {
     const place = this.image.partitionById(partition.identity.partitionId)
     const holding = place === undefined ? 'none' : replicaRoleOf(this.image, place, this.holder)
@@ -148,14 +148,14 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     this.moves.note(partition)
   }
 
-  /** The partition is about to be deleted here. */
+  /** Call it before the partition is deleted here. */
   remove(partition: Partition): void {
     partition.restrict('closed')
     partition.set?.remove(partition)
     this.moves.forget(partition.identity.partitionId)
   }
 
-  /** False: it was deleted. */
+  /** Returns false if the partition was deleted. */
   mayBeElsewhere(partitionId: number): boolean {
     return partitionId >= this.image.nextPartitionId || this.image.partitionById(partitionId) !== undefined
   }
@@ -187,7 +187,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     else this.byId.get(message.setId)?.receive(message)
   }
 
-  /** Moves use their messages within the turn. */
+  /** Only sets can keep messages, because moves use theirs within the turn. */
   get keepsMessages(): boolean {
     return this.running.some((set) => set.keepsMessages)
   }
@@ -236,7 +236,7 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     this.network.flush()
   }
 
-  /** They neither tick nor send from now on, so other brokers take over. */
+  /** Stops the sets from ticking and sending, so that other brokers take over. */
   close(code: number): void {
     this.isClosed = true
     for (const set of this.running.splice(0)) set.close(code)

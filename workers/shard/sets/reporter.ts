@@ -9,7 +9,7 @@ import type { Placement } from '../placement.js'
 import type { Shard } from '../shard.js'
 
 const intervalMs = 250
-/** While all sets are quiet. Main takes a shard for down after twice that. */
+/** The interval while all sets are quiet. Main considers a shard down after twice that. */
 const quietIntervalMs = 1000
 
 export class Reporter {
@@ -17,9 +17,9 @@ export class Reporter {
   private readonly shard: Shard
   private readonly placement: Placement
   private readonly purgeTracker: PurgeTracker
-  /** Copies that were given up until this version are gone from the journal and from the recovery points. */
+  /** Copies that were given up by this version are gone from the journal and from the recovery points. */
   private clearedVersion = 0
-  /** The same for their folders. An earlier run may have left some. */
+  /** Like `clearedVersion`, but for their folders. An earlier run may have left some. */
   private freedVersion = -1
   private followedVersion = -1
   private reportedMs = Number.NEGATIVE_INFINITY
@@ -33,14 +33,14 @@ export class Reporter {
     this.purgeTracker = new PurgeTracker(shard, 0)
   }
 
-  /** When to call `step` though the shard has nothing else to do. */
+  /** When to call `step` even if the shard has nothing else to do. */
   get nextMs(): number {
     const { isQuiet, placementVersion } = this.shard.sets!
     const isSettled = isQuiet && this.followedVersion === placementVersion
     return isSettled ? nextTickAfter(this.reportedMs, quietIntervalMs) : this.reportedMs + intervalMs
   }
 
-  /** Undefined: no report is due. */
+  /** Returns undefined if no report is due. */
   step(nowMs: number): ShardReport | undefined {
     const { gate, failure } = this.shard
     const { byId, moves, budget } = this.shard.sets!

@@ -19,33 +19,33 @@ import type { PullBudget } from './pull-budget.js'
 /** What a shard needs to be part of a cluster. */
 export interface Replication {
   readonly raft: RaftInstance
-  /** Of all shards of all brokers: every copy must be able to store every entry. */
+  /** The minimum across all shards of all brokers, because every copy must be able to store every entry. */
   readonly smallestJournalBytes: number
-  /** What every journal has room for from feature level 4 on, if that is more. */
+  /** The batch size that every journal can hold from feature level 4 on, if that is larger. */
   readonly largestBatchBytes?: number
   readonly network: PeerNetwork
-  /** A clock that moves on during a turn. */
+  /** A clock that keeps advancing during a turn. */
   readonly clockMs: () => number
 }
 
 export interface PeerNetwork {
-  /** Copies the message before it returns. False: it was dropped. */
+  /** Copies the message before it returns. Returns false if the message was dropped. */
   send(message: PeerMessage): boolean
-  /** What was sent leaves now. */
+  /** Sends the queued messages right away. */
   flush(): void
   readonly hasMessages: boolean
   drain(receiver: PeerReceiver): void
 }
 
 export interface PeerReceiver {
-  /** False: the bytes of all earlier messages may be overwritten. */
+  /** If false, the bytes of all earlier messages may be overwritten. */
   readonly keepsMessages: boolean
   receive(message: PeerMessage): void
   brokerDown(brokerId: number): void
   brokerSilent(brokerId: number, silentMs: number): void
 }
 
-/** What sets use of their shard. */
+/** The parts of their shard that sets use. */
 export interface SetHost {
   readonly partitions: ReadonlyMap<number, Partition>
   readonly unopened: UnopenedPartitions
@@ -63,8 +63,10 @@ export interface SetContext {
   readonly limits: SetLimits
   readonly budget: PullBudget
   readonly pullAnswers: PullResponder
-  /** The newest. Open partitions are in the sets that it names, but opening and deleting many takes several turns. */
+  /**
+   * The newest image. Open partitions are in the sets that it names, but opening or deleting many takes several turns.
+   */
   readonly image: MetadataImage
-  /** Of the newest image all of whose partitions are open. */
+  /** The version of the newest image whose partitions are all open. */
   readonly openedVersion: number
 }

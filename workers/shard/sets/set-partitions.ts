@@ -1,5 +1,6 @@
 /**
- * The partitions of one replica set on this shard: applies agreed entries to them, and says whether they take writes.
+ * The partitions of one replica set on this shard: applies agreed entries to them, and decides whether they accept
+ * writes.
  * Runs on: shard worker. Touches: its partitions.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -66,7 +67,10 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
     this.announcePlacement()
   }
 
-  /** No copy goes on with an older placement, so no later leader writes to a partition that this one has closed. */
+  /**
+   * Stops every copy from continuing with an older placement, so that no later leader writes to a partition that this
+   * one has closed.
+   */
   announcePlacement(): void {
     this.leadership?.body.placement(this.context.image.cluster!.placementVersion)
   }
@@ -97,7 +101,7 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
     return isKnown
   }
 
-  /** Changes of partitions that were deleted or have moved are left out. */
+  /** Skips changes to partitions that were deleted or have moved. */
   apply({ body, position }: PlacedEntry): void {
     const { journal, settler } = this.context.shard
     const grown = new Set<Partition>()
@@ -117,7 +121,7 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
       },
       placement: (version) => void (this.appliedPlacement = version),
     })
-    // Only now: a log start at the body's end may hide batches before it.
+    // Serve reads last, because a log start at the end of the body may hide batches before it.
     for (const partition of grown) partition.reads.serve()
   }
 
@@ -134,9 +138,10 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
 
   answerPull({ bounds, imageVersion }: PullRequest, appliedIndex: number): PullAnswer | undefined {
     const { image, pullAnswers, shard } = this.context
-    // A partition that isn't open, or failed to open, would pass for one of which they lack nothing.
+    // A partition that isn't open, or failed to open, would look as if the requester lacked nothing of it.
     if (shard.unopened.size > 0 || shard.gate.failure !== undefined) return undefined
-    // With an older image they may not have asked for a new partition, or still serve one that is deleted here.
+    // A requester with an older image may not have asked for a new partition, or may still serve one that is deleted
+    // here.
     return pullAnswers.answer(bounds, (id) => this.partitions.get(id), imageVersion >= image.version ? appliedIndex : 0)
   }
 }

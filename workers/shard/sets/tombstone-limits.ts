@@ -3,8 +3,8 @@
  * up past the gap, or hand that value to a new copy, and the key would come back to life.
  * Runs on: shard worker. Touches: the network.
  *
- * Reports count only under this broker's own placement version. A copy serves none but the members and moves that it
- * knows, so any copy that got records from it before the report is named in that placement, or is being deleted.
+ * Reports count only under this broker's own placement version. A copy serves only the members and moves that it knows,
+ * so any copy that got records from it before the report is named in that placement, or is being deleted.
  */
 import { memberOf } from '#core/cluster/placement/replica-role.js'
 import type { ExpiredTombstones } from '#core/cluster/replica-set/peer-message.js'
@@ -25,7 +25,7 @@ export class TombstoneLimits {
     this.context = context
   }
 
-  /** Tells the other copies below which offsets tombstones have expired here. */
+  /** Sends the other copies the offsets below which tombstones have expired here. */
   announce(partitions: readonly Partition[], offsetOf: (partition: Partition) => number): void {
     const { image, holder, network } = this.context
     const { placementVersion, sets } = image.cluster!
@@ -57,7 +57,7 @@ export class TombstoneLimits {
     }
   }
 
-  /** Below it, tombstones have expired on all other copies. */
+  /** Returns the offset below which tombstones have expired on all other copies. */
   expiredElsewhere(partition: Partition): number {
     const row = this.context.image.partitionById(partition.identity.partitionId)?.partition
     if (row === undefined || row.move !== undefined) return 0
