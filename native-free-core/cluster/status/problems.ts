@@ -29,7 +29,7 @@ interface ProblemInputs {
   readonly minority: Minority | undefined
 }
 
-/** The worst first. A remedy that has a command ends with it. */
+/** Returns the problems, worst first. A remedy that includes a command ends with it. */
 export function problemsOf(state: ClusterState, situation: ProblemInputs): ClusterProblem[] {
   const { metadataLeader, replaceAfterMs, brokenLinks, minority } = situation
   if (minority?.mayOthersWork === true) return [cutOffProblem(state, minority)]
@@ -57,7 +57,10 @@ function usedSets({ cluster, image }: ClusterState): SetImage[] {
   return cluster.sets.filter((set) => PlacementIndex.of(image).at(set).length > 0)
 }
 
-/** Whether each of them is up, or known not to run. Any other may be working with a majority that we can't see. */
+/**
+ * Whether each of these brokers is up or known not to be running. Any other may be working in a majority that we can't
+ * see.
+ */
 function areAccountedFor(state: ClusterState, brokerIds: readonly number[]): boolean {
   return brokerIds.every((id) => state.isUp(id) || faultOf(state, id) === 'not running')
 }
@@ -126,7 +129,7 @@ function* brokerProblems(state: ClusterState, broker: BrokerImage, situation: Pr
   if (isDraining === true && !holdsAnything(state.image, brokerId)) {
     yield note(`${name} is drained.`, `To take it out for good, stop it and run: streambus cluster remove ${brokerId}`)
   } else if (!state.isUp(brokerId)) {
-    // With a broken link it runs, and the link's problem says what to do.
+    // A broker with a broken link is running, and the link's problem already gives the remedy.
     if (brokenLinks.length > 0 && only.length === 0) return
     const { what, remedy } = absenceOf(state, broker, situation.replaceAfterMs)
     yield outage(what + offline, remedy)
@@ -169,7 +172,7 @@ function absenceOf(state: ClusterState, broker: BrokerImage, replaceAfterMs: num
   return { what, remedy: isDrainable ? `${remedy} ${takeoverText(state, broker, replaceAfterMs)}`.trim() : remedy }
 }
 
-/** An election alone puts nobody behind. */
+/** An election alone doesn't make a broker count as behind. */
 export function isBehind(state: ClusterState, brokerId: number): boolean {
   return state.cluster.sets.some((set) => state.leadOf(set) !== undefined && !state.isInSyncWith(set, brokerId))
 }
@@ -198,7 +201,7 @@ function downRemedy(state: ClusterState, broker: BrokerImage, replaceAfterMs: nu
   return `${start} ${takeoverText(state, broker, replaceAfterMs)}`.trim()
 }
 
-/** What becomes of its copies if it stays away. Empty: nothing. */
+/** Says what happens to the broker's copies if it stays away, or returns an empty string if nothing does. */
 function takeoverText(state: ClusterState, { brokerId, isDraining }: BrokerImage, replaceAfterMs: number): string {
   if (isDraining === true || isNeeded(state, brokerId)) return ''
   const held = setsOn(state, brokerId)

@@ -9,8 +9,8 @@
  * | not valid                          | one                                        | damage: the bad one had been acknowledged | refused |
  * | superblock says clean              | -                                          | nothing to recover  | nothing is read |
  *
- * Commits are strictly serial: a later one is only written after the one before it was on disk. Damage to the very
- * last commit therefore looks like a tear; only a copy on another broker can tell.
+ * Commits are strictly serial: each is written only after the previous one is on disk. Damage to the very last commit
+ * therefore looks like a torn write, and only a copy on another broker can show the difference.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
@@ -23,10 +23,10 @@ import {
 import type { Superblock } from './superblock.js'
 
 export interface ChainSource {
-  /** Bytes of the ring from `ringPosition` (0 to capacity) on; fewer where the file ends. */
+  /** Returns the ring's bytes starting at `ringPosition` (0 to capacity), or fewer if the file ends first. */
   readAt(ringPosition: number, lengthBytes: number): Uint8Array
   readonly crc: Crc32c
-  /** For messages. */
+  /** Used in error messages. */
   readonly path: string
 }
 
@@ -43,11 +43,13 @@ export interface ChainEnd {
   readonly commitCount: number
   /** The last accepted commit, to be written again; undefined when there is none. */
   readonly last: CommitHeader | undefined
-  /** True when a commit had been begun at the end: its first block is not what was there before. */
+  /**
+   * True if a commit was started at the end of the chain, so that its first block differs from what was there before.
+   */
   readonly torn: boolean
 }
 
-/** Calls `onCommit` for each commit in order. Throws JOURNAL_DAMAGED by the table above. */
+/** Calls `onCommit` for each commit in order. Throws JOURNAL_DAMAGED according to the table above. */
 export function walkChain(
   superblock: Superblock,
   source: ChainSource,
@@ -130,7 +132,7 @@ function refuseLaterCommit(superblock: Superblock, source: ChainSource, end: num
   }
 }
 
-/** A tear is worth a word in the log; the end of a lap that was never written is not. */
+/** A torn commit is worth logging, but the never-written end of a lap is not. */
 function looksBegun(superblock: Superblock, source: ChainSource, position: number): boolean {
   const block = source.readAt(position % superblock.capacityBytes, commitAlignment)
   const header = headerOf(block, source)

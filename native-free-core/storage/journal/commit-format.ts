@@ -17,8 +17,9 @@
  *  | u64, absolute  | u32        | header crc  |             | crc32c    |           |         |
  *  +----------------+------------+-------------+-------------+-----------+- - - - - -+- - - - -+
  *
- * total: with padding, a multiple of 4,096. used: header + body. The body crc covers the body, the header crc the
- * header before it; as each header holds the header crc before it, the headers form a chain over all bytes.
+ * The total length includes the padding and is a multiple of 4,096. The used length is header + body. The body crc
+ * covers the body, and the header crc covers the header bytes before it. Each header holds the previous header's crc,
+ * so the headers form a chain over all bytes.
  */
 import { readUint64LE, writeUint64LE } from '#core/base/bytes/int64.js'
 
@@ -59,7 +60,7 @@ export interface CommitHeader {
   readonly headerCrc: number
 }
 
-/** 64 random bits as 16 hexadecimal digits: no number holds them. */
+/** 64 random bits as 16 hexadecimal digits, because they don't fit in a number. */
 export type RunId = string
 
 export function roundUpToCommit(lengthBytes: number): number {
@@ -78,7 +79,7 @@ function readRunId(view: DataView, at: number): RunId {
 
 export const runIds = { read: readRunId, write: writeRunId } as const
 
-/** Writes a header at byte `at`; the body must be there already (its crc is given). Returns the header's crc. */
+/** Writes a header at byte `at` and returns its crc. The body must already be in place, and `header` holds its crc. */
 export function writeCommitHeader(
   bytes: Uint8Array,
   view: DataView,
@@ -102,7 +103,7 @@ export function writeCommitHeader(
   return headerCrc
 }
 
-/** The header at byte `at`, or undefined when magic, version, lengths or header crc are not those of a commit. */
+/** Returns the header at byte `at`, or undefined if its magic, version, lengths or header crc are invalid. */
 export function readCommitHeader(bytes: Uint8Array, view: DataView, at: number, crc: Crc32c): CommitHeader | undefined {
   if (bytes.length - at < commitHeaderBytes) return undefined
   if (view.getUint32(at + CommitLayout.magicAt, true) !== commitMagic) return undefined

@@ -32,7 +32,7 @@ export function entryBytes(payloadBytes: number): number {
   return (entryHeaderBytes + payloadBytes + 7) & ~7
 }
 
-/** Writes an entry's header at byte `at`; the payload follows it. `topicId`: the 16 bytes. */
+/** Writes an entry's header at byte `at`; the payload follows it. `topicId` is the id's 16 bytes. */
 export function writeEntryHeader(
   bytes: Uint8Array,
   view: DataView,
@@ -59,7 +59,9 @@ export interface JournalEntry {
   readonly payload: Uint8Array
 }
 
-/** Calls `onEntry` for each entry of a commit's body. Throws JOURNAL_DAMAGED when lengths contradict the body. */
+/**
+ * Calls `onEntry` for each entry of a commit's body. Throws JOURNAL_DAMAGED if the entry lengths don't match the body.
+ */
 export function readEntries(body: Uint8Array, entryCount: number, onEntry: (entry: JournalEntry) => void): void {
   const view = new DataView(body.buffer, body.byteOffset, body.byteLength)
   let at = 0

@@ -25,8 +25,8 @@ export class JournalReader {
   }
 
   /**
-   * Copies `lengthBytes` from the absolute `position` into `into` at `at`. A range never wraps.
-   * Returns false when the bytes were overwritten meanwhile: the copy is worthless, ask the shard again.
+   * Copies `lengthBytes` from the absolute `position` into `into` at `at`. A range never wraps. Returns false if the
+   * bytes were overwritten meanwhile, in which case the caller must discard the copy and ask the shard again.
    */
   copy(position: number, lengthBytes: number, into: Uint8Array, at: number): boolean {
     const start = position % this.capacityBytes
@@ -34,7 +34,7 @@ export class JournalReader {
     return this.isIntact(position)
   }
 
-  /** True while nothing from `position` on has been given up for overwriting. */
+  /** True as long as nothing from `position` on has been released for overwriting. */
   isIntact(position: number): boolean {
     const floor = Atomics.add(this.positions, floorIndex, 0)
     return (((Math.floor(position / floorUnitBytes) | 0) - floor) | 0) >= 0

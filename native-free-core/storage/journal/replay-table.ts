@@ -12,23 +12,23 @@
  * | across their end                                | part of it                   | rewrite  | cut there, appended      |
  * | above their end                                 | a gap                        | gap      | refused: something is missing |
  *
- * Above the recovery point segments are only what the page cache happened to keep: the journal is right. Even the same
- * bytes are written again: after a sync that failed the cache holds them, and no later sync brings them to the disk.
- * Nor is a segment that is missing there a removed one to be believed: a power cut may have taken its name alone.
- * Below the point they were synced, and a difference is damage.
+ * Above the recovery point, segments hold only what the page cache happened to keep, so the journal wins. Even
+ * identical bytes are rewritten: after a failed sync the cache holds them, but no later sync writes them to disk. A
+ * segment that is missing there can't be assumed removed either, because a power cut may have lost just its name. Below
+ * the point, segments were synced, so any difference is damage.
  *
- * Segments that go on beyond the journal's last record of the partition are newer than the journal, and a cut would
- * destroy what only they hold. That is so in a copy of a running broker's folder, when the journal's last commit is
- * damaged, and when a topic no longer asks for synced writes. Every combination matches exactly one row
- * (test/unit/journal).
+ * Segments that extend beyond the journal's last record of the partition are newer than the journal, and truncating
+ * them would destroy records that only they hold. That happens in a copy of a running broker's folder, when the
+ * journal's last commit is damaged, and when a topic has stopped asking for synced writes. Every combination matches
+ * exactly one row (test/unit/journal).
  */
 import { readInt64 } from '#core/base/bytes/int64.js'
 
 export type ReplayCase = 'append' | 'skip' | 'rewrite' | 'conflict' | 'gap'
 
 /**
- * `segmentEnd`, `journalEnd`: the offset after the last record that the segments and the journal hold. `readBatch`
- * returns the bytes of the batch that begins at an offset, 'absent' when the log starts above it, undefined when no
+ * `segmentEnd` and `journalEnd` are the offsets after the last record in the segments and in the journal. `readBatch`
+ * returns the bytes of the batch that begins at an offset, 'absent' if the log starts above it, or undefined if no
  * batch begins there.
  */
 export function decideReplay(

@@ -14,15 +14,16 @@
  *  +----------------+----------------+----------------+-----------+--------+------------+---------+
  *
  * Everything below the head is settled. The chain of valid commits starts at the head with the given number and
- * previous crc, and belongs to one run: recovery empties a journal before a new run writes to it, and the run's id is
- * synced here before its first commit, so that what one crash gave up can never come back after the next.
+ * previous crc, and belongs to one run. Recovery empties a journal before a new run writes to it, and the run's id is
+ * synced here before its first commit. So commits that were discarded after one crash can never reappear after the
+ * next.
  */
 import { readUint64LE, writeUint64LE } from '#core/base/bytes/int64.js'
 import { type Uuid, uuidFromBytes, uuidToBytes } from '#core/base/bytes/uuid.js'
 import { type Crc32c, type RunId, runIds } from './commit-format.js'
 
 export const superblockBytes = 4096
-/** The ring starts behind both copies. */
+/** The ring starts after both copies. */
 export const ringFilePosition = 2 * superblockBytes
 export const superblockVersion = 1
 /** "SBJS" as a little-endian u32. */
@@ -41,7 +42,7 @@ export interface Superblock {
   readonly headCommitNumber: number
   readonly runId: RunId
   readonly previousCrc: number
-  /** Written at a clean stop: the chain is empty, nothing needs to be probed. */
+  /** Set at a clean stop, when the chain is empty and nothing needs to be probed. */
   readonly clean: boolean
 }
 

@@ -1,13 +1,13 @@
 /**
- * A refusal of a batch in one integer, for the answers of shards: the wire code in the lower 16 bits, above them the
- * problem.
+ * Packs the refusal of a batch into one integer for a shard's response: the wire code in the lower 16 bits, and the
+ * problem above them.
  * Runs on: shards, main. Touches: nothing.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { type BatchProblem, batchProblems } from './record-batch.js'
 
 const problems = Object.keys(batchProblems) as BatchProblem[]
-/** Problems count from 1: 0 is an error that is no problem of the batch. */
+/** Problems are numbered from 1, because 0 means an error that isn't a problem with the batch. */
 const codes = new Map(
   problems.map((problem, index) => [problem, errorTable[batchProblems[problem][0]].code | ((index + 1) << 16)]),
 )
@@ -16,17 +16,17 @@ export function refusalCode(problem: BatchProblem): number {
   return codes.get(problem)!
 }
 
-/** The code of the error table in an answer of a shard. */
+/** Extracts the error table's code from a shard's response. */
 export function errorCodeIn(answer: number): number {
   return (answer << 16) >> 16
 }
 
-/** The problem in an answer of a shard; undefined: it names none. */
+/** Extracts the problem from a shard's response, or returns undefined if it has none. */
 export function problemIn(answer: number): BatchProblem | undefined {
   return answer < 0 ? undefined : problems[(answer >>> 16) - 1]
 }
 
-/** What the number says that a shard sent with the refusal of a batch; -1: it sent none. */
+/** Explains the number that a shard sent with the refusal of a batch. `detail` is -1 if it sent none. */
 export function refusalDetail(code: number, detail: number): string {
   if (detail === -1) return ''
   switch (code) {

@@ -2,28 +2,30 @@
  * Walks over the batches of a segment through a small window, whatever their size.
  * Runs on: shards, recovery, jobs, `log dump`. Touches: what its `read` gives it.
  *
- * Two depths: headers only, which skips over the records; or with CRC, which reads every byte once.
+ * A scan reads either headers only, skipping the records, or also checks CRCs, which reads every byte once.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { markerBytes } from '../transactions/marker.js'
 import { crc32cOf } from './crc32c.js'
 import { BatchLayout, type BatchProblem, batchHeaderBytes, checkBatchHeader, RecordBatchView } from './record-batch.js'
 
-/** Reads at a position until `into` is full or the file ends; returns how many bytes came. */
+/** Reads from `position` until `into` is full or the file ends. Returns the number of bytes read. */
 export type ReadAt = (into: Uint8Array, position: number) => number
 
 const minWindowBytes = 512
-/** From this size on a batch's header is read alone when only headers are wanted. */
+/**
+ * After a batch of at least this size, a headers-only scan reads just the next header instead of filling the window.
+ */
 const largeBatchBytes = 8 * 1024
 
 export class BatchScanner {
-  /** The header of the current batch; its records are not all in the window. */
+  /** The header of the current batch. Its records may not all be in the window. */
   readonly batch = new RecordBatchView()
   /** Where the current batch starts in the file. */
   position = 0
-  /** Of the current batch. */
+  /** The size of the current batch. */
   sizeBytes = 0
-  /** Why the scan ended before its end; 'ok' at the end itself. */
+  /** Why the scan stopped early, or 'ok' if it reached the end. */
   problem: BatchProblem | 'ok' = 'ok'
   private readonly window: Uint8Array
   private read: ReadAt = () => 0
@@ -55,12 +57,12 @@ export class BatchScanner {
     return this.next
   }
 
-  /** Moves to the next batch; false at the end and at what is no whole, sound batch (see `problem`). */
+  /** Moves to the next batch. Returns false at the end, or if the batch is incomplete or invalid (see `problem`). */
   advance(): boolean {
     this.position = this.next
     const available = this.end - this.position
     if (available <= 0) return false
-    // A marker is read whole: replaying headers has to tell a commit from an abort.
+    // Read a marker whole, because a replay of headers must distinguish a commit from an abort.
     this.bring(this.position, Math.min(markerBytes, available))
     const at = this.bring(this.position, batchHeaderBytes)
     this.batch.over(this.window, Math.max(at, 0))
@@ -79,7 +81,7 @@ export class BatchScanner {
     return true
   }
 
-  /** The whole current batch of a walk with CRC, valid until the next step. */
+  /** Returns the whole current batch of a 'crc' scan. It is valid until the next `advance`. */
   wholeBatch(): RecordBatchView {
     return this.sizeBytes <= this.window.length ? this.batch : this.readBatch()
   }
@@ -97,10 +99,12 @@ export class BatchScanner {
     return new RecordBatchView(bytes)
   }
 
-  /** Makes `count` bytes from `position` on available; returns where in the window, or -1 if the file ends before. */
+  /**
+   * Loads `count` bytes at `position` into the window. Returns where they start in it, or -1 if the file ends first.
+   */
   private bring(position: number, count: number): number {
     if (position < this.windowStart || position + count > this.windowEnd) {
-      // The first header is read alone, too: many walks are of one batch.
+      // The first header is also read alone, because many scans cover only one batch.
       const isSkipping = !this.withCrc && (this.sizeBytes === 0 || this.sizeBytes >= largeBatchBytes)
       const length = Math.min(isSkipping ? minWindowBytes : this.window.length, this.end - position)
       this.windowStart = position

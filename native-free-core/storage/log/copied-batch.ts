@@ -1,22 +1,23 @@
 /**
- * Batches that `streambus migrate` copies from another log. Unlike a producer's, they name their own offsets, and may
- * lack records for some or all of them. A partition takes one only at its end, so sending one twice does no harm.
+ * Batches that `streambus migrate` copies from another log. Unlike a producer's, they carry their own offsets, and may
+ * lack records for some or all of them. A partition accepts one only at its end offset, so sending one twice does no
+ * harm.
  * Runs on: shards, front-end threads, the command line. Touches: the bytes it is given.
  */
 import { BatchAttribute, batchHeaderBytes, BatchLayout, type BatchProblem } from './record-batch.js'
 
-/** In place of the leader epoch, which the broker overwrites. Producers put -1 or an epoch there. */
+/** Marks a copied batch in the leader epoch field, which the broker overwrites. Producers put -1 or an epoch there. */
 export const copyMark = -0x434f_5059
 
-/** As in the gap batches of replication. */
+/** The same limit as for replication's gap batches. */
 export const maxCopiedOffsets = 2 ** 30
 
-/** The batch begins at `position`, and may be too short to be one. */
+/** The batch begins at `position`, and may be too short to be valid. */
 export function isCopied(view: DataView, position: number, lengthBytes: number): boolean {
   return lengthBytes >= batchHeaderBytes && view.getInt32(position + BatchLayout.leaderEpochAt) === copyMark
 }
 
-/** In place of `checkProducedBatch`. Producer ids and transactions mean nothing outside of their cluster. */
+/** Used instead of `checkProducedBatch`. Producer ids and transactions mean nothing outside their own cluster. */
 export function checkCopiedBatch(view: DataView, position: number): BatchProblem | 'ok' {
   const attributes = view.getUint16(position + BatchLayout.attributesAt)
   if ((attributes & ~BatchAttribute.codecMask) !== 0) return 'attributes'

@@ -35,7 +35,10 @@ function buildTables(): Int32Array[] {
   return all
 }
 
-/** CRC-32C of bytes[start, end), unsigned. `seed`: the result for the bytes before, to continue from. */
+/**
+ * Returns the unsigned CRC-32C of bytes[start, end). To continue a checksum, pass the result for the preceding bytes as
+ * `seed`.
+ */
 export function crc32c(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   let crc = ~seed
   let at = start
@@ -63,12 +66,12 @@ export const nativeFromBytes = 256
 
 let native: NativeCrc32c | undefined
 
-/** Lets `crc32cOf` use a native implementation from now on, in this thread; undefined: the table again. */
+/** Makes `crc32cOf` use a native implementation in this thread. Pass undefined to go back to the table. */
 export function setNativeCrc32c(implementation: NativeCrc32c | undefined): void {
   native = implementation
 }
 
-/** CRC-32C of bytes[start, end) by the fastest way that this thread has. */
+/** Returns the CRC-32C of bytes[start, end), using the fastest implementation that this thread has. */
 export function crc32cOf(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   if (native === undefined || end - start < nativeFromBytes) return crc32c(bytes, start, end, seed)
   return native(bytes.subarray(start, end), seed)

@@ -1,5 +1,5 @@
 /**
- * Says in lines what a file of a partition holds, for `streambus-cli log dump`.
+ * Describes the contents of a partition's file in lines of text, for `streambus-cli log dump`.
  * Runs on: the command line, jobs. Touches: what its source gives it.
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -38,12 +38,15 @@ export interface DumpSource {
 }
 
 export interface DumpOptions {
-  /** Also each record, with key, value and headers. */
+  /** Also prints each record, with its key, value and headers. */
   readonly withRecords?: boolean
   readonly decompress?: Decompress
 }
 
-/** The lines for a file, by its name. Throws USAGE for a name that is none of a partition's files. */
+/**
+ * Returns the lines for a file, choosing the format by its name. Throws USAGE if the name isn't that of a partition's
+ * file.
+ */
 export function dumpFile(source: DumpSource, options: DumpOptions = {}): Generator<string> {
   const segment = parseSegmentFileName(source.name)
   if (segment?.kind === 'log') return dumpSegment(source, options)
@@ -114,7 +117,7 @@ function describeHeaders(headers: readonly RecordHeader[]): string {
   return headers.map((header) => `${header.key}=${showBytes(header.value)}`).join(', ')
 }
 
-/** Text as JSON; what is no UTF-8 as hexadecimal digits. */
+/** Shows text as JSON, and anything that isn't UTF-8 as hexadecimal digits. */
 function showBytes(bytes: Uint8Array | null): string {
   if (bytes === null) return 'null'
   try {

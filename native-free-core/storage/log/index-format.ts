@@ -9,9 +9,9 @@
  *  | i32             | i32      |          | i64         | i32             |
  *  +-----------------+----------+          +-------------+-----------------+
  *
- * Offset entry: the last offset of a batch, relative to the segment's base offset, and the position of that batch.
- * Time entry: no record up to and including the offset is newer than the timestamp; the batch ending with that offset
- * holds a record of that time. Offsets and timestamps strictly ascend.
+ * An offset entry holds a batch's last offset, relative to the segment's base offset, and the batch's position. A time
+ * entry says that no record up to and including the offset is newer than the timestamp, and that the batch ending at
+ * that offset holds a record with that timestamp. Offsets and timestamps strictly ascend.
  */
 import { readInt64 } from '#core/base/bytes/int64.js'
 
@@ -30,7 +30,7 @@ export function timestampAt(view: DataView, index: number): number {
   return readInt64(view, index * timeEntryBytes)
 }
 
-/** As `timestampAt(...) === timestamp`, and false instead of an error for a damaged entry. */
+/** Like `timestampAt(...) === timestamp`, but returns false for a damaged entry instead of throwing. */
 export function hasTimestamp(view: DataView, index: number, timestamp: number): boolean {
   const at = index * timeEntryBytes
   return view.getInt32(at) === Math.floor(timestamp / 0x1_0000_0000) && view.getInt32(at + 4) === (timestamp | 0)
@@ -57,24 +57,24 @@ function lastAtMost(
   return low
 }
 
-/** The entry to start from when looking for an offset; -1: the segment's start. */
+/** Returns the entry to start from when looking for an offset, or -1 for the segment's start. */
 export function lookUpOffset(view: DataView, count: number, relativeOffset: number): number {
   return lastAtMost(view, count, relativeOffset, relativeOffsetAt)
 }
 
-/** The last entry that is not newer than a timestamp; -1: none. */
+/** Returns the last entry that isn't newer than `timestamp`, or -1 if there is none. */
 export function lookUpTimestamp(view: DataView, count: number, timestamp: number): number {
   return lastAtMost(view, count, timestamp, timestampAt)
 }
 
-/** The last time entry whose offset is at most `relativeOffset`; -1: none. */
+/** Returns the last time entry whose offset is at most `relativeOffset`, or -1 if there is none. */
 export function lookUpTimeOffset(view: DataView, count: number, relativeOffset: number): number {
   return lastAtMost(view, count, relativeOffset, timeRelativeOffsetAt)
 }
 
 /**
- * How many entries from the start on ascend strictly, as they must; what follows was torn. A first entry of zeros is a
- * blank: no entry names the batch at position 0.
+ * Counts the leading entries that strictly ascend, as they must; the rest were torn. A first entry of zeros is blank,
+ * because no entry points to the batch at position 0.
  */
 export function validOffsetEntries(view: DataView): number {
   const count = Math.floor(view.byteLength / offsetEntryBytes)
@@ -91,8 +91,8 @@ export function validOffsetEntries(view: DataView): number {
 }
 
 /**
- * How many entries from the start on ascend strictly, as they must; what follows was torn. A first entry for the time 0
- * can't be told from a blank and counts as one: indexes may be sparser than they could be, never wrong.
+ * Counts the leading entries that strictly ascend, as they must; the rest were torn. A first entry for time 0 looks
+ * blank and is treated as blank: an index may be sparser than necessary, but never wrong.
  */
 export function validTimeEntries(view: DataView): number {
   const count = Math.floor(view.byteLength / timeEntryBytes)
@@ -118,7 +118,7 @@ export function segmentFileName(baseOffset: number, kind: SegmentFileKind): stri
   return `${String(baseOffset).padStart(20, '0')}.${kind}`
 }
 
-/** Offset and kind of a file name, or undefined for a name that is none of ours. */
+/** Returns the base offset and kind in a file name, or undefined if it isn't a segment file's name. */
 export function parseSegmentFileName(name: string): { baseOffset: number; kind: SegmentFileKind } | undefined {
   const match = /^(\d{20})\.(log|index|timeindex|snapshot)$/.exec(name)
   if (match === null) return undefined

@@ -1,5 +1,5 @@
 /**
- * Which leader epoch began at which offset, and Kafka's text file of it.
+ * Tracks which leader epoch began at which offset, and reads and writes Kafka's text file for that.
  * Runs on: shards, recovery, `log dump`. Touches: nothing.
  *
  *   0                  version
@@ -26,7 +26,7 @@ export class LeaderEpochs {
     return this.entries
   }
 
-  /** -1: none yet. */
+  /** -1 if there is no epoch yet. */
   get latestEpoch(): number {
     return this.entries.length === 0 ? -1 : this.entries[this.entries.length - 1]!.epoch
   }
@@ -39,14 +39,14 @@ export class LeaderEpochs {
     return true
   }
 
-  /** Forgets epochs that begin at or after `endOffset`; returns whether there were any. */
+  /** Drops the epochs that begin at or after `endOffset`. Returns whether there were any. */
   truncateTo(endOffset: number): boolean {
     const before = this.entries.length
     this.entries = this.entries.filter((entry) => entry.startOffset < endOffset)
     return this.entries.length !== before
   }
 
-  /** Forgets epochs that ended before the log's start, and moves the one in force there up to it. */
+  /** Drops the epochs that ended before the log start, and moves the start of the epoch in force there up to it. */
   truncateFrom(logStartOffset: number): boolean {
     const first = this.entries.filter((entry) => entry.startOffset <= logStartOffset).length - 1
     if (first < 0 || (first === 0 && this.entries[0]!.startOffset === logStartOffset)) return false

@@ -1,5 +1,5 @@
 /**
- * Kafka's text file `partition.metadata`: which topic a folder belongs to, whatever its name says.
+ * Kafka's text file `partition.metadata`, which says which topic a folder belongs to, regardless of the folder's name.
  * Runs on: shards, recovery, `log dump`. Touches: nothing.
  *
  *   version: 0

@@ -12,8 +12,8 @@
  *  | producer id | epoch  | last sequence | last offset | offset delta | timestamp | last serial | transaction's|
  *  | i64         | i16    | i32           | i64         | i32          | i64       | ended: i32  | first offset |
  *  +-------------+--------+---------------+-------------+--------------+-----------+-------------+--------------+
- * Kafka stores the last batch of a producer. We store up to five, oldest first, as entries of the same producer id:
- * Kafka's reader lets the last one win, ours keeps them all, so that a restart forgets no duplicate.
+ * Kafka stores a producer's last batch. We store up to five, oldest first, as entries with the same producer id.
+ * Kafka's reader keeps the last one. Ours keeps them all, so that duplicates are still detected after a restart.
  *
  * A producer's last marker is an entry with sequence -1, ahead of its batches. A partition with aborted transactions
  * has one entry of producer -1: its timestamp counts them, and its offset is that of the last one's marker.
@@ -27,7 +27,7 @@ export interface RememberedBatch {
   lastSequence: number
   baseOffset: number
   lastOffset: number
-  /** The batch's largest. */
+  /** The largest timestamp in the batch. */
   timestamp: number
 }
 
@@ -48,7 +48,7 @@ const EntryLayout = {
   transactionFirstOffsetAt: 38,
 } as const
 
-/** What all entries of a producer repeat. */
+/** The fields that are repeated in all of a producer's entries. */
 interface ProducerHead {
   readonly epoch: number
   readonly endedSerial: number
@@ -121,7 +121,7 @@ export function readSnapshotEntry(view: DataView, at: number): SnapshotEntry {
   }
 }
 
-/** Where the entries of the producer end whose first one is at byte `at`. */
+/** Returns the position at which a producer's entries end, given that its first is at byte `at`. */
 export function endOfProducer(view: DataView, at: number): number {
   const producerId = readInt64(view, at + EntryLayout.producerIdAt)
   let endAt = at + snapshotEntryBytes
