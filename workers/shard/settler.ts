@@ -1,12 +1,12 @@
 /**
- * Moves entries from the journal to segments: gathers per partition, has them synced, then lets the head advance.
+ * Moves entries from the journal to segments: gathers them per partition, has the files synced, then advances the head.
  * Runs on: shard worker. Touches: segmented logs (writes), the sync thread's mailbox, the recovery point file.
  *
  *   idle -> writing (slices of a round, one a turn of the shard's loop) -> syncing (files and folders)
  *        -> publishing (the recovery point) -> head advances -> idle
  *
- * A round settles all entries below the commit boundary where it began, bounded by settleBytesInFlight. One with very
- * many logs goes in parts, back from syncing to writing, so that few files are open and no turn is long.
+ * A round settles all entries below the commit boundary where it began, up to settleBytesInFlight. A round with very
+ * many logs runs in parts, returning from syncing to writing, so that few files are open and no turn is long.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -27,21 +27,26 @@ import { LogTrimmer } from './log-trimmer.js'
 import { VolatileFlush } from './volatile-flush.js'
 
 /**
- * What one turn of the loop moves, because nobody is answered meanwhile: so many bytes, and so much work. A batch is
- * one unit, a call to a log eight (measured: 7 to 10 µs a batch, 4 to 7 ms for the 450 batches of 1 KiB that are half a
- * MiB). Counts, not clocks: a simulation with one seed settles in the same slices each time.
+ * Limits on the bytes and the work of one turn, because no request is answered meanwhile. A batch is one unit of work
+ * and a call to a log is eight (measured: 7 to 10 µs per batch, 4 to 7 ms for the 450 batches of 1 KiB that make half a
+ * MiB). The limits are counts rather than times, so that a seeded simulation always settles in the same slices.
  */
 const sliceBytes = 512 * 1024
 const calmSliceWork = 64
 const pressedSliceWork = 512
 const callWork = 8
-/** A producer snapshot is a new file, its sync, a rename and a file removed: 0.2 ms of processor time (measured). */
+/**
+ * A producer snapshot creates, syncs and renames one file, and removes another: 0.2 ms of processor time (measured).
+ */
 const snapshotWork = 64
-/** More partitions than these add up to more: snapshots would take more time than records. */
+/**
+ * With more partitions than this, the replay bound may be exceeded, because snapshots would take more time than
+ * records.
+ */
 const boundedPartitions = 2048
-/** One part of a round syncs so many logs at most: handing their work over takes some 20 ms. */
+/** One part of a round syncs at most this many logs. Handing over their work takes about 20 ms. */
 const logsPerPart = 1024
-/** Finished syncs that are noted in one turn. Each may rename a file. */
+/** How many finished syncs are processed in one turn. Each may rename a file. */
 const syncsPerTurn = 256
 
 export interface SettlerOptions {
@@ -52,9 +57,9 @@ export interface SettlerOptions {
   readonly recoveryPointPath: string
   readonly startBytes: number
   readonly bytesInFlight: number
-  /** A start replays the headers of no more, in all partitions together. */
+  /** The most bytes whose headers a start replays, across all partitions. */
   readonly maxReplayBytes: number
-  /** So many logs may keep a file open because it is not synced yet. */
+  /** How many logs may keep a file open because it isn't synced yet. */
   readonly maxUnsyncedLogs: number
   readonly partitions: ReadonlyMap<number, Partition>
   /** The ring of topics that do not ask for synced writes. */
@@ -78,26 +83,26 @@ export class Settler {
   private readonly points = new Map<number, RecoveryPoint>()
   private readonly sets: SetLog[] = []
   private readonly givenUp = new Set<number>()
-  /** As they were when the round began. */
+  /** The sets' points from when the round began. */
   private setPoints: SetPoint[] = []
-  /** Closes what deleted partitions have open, when the round is over. */
+  /** Callbacks that close the files of deleted partitions when the round is over. */
   private readonly closing: (() => void)[] = []
   private failure: StreamBusError | undefined
   /** Since the start, for metrics. */
   settledBytes = 0
-  /** Each has published a recovery point. */
+  /** Each finished round has published a recovery point. */
   finishedRounds = 0
-  /** Settle even a little until the head is there. */
+  /** Settle even small amounts until the head reaches this position. */
   private wantedPosition = 0
-  /** Settle even a little: at a stop. */
+  /** Set during a stop, to settle even small amounts. */
   private urgent = false
   private nowMs = 0
   private readonly early: EarlySettling
-  /** The round is not for a full journal, and many logs wait behind it. */
+  /** True if this is an early round, not one for a full journal, and many more logs are waiting. */
   private isCatchingUp = false
   /** The part that is being synced is the round's last. */
   private isLastPart = true
-  /** What to do about finished syncs, oldest first. */
+  /** Callbacks for finished syncs, oldest first. */
   private readonly synced: (() => void)[] = []
   private syncsLeft = syncsPerTurn
 
@@ -107,7 +112,7 @@ export class Settler {
     this.syncTasks = new SyncTaskQueue(options.syncPort)
   }
 
-  /** What a failed sync or write left; the shard takes its partitions offline. */
+  /** The error of a failed sync or write. The shard then takes its partitions offline. */
   get failed(): StreamBusError | undefined {
     return this.failure
   }
@@ -117,7 +122,7 @@ export class Settler {
     return this.phase === 'writing'
   }
 
-  /** Does one slice of work; `nowMs` is of a clock that never jumps. True when there may be more to do at once. */
+  /** Does one slice of work. `nowMs` is monotonic time. Returns true if there may be more to do right away. */
   step(nowMs: number): boolean {
     if (this.failure !== undefined) return false
     this.nowMs = nowMs
@@ -167,9 +172,9 @@ export class Settler {
   }
 
   /**
-   * Small rounds keep commits fast while there is room; under pressure a round takes all that is committed, because
-   * its fixed costs (some synced files, a rename, a superblock) would otherwise bound the throughput (measured:
-   * 80 MiB/s with rounds of 8 MiB where the disk takes 260).
+   * Small rounds keep commits fast while the journal has space. Under pressure a round takes everything that is
+   * committed, because its fixed costs (a few synced files, a rename, a superblock) would otherwise limit throughput
+   * (measured: 80 MiB/s with rounds of 8 MiB, on a disk that takes 260).
    */
   private gather(endPosition: number): void {
     const { journal, bytesInFlight } = this.options
@@ -181,7 +186,10 @@ export class Settler {
     }
   }
 
-  /** Entries that a round passes before they are agreed are written twice. It gives up half its way to avoid that. */
+  /**
+   * Entries that a round passes before they are agreed are written twice. A round gives up at most half its length to
+   * avoid that.
+   */
   private beforeUnagreed(target: number): number {
     const { journal } = this.options
     const least = Math.max(journal.nextBoundaryPosition, (journal.headPosition + target) / 2)
@@ -193,29 +201,34 @@ export class Settler {
     return journal.usedBytes > journal.lapBytes / 2
   }
 
-  /** Nobody waits for the round: commits come first. */
+  /** True if nothing is waiting for the round, so commits take priority. */
   private get isCalm(): boolean {
     return !this.urgent && this.ringSwitch.isEmpty && !this.isUnderPressure
   }
 
-  /** When to call `step` though nothing else is to do; infinity while a sync is under way, whose answer wakes. */
+  /**
+   * When to call `step` even if there is no other work. Infinity while a sync is in progress, because its reply wakes
+   * the shard.
+   */
   get nextDeadlineMs(): number {
     if (this.failure !== undefined) return Number.POSITIVE_INFINITY
     return this.phase === 'idle' ? this.volatileFlush.nextMs : this.syncTasks.nextMs
   }
 
-  /** The head is to reach `position`, which is committed, though there may be little to settle; nobody waits for it. */
+  /**
+   * Asks for the head to reach the committed `position`, even if there is little to settle. The request isn't urgent.
+   */
   settleUpTo(position: number): void {
     this.wantedPosition = Math.max(this.wantedPosition, position)
   }
 
-  /** Has the partition's sync work done. Returns the `finishedRounds` at which a recovery point on disk covers it. */
+  /** Schedules the partition's sync work. Returns the `finishedRounds` at which a recovery point on disk covers it. */
   syncSoon(partition: Partition): number {
     this.volatileFlush.add(partition, 0)
     return this.finishedRounds + (this.phase === 'idle' ? 1 : 2)
   }
 
-  /** From now on nothing is appended to the partition; when all it has is on disk, it goes on in `ring`. */
+  /** Blocks appends to the partition. It continues in `ring` once all its records are on disk. */
   switchRing(partition: Partition, ring: Journal): void {
     this.ringSwitch.begin(partition, ring)
     this.touched.add(partition)
@@ -242,7 +255,7 @@ export class Settler {
     return true
   }
 
-  /** Bounds what the next start replays; true when it is bounded. */
+  /** Snapshots producers to bound what the next start replays. Returns true once the bound is met. */
   private storeProducers(work: number): boolean {
     for (let rest = work; rest > 0; rest -= snapshotWork) {
       const partition = this.maxToReplay()
@@ -253,7 +266,7 @@ export class Settler {
     return false
   }
 
-  /** Undefined while a start has little to replay. So each round stores about as much as it added. */
+  /** Returns undefined while a start would have little to replay, so each round snapshots about as much as it added. */
   private maxToReplay(): Partition | undefined {
     const { maxReplayBytes } = this.options
     let most: Partition | undefined
@@ -289,8 +302,8 @@ export class Settler {
   }
 
   /**
-   * Not for a partition that was deleted meanwhile: its paths may lead to files of another, of a topic made anew under
-   * the name, and those are not synced.
+   * Skips a partition that was deleted meanwhile. Its paths may now lead to unsynced files of a recreated topic with
+   * the same name.
    */
   private noteSynced(partition: Partition, work: SyncWork): void {
     if (this.isHere(partition)) partition.log.synced(work)
@@ -300,7 +313,7 @@ export class Settler {
     return this.options.partitions.get(partition.identity.partitionId) === partition
   }
 
-  /** An answer of the sync thread. True when it was one of ours. */
+  /** Handles a reply from the sync thread. Returns true if the token was ours. */
   onSynced(token: number, code: number, errno: number): boolean {
     const task = this.syncTasks.take(token)
     if (task === undefined) return false
@@ -324,7 +337,7 @@ export class Settler {
   }
 
   private completePhase(): void {
-    // After a failed sync no recovery point may cover what it was for, however well the others went.
+    // After a failed sync, no recovery point may cover its data, even if the other syncs succeeded.
     if (this.failure !== undefined) return
     if (!this.syncTasks.isDone || this.synced.length > 0) return
     if (this.phase === 'syncing' && !this.isLastPart) this.phase = 'writing'
@@ -341,7 +354,8 @@ export class Settler {
       const partition = partitions.get(partitionId)
       if (partition === undefined) this.points.delete(partitionId)
       else {
-        // Not above what the point covers: a power cut may take the records between, and then the log ends there.
+        // Keep the start within what the point covers: a power cut may lose the records in between, and the log then
+        // ends at the point.
         const logStartOffset = Math.min(partition.logStartOffset, Math.max(point.endOffset, point.logStartOffset))
         points.push(logStartOffset === point.logStartOffset ? point : { ...point, logStartOffset })
         this.trimming.publishing(partition, logStartOffset)
@@ -366,17 +380,20 @@ export class Settler {
     for (const close of this.closing.splice(0)) close()
   }
 
-  /** The log start may have moved: the segments below it are deleted once a recovery point on disk names it. */
+  /**
+   * Call it when the log start may have moved. The segments below it are deleted once a recovery point on disk names
+   * it.
+   */
   trim(partition: Partition): void {
-    // Retention may have moved the start of one that was deleted before the commit.
+    // Retention may have moved the start of a partition that was deleted before the commit.
     if (!this.isHere(partition)) return
     const hasWork = this.trimming.trim(partition)
-    // The head passes no entry about the start before the point covers the records that it speaks of.
+    // The head must not pass a log start entry until the point covers the records that the entry refers to.
     if (partition.log.hasSyncWork) this.touched.add(partition)
     if (hasWork) this.volatileFlush.add(partition, 0)
   }
 
-  /** Names that are gone are synced, and space is freed, by the round that follows. */
+  /** The next round syncs the removed names and frees the space. */
   private deleteTrimmed(): void {
     try {
       for (const partition of this.trimming.deleteTrimmed()) this.volatileFlush.add(partition, 0)
@@ -385,17 +402,17 @@ export class Settler {
     }
   }
 
-  /** The end of a sync may make new sync work; at a stop the rounds go on until there is none. */
+  /** Finishing a sync may create new sync work. During a stop, rounds continue until there is none. */
   private touchUnsynced(): void {
     for (const partition of this.options.partitions.values()) {
       if (partition.log.hasSyncWork) this.touched.add(partition)
     }
   }
 
-  /** Settles and syncs everything there is, in as many rounds as it takes: for a clean stop. */
+  /** Settles and syncs everything for a clean stop, in as many rounds as it takes. */
   beginStop(): void {
     this.urgent = true
-    // What a failed write left behind is not to be told of by any snapshot.
+    // No snapshot may reflect what a failed write left behind.
     if (this.failure !== undefined) return
     try {
       for (const partition of this.options.partitions.values()) partition.log.snapshotForStop()
@@ -405,12 +422,12 @@ export class Settler {
     this.touchUnsynced()
   }
 
-  /** Nothing is under way and nothing waits. */
+  /** True if nothing is in progress or waiting. */
   get isDone(): boolean {
     return this.phase === 'idle' && this.touched.size === 0 && this.volatileFlush.isEmpty
   }
 
-  /** A deleted partition: `close` is called when the sync thread works on none of its files any more. */
+  /** Drops a deleted partition, and calls `close` once the sync thread has finished with its files. */
   delete(partition: Partition, close: () => void): void {
     this.touched.delete(partition)
     this.volatileFlush.delete(partition)
@@ -423,12 +440,12 @@ export class Settler {
     else this.closing.push(close)
   }
 
-  /** Nothing is settled any more, and no recovery point is published: the journal keeps what is needed. */
+  /** Stops settling and publishing recovery points. The journal keeps everything that is needed. */
   fail(error: StreamBusError): void {
     this.failure ??= error
   }
 
-  /** For what a disk threw. Anything else is a mistake of ours, which ends the broker. */
+  /** Handles a disk error. Any other error is a bug, and ends the broker. */
   private failOn(error: unknown): void {
     if (!StreamBusError.is(error)) throw error
     this.fail(error)
@@ -443,19 +460,26 @@ export class Settler {
     this.sets.splice(this.sets.indexOf(log), 1)
   }
 
-  /** This broker's copy was deleted. Should the partition return, what the last recovery noted about it is void. */
+  /**
+   * Records that this broker's copy was deleted. If the partition returns, what the last recovery noted about it is
+   * void.
+   */
   giveUp(partitionId: number): void {
     this.givenUp.add(partitionId)
   }
 
-  /** Names in `folder` changed: it is synced before the head passes the entry that says so. */
+  /**
+   * Call it when names in `folder` have changed. The folder is synced before the head passes the entry that records the
+   * change.
+   */
   touchFolder(folder: string): void {
     this.touchedFolders.add(folder)
   }
 
   /**
-   * A partition opened at the start or created: its point is known from its log. What an earlier life left unsynced,
-   * names too, is synced before the head passes anything that relies on it; records, at once.
+   * Takes on a partition that was just opened or created, using the point from its log. Whatever an earlier run left
+   * unsynced, including names, is synced before the head passes anything that relies on it. Unsynced records are synced
+   * at once.
    */
   adopt(partition: Partition, hasUnsyncedRecords: boolean): void {
     const { identity, log } = partition

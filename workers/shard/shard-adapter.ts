@@ -38,10 +38,16 @@ import { WriteConditions } from './write-conditions.js'
 import type { Replica } from '#core/storage/replica/replica.js'
 import type { Marker } from '#core/storage/transactions/marker.js'
 
-/** A commit is written when it has grown to this, though requests wait: bounds the latency of those in it. */
+/**
+ * A commit is written once it reaches this size, even if more requests wait. This bounds the latency of the requests in
+ * it.
+ */
 const commitBudgetBytes = 1 << 20
 const requestsPerTurn = 4096
-/** For each front end, in a cluster: no heartbeat leaves meanwhile, so a row of costly requests would cost the lead. */
+/**
+ * The time limit per front end in a cluster. No heartbeat is sent meanwhile, so a run of costly requests could cost the
+ * leadership.
+ */
 const requestsMs = 20
 const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
 
@@ -52,9 +58,9 @@ interface FrontEnd {
   readonly offset: OffsetCompletion
   readonly stable: OffsetCompletion
   readonly changes: ChangeFeed
-  /** Where the requests ended when all before were served. */
+  /** Where the request ring ended the last time that the shard caught up. */
   mark: number
-  /** Its next request waits for a conditional write. */
+  /** True if its next request is waiting for a conditional write. */
   isHeld: boolean
 }
 
@@ -64,7 +70,7 @@ export class ShardAdapter {
   private readonly batch = new IncomingBatch()
   private readonly requesters = new RequesterCache()
   readonly conditions = new WriteConditions()
-  /** The journal is full: requests stay in their rings until settling made room. */
+  /** True if the journal is full. Requests stay in their rings until settling frees space. */
   isBlocked = false
 
   constructor(shard: Shard, ports: readonly ReplyPort[]) {
@@ -90,15 +96,15 @@ export class ShardAdapter {
     this.frontEnds = [...this.frontEnds, this.frontEndOf(port)]
   }
 
-  /** The front end has ended: what it asked for and nobody has looked at yet is dropped. */
+  /** Call it when the front end has exited. Its unread requests are dropped. */
   close(port: ReplyPort): void {
     this.frontEnds = this.frontEnds.filter((frontEnd) => frontEnd.port !== port)
     this.shard.coordinators.events.close(port)
   }
 
   /**
-   * Whether all requests are served that had come when this was last true. While it is false, a heartbeat may wait that
-   * keeps a member alive.
+   * Returns true once all requests are served that had arrived when it last returned true. Until then, a heartbeat that
+   * keeps a member alive may still be queued.
    */
   isCaughtUp(): boolean {
     if (!this.frontEnds.every(({ port, mark }) => port.requests.hasPassed(mark))) return false
@@ -139,7 +145,7 @@ export class ShardAdapter {
         }
         if (!this.handle(frontEnd)) {
           requests.retry()
-          // Whoever met the failure is refused in the next turn, at once.
+          // After a failure, don't block: the request is refused in the very next turn.
           if (!frontEnd.isHeld) this.isBlocked = gate.failure === undefined
           break
         }
@@ -165,7 +171,7 @@ export class ShardAdapter {
     return true
   }
 
-  /** False when the request has to wait for room in the journal. */
+  /** Returns false if the request must wait for journal space. */
   private handle(frontEnd: FrontEnd): boolean {
     const { port } = frontEnd
     const { view, bodyPosition } = port.requests

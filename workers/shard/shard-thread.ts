@@ -1,6 +1,6 @@
 /**
- * What a shard's thread does from its start to its end, a step at a time: only the sleep between steps is not in here,
- * so that a test can drive many of them in one thread.
+ * Runs a shard's thread from start to end, a step at a time. The caller sleeps between steps, so that a test can drive
+ * many shards in one thread.
  * Runs on: shard worker. Touches: its journal and partitions, its port.
  *
  *   waiting (the first one makes a folder ready that was closed cleanly) -> running -> stopping -> ended
@@ -36,7 +36,9 @@ interface Running {
   isOfflineReported: boolean
   nextControlMs: number
   image: MetadataImage
-  /** The image is not applied wholly yet: it has much to do, or waits for another shard's deletions. */
+  /**
+   * True if the image isn't fully applied yet, because there is much to do or another shard's deletions are pending.
+   */
   isBehind: boolean
   /** Changes were missed, and the whole image is on its way. */
   needsImage: boolean
@@ -51,9 +53,9 @@ export class ShardThread {
   private readonly replication: Replication | undefined
   private running: Running | undefined
   private isStopping = false
-  /** Metadata changed between the image that this shard starts with and its start. */
+  /** True if the metadata changed after the starting image was taken, but before the shard started. */
   private hasMissedChanges = false
-  /** Of front ends that came later than the shard. */
+  /** The ports of front ends that were added after the shard. */
   private readonly laterPorts = new Map<number, ReplyPort>()
 
   constructor(
@@ -72,25 +74,25 @@ export class ShardThread {
   }
 
   /**
-   * Does what there is to do. Returns for how many ms the thread may sleep on its doorbell, which is parked then; 0: go
-   * on at once; `ended`: everything is over. Throws what the thread can't go on after.
+   * Does the pending work. Returns how many ms the thread may sleep on its doorbell, which is then parked. Returns 0 to
+   * continue at once, or `ended` when the shard is done. Throws if the thread can't continue.
    */
   step(): number {
     if (this.running === undefined) return this.wait()
     return this.isStopping ? this.stop(this.running) : this.run(this.running)
   }
 
-  /** How long it slept after a step. */
+  /** Records how long the thread slept after a step. */
   slept(durationMs: number): void {
     this.running?.opened.shard.metrics.slept(durationMs)
   }
 
-  /** It stood still for a collection. */
+  /** Records a garbage collection pause. */
   collected(pauseMs: number): void {
     this.running?.opened.shard.metrics.collected(pauseMs)
   }
 
-  /** Until the message that starts the shard. */
+  /** Waits for the message that starts the shard. */
   private wait(): number {
     this.doorbell.park()
     const message = this.port.receive()
@@ -154,7 +156,7 @@ export class ShardThread {
     this.reportOffline(running)
     const report = running.opened.reporter?.step(nowMs)
     if (report !== undefined) this.port.say({ kind: 'report', report })
-    // A busy shard looks at its port now and then, not every turn.
+    // A busy shard polls its port periodically instead of every turn.
     if (worked && nowMs < running.nextControlMs) return 0
     running.nextControlMs = nowMs + controlIntervalMs
     this.doorbell.park()

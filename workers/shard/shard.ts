@@ -5,7 +5,7 @@
  * One turn:  answers of the sync thread -> requests (until the commit is big enough) -> commit -> replies
  *            -> a few unopened partitions -> a slice of settling -> timers
  *
- * Who does what: ShardAdapter reads requests, Partition appends, PartitionReads reads, OpenCommit writes the journal,
+ * ShardAdapter reads requests, Partition appends, PartitionReads serves reads, OpenCommit writes the journal, and
  * Settler moves records into segments.
  */
 import { assert } from '#core/base/errors/assert.js'
@@ -39,32 +39,32 @@ export interface ShardOptions {
   readonly disk: Disk
   readonly dataFolder: string
   readonly journal: Journal
-  /** Memory alone, for topics with flush os or interval. */
+  /** A memory-only ring, for topics with flush `os` or `interval`. */
   readonly volatileRing: Journal
   readonly settler: Settler
   readonly syncPort: SyncPort
   readonly ports: readonly ReplyPort[]
   readonly metrics: ShardMetrics
   readonly partitions: Map<number, Partition>
-  /** Of the shard's figures, which other threads read. */
+  /** The memory for the shard's figures, which other threads read. */
   readonly board: SharedArrayBuffer
   readonly diskReserveBytes: number
   readonly shardCount: number
-  /** Of what all shards append. */
+  /** Counts what all shards append. */
   readonly appendCounter: SharedArrayBuffer
   readonly rewriteCounter: SharedArrayBuffer | undefined
   readonly journalFilledBytes: number
-  /** Of this thread. */
+  /** The heap size of this thread. */
   readonly heapBytes: number
-  /** The coordinators that it runs, by the topic that holds their state. */
+  /** The coordinators that the shard runs, keyed by the topic that holds their state. */
   readonly machines: MachineMakers
-  /** Undefined: the broker is on its own. */
+  /** Undefined for a standalone broker. */
   readonly sets: ReplicaSetsOptions | undefined
   readonly log: (level: 'info' | 'error', message: string) => void
 }
 
 export class Shard implements PartitionHost {
-  /** Those that are open. */
+  /** The open partitions. */
   readonly partitions: Map<number, Partition>
   readonly unopened = new UnopenedPartitions()
   readonly journal: Journal
@@ -116,8 +116,8 @@ export class Shard implements PartitionHost {
   }
 
   /**
-   * One turn at `nowMs` of the wall clock and `steadyMs` of one that never jumps; a caller that owns the time has one
-   * for both. Returns whether there was anything to do.
+   * Runs one turn. `nowMs` is wall-clock time and `steadyMs` is monotonic time; a caller that controls the time can
+   * pass one value for both. Returns whether there was anything to do.
    */
   turn(nowMs: number, steadyMs: number = nowMs): boolean {
     this.commit.nowMs = nowMs
@@ -132,7 +132,7 @@ export class Shard implements PartitionHost {
     if (this.mayCoordinate) this.coordinators.beforeCommit(this.adapter.isCaughtUp())
     if (this.sets === undefined) this.commit.write()
     else this.writeWithSets(this.sets, steadyMs)
-    // Those who wait for answers are woken before time goes into settling.
+    // Wake the front ends that have replies before spending time on settling.
     this.adapter.flush()
     const { isOpening } = this
     if (isOpening) this.unopened.openNext()
@@ -154,7 +154,7 @@ export class Shard implements PartitionHost {
   }
 
   private writeWithSets(sets: ReplicaSets, steadyMs: number): void {
-    // Clients must not use up what the sets need to follow their leaders.
+    // Clients must not use up the allowance that the sets need to follow their leaders.
     this.unopened.renewAllowance()
     if (this.failure === undefined) sets.beforeWrite(steadyMs)
     // What a majority has agreed on since the last turn doesn't wait for this turn's write.
@@ -196,8 +196,8 @@ export class Shard implements PartitionHost {
   }
 
   /**
-   * When to turn though nobody asks, by the steady clock: a parked fetch expires, unsynced records are due, or a member
-   * of a group has been silent for too long.
+   * When the next turn is due without a request, on the steady clock: a parked fetch expires, unsynced records are due,
+   * or a group member has been silent for too long.
    */
   get nextDeadlineMs(): number {
     if (this.commit.hasPartitions) return this.commit.steadyMs
@@ -234,27 +234,27 @@ export class Shard implements PartitionHost {
     return config.flush === 'commit' ? this.journal : this.volatileRing
   }
 
-  /** Why nothing is written any more. */
+  /** The error that stopped all writes, if any. */
   get failure(): StreamBusError | undefined {
     return this.gate.failure
   }
 
-  /** For what a disk threw. Anything else is a mistake of ours, which ends the broker. */
+  /** Handles a disk error. Any other error is a bug, and ends the broker. */
   takeOffline(error: unknown): void {
     if (!StreamBusError.is(error)) throw error
     this.commit.fail(error)
   }
 
   /**
-   * Moves log starts up, as a request to delete records does: with an entry, and files go when nothing needs them.
-   * Nothing is too old while `nowMs` is not to be trusted: then it is minus infinity.
+   * Advances log starts as a request to delete records does: it writes an entry, and files are deleted once nothing
+   * needs them. `nowMs` is minus infinity while the clock isn't trusted, so that nothing expires by age.
    */
   applyRetention(nowMs: number): void {
     this.coordinators.trustClock(nowMs)
     this.retention.begin(nowMs)
   }
 
-  /** Expires producers that were silent for `expirationMs`; `nowMs` is of a clock that never jumps. */
+  /** Expires producers that were idle for `expirationMs`. `nowMs` is monotonic time. */
   expireProducers(nowMs: number, expirationMs: number): void {
     for (const partition of this.partitions.values()) partition.expireProducers(nowMs, expirationMs)
   }

@@ -1,6 +1,6 @@
 /**
- * Runs the machine of one partition of streams, for one leader epoch: gives it the log, and holds its replies until
- * nothing can take back what they say.
+ * Runs the machine of one partition of streams, for one leader epoch. Gives it the log, and holds its replies until
+ * what they report can't be rolled back.
  * Runs on: shard worker. Touches: its partition, reply ports.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -19,7 +19,7 @@ import { noJournalSpace, Origin, type Partition, type PartitionHost } from './pa
 import type { ReplyPort } from './reply-port.js'
 
 export interface HostContext extends MachineContext {
-  /** The largest that a producer could send. The rings to readers are sized for no more. */
+  /** The largest batch that a producer could send. The rings to readers are sized for that. */
   readonly largestBatchBytes: number
 }
 
@@ -46,7 +46,7 @@ export class StreamHost implements StreamLog {
     this.machine = new StreamMachine(this, context)
   }
 
-  /** Nobody else has written to the partition, and nothing was taken back. */
+  /** True if nobody else has written to the partition, and nothing was rolled back. */
   get isCurrent(): boolean {
     return this.partition.servingEpoch === this.epoch && this.partition.logEndOffset === this.logEndOffset
   }
@@ -63,7 +63,7 @@ export class StreamHost implements StreamLog {
     return this.partition.config
   }
 
-  /** Throws `journalIsFull`, or why the request is refused. */
+  /** Throws `journalIsFull`, or the error with which the request is refused. */
   take(request: StreamRequest, port: ReplyPort, requestId: number): void {
     const reply = this.machine.step(request)
     const held = new HeldReply(port, reply)

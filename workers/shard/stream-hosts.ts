@@ -51,7 +51,7 @@ export class StreamHosts implements HostContext {
     return randomInt(2 ** 47, 2 ** 48)
   }
 
-  /** False when the request has to wait for room in the journal. */
+  /** Returns false if the request must wait for journal space. */
   take(partition: Partition, request: Uint8Array, port: ReplyPort, requestId: number): boolean {
     try {
       this.hostOf(partition).take(unpack(requestLayout, request), port, requestId)
@@ -108,7 +108,10 @@ export class StreamHosts implements HostContext {
     return host
   }
 
-  /** After a bug in a step. The log is still right, and one request must not end the broker for everyone. */
+  /**
+   * Recovers from a bug in a step. The log is still correct, and one request must not bring down the broker for
+   * everyone.
+   */
   private startOver(partition: Partition, error: unknown): void {
     this.logError(`${partition.name}: a request for a stream failed: ${error instanceof Error ? error.stack : error}`)
     this.close(partition)

@@ -1,5 +1,5 @@
 /**
- * The shard's end of its mailbox to the sync thread: hands out syncs, learns which are done.
+ * The shard's end of its mailbox to the sync thread: submits syncs and receives their results.
  * Runs on: shard worker. Touches: its two rings, the sync thread's doorbell.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -15,14 +15,14 @@ export class SyncPort {
   private readonly doorbell: Doorbell
   private nextToken = 1
   private readonly onFirst: () => void
-  /** What was asked for and when, by token. */
+  /** The type and submission time of each request, by token. */
   private readonly asked = new Map<number, { readonly type: number; readonly atMs: number }>()
-  /** Hears how long each errand took, its wait for others included. */
+  /** Called with the duration of each task, including its time in the queue. */
   onTimed: ((type: number, durationMs: number) => void) | undefined
   /** Requests that are not answered yet. */
   inFlight = 0
 
-  /** `onFirst` is called with the first errand: the thread is started only when there is work for it. */
+  /** `onFirst` is called with the first task, so that the thread starts only when there is work for it. */
   constructor(
     requests: SharedArrayBuffer,
     replies: SharedArrayBuffer,
@@ -82,7 +82,7 @@ export class SyncPort {
     return !this.replies.isEmpty()
   }
 
-  /** Calls `onDone` for each answer: its token, error code (0: done) and errno. Returns how many there were. */
+  /** Calls `onDone` with each reply's token, error code (0 for success) and errno. Returns the number of replies. */
   drain(onDone: (token: number, code: number, errno: number) => void): number {
     let count = 0
     while (this.replies.next()) {

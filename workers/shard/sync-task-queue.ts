@@ -1,6 +1,6 @@
 /**
- * What the settler asks of the sync thread. While nobody waits for a round, syncs go one at a time and with pauses,
- * because each of them slows the commits beside it.
+ * Queues the settler's tasks for the sync thread. While nothing waits for the round, syncs are sent one at a time with
+ * pauses, because each one slows concurrent commits.
  * Runs on: shard worker. Touches: the sync thread's mailbox.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -9,11 +9,14 @@ import type { SyncWork } from '../shared/segmented-log/sync-list.js'
 import type { SyncPort } from './sync-port.js'
 
 /**
- * Time between two syncs while there is room. 64 files synced in a row make one commit in a hundred take 4 ms; with
- * 2 ms between them the commits do not notice (measured: 0.30 ms, as without any sync).
+ * The pause between two syncs while the journal has space. Syncing 64 files back to back makes one commit in a hundred
+ * take 4 ms. With 2 ms between them, commits are unaffected (measured: 0.30 ms, the same as without any sync).
  */
 const syncPauseMs = 3
-/** More go at once, which is one call of the sync thread: topics that are to be synced every second can't wait long. */
+/**
+ * More syncs than this are sent together, as one call of the sync thread, because topics that sync every second can't
+ * wait long.
+ */
 const maxPacedSyncs = 100
 
 export type SyncTask = { readonly work: SyncWork; readonly whenDone?: () => void } | { readonly publish: string }
@@ -22,7 +25,7 @@ export class SyncTaskQueue {
   private readonly syncPort: SyncPort
   private readonly waiting = new Map<number, SyncTask>()
   private unsent: SyncTask[] = []
-  /** The next sync is not asked for before, unless there is pressure. */
+  /** The earliest time for the next sync, unless there is pressure. */
   private nextSyncMs = Number.NEGATIVE_INFINITY
 
   constructor(syncPort: SyncPort) {
@@ -33,17 +36,17 @@ export class SyncTaskQueue {
     return this.waiting.size === 0 && this.unsent.length === 0
   }
 
-  /** When to call `send` again; infinity while there are answers to come, which wake. */
+  /** When to call `send` again. Infinity while replies are pending, because they wake the shard. */
   get nextMs(): number {
     return this.waiting.size === 0 && this.unsent.length > 0 ? this.nextSyncMs : Number.POSITIVE_INFINITY
   }
 
-  /** Goes with the next call of `send`. */
+  /** The task is sent by the next call of `send`. */
   add(task: SyncTask): void {
     this.unsent.push(task)
   }
 
-  /** The mailbox may be full; what did not fit goes at the next turn. While it is calm, one goes at a time. */
+  /** If the mailbox is full, the rest is sent in the next turn. While `isCalm`, tasks are sent one at a time. */
   send(nowMs: number, isCalm: boolean): void {
     const isPaced = isCalm && this.unsent.length <= maxPacedSyncs
     if (isPaced && (this.waiting.size > 0 || this.isTooSoon(nowMs))) return
@@ -66,7 +69,7 @@ export class SyncTaskQueue {
     return nowMs < this.nextSyncMs && this.nextSyncMs - nowMs <= syncPauseMs
   }
 
-  /** The errand that the sync thread has answered; undefined: it was somebody else's. */
+  /** Returns the task that the sync thread has answered, or undefined if the token isn't ours. */
   take(token: number): SyncTask | undefined {
     const task = this.waiting.get(token)
     this.waiting.delete(token)

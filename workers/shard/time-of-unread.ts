@@ -1,12 +1,15 @@
 /**
- * When the first record was produced that a consumer has not read: what its lag in seconds counts from.
+ * Finds when a consumer's first unread record was produced. Its lag in seconds counts from that time.
  * Runs on: shard worker. Touches: the journal's memory; the time index of a segment, reading.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { BatchAttribute, RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Partition } from './partition.js'
 
-/** `offset`: the next one to read. -1: there is no such record, it has no time, or the disk doesn't answer. */
+/**
+ * `offset` is the next offset to read. Returns -1 if there is no such record, it has no timestamp, or the disk read
+ * fails.
+ */
 export function timeOfUnread(partition: Partition, offset: number): number {
   // Batches that only fill a gap have the time 0.
   const timeMs = timeAt(partition, offset)
@@ -20,7 +23,7 @@ function timeAt(partition: Partition, offset: number): number {
   extents.trimBelow(ring.floorPosition)
   const extent = extents.find(next)
   if (extent >= 0) {
-    // Within a batch its last time is nearer than its first.
+    // For an offset inside a batch, the batch's last timestamp is closer than its first.
     const { baseOffset, attributes, baseTimestamp, maxTimestamp } = new RecordBatchView(
       ring.bytes,
       ring.indexOf(extents.positionAt(extent)),

@@ -9,7 +9,7 @@ import type { Replica } from '#core/storage/replica/replica.js'
 import { type Marker, nextSerial } from '#core/storage/transactions/marker.js'
 import type { IncomingBatch } from './incoming-batch.js'
 
-/** For a client's new batch with a producer id. Returns 0, or an error code. */
+/** Checks a client's new batch that has a producer id. Returns 0, or an error code. */
 export function refusalOfTransaction(replica: Replica, batch: IncomingBatch): number {
   const { producerId, producerEpoch, serial } = batch
   const newest = replica.newestStateOf(producerId)
@@ -20,25 +20,26 @@ export function refusalOfTransaction(replica: Replica, batch: IncomingBatch): nu
   return isFull ? errorTable.CONCURRENT_TRANSACTIONS.code : 0
 }
 
-/** For an operator's abort. Undefined: no such transaction is open. */
+/** Returns the marker for an operator's abort, or undefined if no such transaction is open. */
 export function abortMarkerFor(replica: Replica, producerId: number, firstOffset: number): Marker | undefined {
   const producer = replica.newestStateOf(producerId).factsOf(producerId)
   if (producer?.transactionFirstOffset !== firstOffset) return undefined
-  // The lowest serial that the transaction can have, so the producer's later ones are not taken for ended.
+  // Use the lowest serial that the transaction can have, so that the producer's later transactions aren't treated as
+  // ended.
   return { producerId, epoch: producer.epoch, serial: nextSerial(producer.endedSerial), isCommit: false }
 }
 
-/** Those in a transaction first, the oldest at the top. */
+/** Lists the producers that are in a transaction first, starting with the oldest. */
 export function producersOf({ producers }: Replica, maxProducers: number): ProducerFacts[] {
   const ids = new Set([...producers.openIds.slice(0, maxProducers), ...producers.ids.slice(-maxProducers).reverse()])
   return [...ids].slice(0, maxProducers).map((id) => producers.factsOf(id)!)
 }
 
-/** Measures how long readers have been waiting, by looking at all partitions now and then. */
+/** Measures how long readers have been waiting, by sampling all partitions periodically. */
 export class TransactionWaits {
   private stuck = new Map<Replica, { readonly offset: number; readonly sinceMs: number }>()
 
-  /** A transaction was open at the last look. */
+  /** True if a transaction was open at the last sample. */
   get isWaiting(): boolean {
     return this.stuck.size > 0
   }

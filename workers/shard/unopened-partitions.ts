@@ -3,13 +3,14 @@
  * a turn opens only a few: first those that requests and replica sets wait for, then the others.
  * Runs on: shard worker. Touches: nothing itself; Placement opens them.
  *
- * Nothing is ever answered from here. Whoever needs a partition waits until it is open, and so gets what its files say.
+ * No request is ever answered from here. A request waits until its partition is open, so its answer comes from the
+ * files.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 
 export interface UnopenedPartition {
   readonly topicId: Uuid
-  /** Undefined: it has one copy. */
+  /** Undefined if the partition has one copy. */
   readonly setId: number | undefined
   /** According to the recovery point. The log may go further. */
   readonly endOffset: number
@@ -17,7 +18,7 @@ export interface UnopenedPartition {
   open(): void
 }
 
-/** Each takes up to a millisecond, and nobody is answered meanwhile. */
+/** Opening one takes up to a millisecond, and no request is answered meanwhile. */
 const openedAtOnce = 16
 
 export class UnopenedPartitions {
@@ -56,7 +57,10 @@ export class UnopenedPartitions {
     this.allowance = openedAtOnce
   }
 
-  /** False: the partition is still unopened, so ask again in the next turn. True for any id that is not listed here. */
+  /**
+   * Returns false if the partition is still unopened; try again in the next turn. Returns true for any id that isn't
+   * listed here.
+   */
   tryOpen(partitionId: number): boolean {
     if (!this.byId.has(partitionId)) return true
     if (this.allowance === 0) return false
@@ -70,7 +74,7 @@ export class UnopenedPartitions {
     for (const partitionId of this.byId.keys()) if (!this.tryOpen(partitionId)) return
   }
 
-  /** Whatever the allowance is. */
+  /** Opens the partition regardless of the allowance. */
   open(partitionId: number): void {
     const partition = this.byId.get(partitionId)
     if (partition === undefined) return

@@ -1,6 +1,6 @@
 /**
- * Flushes what is not in the journal: topics with flush `interval` or `os` write straight to their segments, which are
- * synced when their time has come. Other files that no journal entry will have synced wait here, too.
+ * Flushes data that bypasses the journal. Topics with flush `interval` or `os` write straight to their segments, which
+ * are synced when they are due. Other files whose sync no journal entry will trigger wait here too.
  * Runs on: shard worker. Touches: segments of those partitions.
  */
 import type { Partition } from './partition.js'
@@ -9,14 +9,14 @@ import type { Partition } from './partition.js'
 const osFlushMs = 60_000
 
 export class VolatileFlush {
-  /** When the files of a partition are due, by a clock that never jumps. */
+  /** When each partition's files are due, in monotonic time. */
   private readonly dueMs = new Map<Partition, number>()
-  /** Nothing is due before. */
+  /** Nothing is due before this time. */
   nextMs = Number.POSITIVE_INFINITY
 
   /**
-   * Writes a volatile partition's new batches into its segment, unsynced: what is acknowledged then survives the end
-   * of the process, though not of the machine. `nowMs` is of the wall clock, by which segments have an age.
+   * Writes a volatile partition's new batches into its segment, unsynced. Acknowledged records then survive a process
+   * crash, but not a machine crash. `nowMs` is wall-clock time, by which segments age.
    */
   writeThrough(partition: Partition, nowMs: number, steadyMs: number): void {
     if (partition.isSettled) return
@@ -43,7 +43,7 @@ export class VolatileFlush {
     return this.dueMs.size === 0
   }
 
-  /** Moves those whose time has come, or all, into `round`; false: there were none. */
+  /** Moves the partitions that are due, or all of them, into `round`. Returns false if there were none. */
   takeDue(nowMs: number, all: boolean, round: Set<Partition>): boolean {
     if (!all && nowMs < this.nextMs) return false
     let isDue = false
@@ -60,7 +60,7 @@ export class VolatileFlush {
     return isDue
   }
 
-  /** The partition was deleted. */
+  /** Drops a partition that was deleted. */
   delete(partition: Partition): void {
     this.dueMs.delete(partition)
   }
