@@ -3,10 +3,10 @@
  * Runs on: shards, recovery, `log dump`. Touches: nothing.
  * Source: Kafka's ProducerStateManager and ProducerAppendInfo, version 4.
  *
- * A producer that the partition does not know must start with sequence 0. Otherwise it receives
+ * A producer that the partition doesn't know must start with sequence 0. Otherwise it receives
  * OUT_OF_ORDER_SEQUENCE_NUMBER, asks for a new producer id and starts again at 0. That is safe because only producers
- * that were silent for minutes are forgotten: none of their batches is still being retried. Kafka's clients expect to
- * go on with any sequence, so Replica.check lets them.
+ * that have been silent for minutes are expired, so none of their batches is still being retried. Kafka's clients
+ * expect to continue with any sequence, so Replica.check lets them.
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import type { AbortedTransaction } from '../transactions/aborted.js'
@@ -26,41 +26,41 @@ import {
 export const rememberedBatchCount = 5
 const maxSequence = 0x7fffffff
 
-/** A producer as those see it who look for transactions that hold up readers. */
+/** A producer's state, for callers that look for transactions that block readers. */
 export interface ProducerFacts {
   readonly producerId: number
   readonly epoch: number
-  /** Of its last batch in this epoch; -1: there is none. */
+  /** These describe the producer's last batch in this epoch, and are -1 if there is none. */
   readonly lastSequence: number
   readonly lastTimestamp: number
-  /** Of its last marker; -1: there is none. */
+  /** These describe the producer's last marker, and are -1 if there is none. */
   readonly endedSerial: number
   readonly markerOffset: number
-  /** -1: it has no open transaction. */
+  /** -1 if the producer has no open transaction. */
   readonly transactionFirstOffset: number
 }
 
 interface ProducerEntry {
   epoch: number
-  /** Oldest first, up to 5. There is none only after a marker. */
+  /** Up to 5 batches, oldest first. It can be empty only after a marker. */
   batches: RememberedBatch[]
   endedSerial: number
   markerOffset: number
   transactionFirstOffset: number
-  /** The time of the first look that found nothing new of it, or `recentlyActive`. In memory only. */
+  /** The time of the first `expire` call that saw no new activity, or `recentlyActive`. Kept only in memory. */
   silentSinceMs: number
 }
 
 /**
- * Something came of the producer since the last look at who is silent. No integer: V8 would lay the entries out for
- * small integers, and convert all of them at the first look (measured: 90 ms for 100,000, else 10).
+ * Marks a producer that has been active since the last `expire` call. It isn't an integer, because V8 would then lay
+ * the entries out for small integers and convert them all at the first call (measured: 90 ms for 100,000, versus 10).
  */
 const recentlyActive = Number.NEGATIVE_INFINITY
 
 export type ProducerVerdict =
   | { readonly kind: 'append' }
   | { readonly kind: 'duplicate'; readonly baseOffset: number; readonly lastOffset: number; readonly timestamp: number }
-  /** `expected`: the next sequence, or with INVALID_PRODUCER_EPOCH the latest epoch. */
+  /** `expected` is the next sequence or, with INVALID_PRODUCER_EPOCH, the latest epoch. */
   | { readonly kind: 'error'; readonly error: ErrorName; readonly expected: number }
 
 export const appendVerdict: ProducerVerdict = { kind: 'append' }
@@ -72,9 +72,9 @@ export function sequenceAfter(sequence: number, count: number): number {
 }
 
 export class ProducerState {
-  /** Of all transactions that were ever aborted here, and had records. */
+  /** The number of transactions with records here that were ever aborted. */
   abortedCount = 0
-  /** The marker of the last of those. */
+  /** The offset of the last aborted transaction's marker. */
   lastAbortedOffset = -1
   private readonly producers = new Map<number, ProducerEntry>()
   /** Producers in a transaction, the oldest first, each with the `abortedCount` at its start. */
@@ -109,13 +109,15 @@ export class ProducerState {
     return { producerId, epoch, lastSequence, lastTimestamp, endedSerial, markerOffset, transactionFirstOffset }
   }
 
-  /** What to do with a batch; changes nothing. A batch without producer id (-1) is always appended. */
+  /**
+   * Decides what to do with a batch, without changing anything. A batch without a producer id (-1) is always appended.
+   */
   check(producerId: number, epoch: number, baseSequence: number, recordCount: number): ProducerVerdict {
     if (producerId < 0) return appendVerdict
     const producer = this.producers.get(producerId)
     if (producer === undefined) {
-      // Of several batches under way the first may have been refused, for want of room: were a later one taken, the
-      // first would come behind it.
+      // The first of several batches in flight may have been refused for lack of space. If a later one were accepted,
+      // the first would end up after it.
       if (baseSequence === 0) return appendVerdict
       return { kind: 'error', error: 'OUT_OF_ORDER_SEQUENCE_NUMBER', expected: 0 }
     }
@@ -127,7 +129,7 @@ export class ProducerState {
     return checkSequence(producer, baseSequence, recordCount)
   }
 
-  /** Notes a batch that is in the log now. Batches without producer id are none of its business. */
+  /** Records a batch that has been appended to the log. Ignores batches without a producer id. */
   append(
     producerId: number,
     epoch: number,
@@ -179,7 +181,7 @@ export class ProducerState {
     return this.open?.size ?? 0
   }
 
-  /** Where the oldest open transaction begins; infinity: there is none. */
+  /** The first offset of the oldest open transaction, or infinity if there is none. */
   get firstOpenOffset(): number {
     if (this.open === undefined) return Number.POSITIVE_INFINITY
     return this.producers.get(this.open.keys().next().value!)!.transactionFirstOffset
@@ -195,8 +197,9 @@ export class ProducerState {
   }
 
   /**
-   * Whether a new batch fits its producer's transactions. `serial` is what the coordinator confirmed for it, or -1 for
-   * a batch outside of transactions. The transaction may have ended since, and then nothing would end the batch's.
+   * Whether a new batch is consistent with its producer's transactions. `serial` is what the coordinator confirmed for
+   * it, or -1 for a non-transactional batch. That transaction may have ended since, and then nothing would end the one
+   * that the batch opens.
    */
   fitsTransactions(producerId: number, epoch: number, serial: number): boolean {
     const producer = this.producers.get(producerId)
@@ -215,13 +218,15 @@ export class ProducerState {
     this.open.set(producerId, this.abortedCount)
   }
 
-  /** The marker has been written before, or belongs to a transaction before the producer's last. */
+  /** Whether the marker has been written before, or belongs to a transaction earlier than the producer's last. */
   isStale({ producerId, epoch, serial }: Marker): boolean {
     const producer = this.producers.get(producerId)
     return producer !== undefined && (epoch < producer.epoch || !isSerialAfter(serial, producer.endedSerial))
   }
 
-  /** Notes a marker that is in the log now. Returns the transaction if it is aborted and has records here. */
+  /**
+   * Records a marker that has been appended to the log. Returns the transaction if it was aborted and has records here.
+   */
   endTransaction(
     { producerId, epoch, serial, isCommit }: Marker,
     markerOffset: number,
@@ -239,8 +244,8 @@ export class ProducerState {
   }
 
   /**
-   * A transaction whose records are all deleted holds up nobody. A copy that catches up relies on this: the marker may
-   * be deleted too, and then never arrives.
+   * Closes transactions whose records are all deleted, so that they block no reader. A copy that catches up relies on
+   * this, because the marker may be deleted too and then never arrives.
    */
   trimTransactions(logStartOffset: number): void {
     if (this.firstOpenOffset >= logStartOffset) return
@@ -258,9 +263,9 @@ export class ProducerState {
   // ---- forgetting
 
   /**
-   * Forgets batches that end at or above `endOffset`. Returns false if a producer lost all that was remembered of it:
-   * its state before is then known only from a snapshot and the log, and must be rebuilt from them. The same goes for
-   * the start or the end of a transaction.
+   * Drops batches that end at or above `endOffset`. Returns false if a producer lost all its remembered batches, or if
+   * the start or end of a transaction was cut off. The caller must then rebuild the earlier state from a snapshot and
+   * the log.
    */
   truncateTo(endOffset: number): boolean {
     let isExact = this.lastAbortedOffset < endOffset
@@ -276,16 +281,16 @@ export class ProducerState {
     return isExact
   }
 
-  /** A batch that is in the log already came again: its producer lives. */
+  /** Call this when a batch that is already in the log arrives again, which shows that its producer is alive. */
   markActive(producerId: number): void {
     const producer = this.producers.get(producerId)
     if (producer !== undefined) producer.silentSinceMs = recentlyActive
   }
 
   /**
-   * Forgets producers that were silent for `expirationMs` and have no open transaction; returns how many. For a look
-   * now and then: silence counts from the first look that finds nothing new, so appends need no clock and the records'
-   * times, which are the clients', decide nothing. `nowMs` is of a clock that never jumps.
+   * Drops producers that have been silent for `expirationMs` and have no open transaction, and returns how many. Call
+   * it periodically. Silence counts from the first call that sees no new activity, so appends need no clock, and the
+   * clients' record timestamps play no part. `nowMs` must come from a clock that never jumps.
    */
   expire(nowMs: number, expirationMs: number): number {
     const before = this.producers.size
@@ -296,7 +301,7 @@ export class ProducerState {
     return before - this.producers.size
   }
 
-  /** How long each producer has been silent, in ms; 0 for those heard since the last look. */
+  /** Returns how long each producer has been silent, in ms, with 0 for those active since the last `expire` call. */
   silences(nowMs: number): number[] {
     return Array.from(this.producers.values(), ({ silentSinceMs }) =>
       silentSinceMs === recentlyActive ? 0 : nowMs - silentSinceMs,
@@ -312,7 +317,9 @@ export class ProducerState {
     }
   }
 
-  /** Forgets those that `other` does not know, so that two copies agree on who is forgotten; returns how many. */
+  /**
+   * Drops the producers that `other` doesn't know, so that two copies agree on which have expired. Returns how many.
+   */
   deleteUnknownTo(other: ProducerState): number {
     const before = this.producers.size
     for (const [producerId, producer] of this.producers) {
@@ -332,7 +339,7 @@ export class ProducerState {
     this.lastAbortedOffset = -1
   }
 
-  /** Becomes equal to another state; nothing is shared. */
+  /** Makes this state a deep copy of `other`. */
   copyFrom(other: ProducerState): this {
     this.producers.clear()
     for (const producerId of other.producers.keys()) this.copyProducer(producerId, other)
@@ -342,14 +349,14 @@ export class ProducerState {
     return this
   }
 
-  /** Takes over what `other` knows of one producer, if anything. */
+  /** Copies one producer's entry from `other`, if it has one. */
   copyProducer(producerId: number, other: ProducerState): void {
     const producer = other.producers.get(producerId)
     if (producer === undefined) return
     this.producers.set(producerId, { ...producer, batches: producer.batches.map((batch) => ({ ...batch })) })
   }
 
-  /** Forgets the producer if all of its batches lie below `endOffset`. */
+  /** Drops the producer if all its batches are below `endOffset`. */
   deleteIfBelow(producerId: number, endOffset: number): void {
     const producer = this.producers.get(producerId)
     if (producer === undefined || lastOffsetOf(producer) >= endOffset) return
@@ -372,8 +379,8 @@ export class ProducerState {
   }
 
   /**
-   * Reads the content of a snapshot file, of which it keeps the `most` producers with the newest batches, and those in
-   * a transaction: a file of 0.4 may hold more than fit into memory. Throws CORRUPT_MESSAGE with what is wrong.
+   * Parses a snapshot file. Keeps only the `most` producers with the newest batches and those in a transaction, because
+   * a file from release 0.4 may hold more than fit in memory. Throws CORRUPT_MESSAGE with the reason.
    */
   static parseSnapshot(bytes: Uint8Array, most = Number.POSITIVE_INFINITY): ProducerState {
     const view = checkedSnapshot(bytes)

@@ -22,7 +22,10 @@ export interface HeaderBytes {
   readonly value: Uint8Array | null
 }
 
-/** Packs bytes[start, end); the result may be any view. Undefined: it can't yet, and the batch stays uncompressed. */
+/**
+ * Compresses bytes[start, end); the result may be any view. Returns undefined if it can't yet, and the batch then stays
+ * uncompressed.
+ */
 export type Compress = (codec: number, bytes: Uint8Array, start: number, end: number) => Uint8Array | undefined
 
 export interface BatchOptions {
@@ -54,7 +57,7 @@ export class RecordBatchBuilder {
     this.view = new DataView(this.buffer.buffer)
   }
 
-  /** Forgets all records; the memory stays. Views that `finish` returned become invalid. */
+  /** Discards all records but keeps the memory. Views that `finish` returned become invalid. */
   reset(): this {
     this.end = batchHeaderBytes
     this.count = 0
@@ -65,7 +68,7 @@ export class RecordBatchBuilder {
     return this.count
   }
 
-  /** What it holds, used or not. */
+  /** The memory that the builder holds, whether used or not. */
   get memoryBytes(): number {
     return this.buffer.length + (this.packed?.length ?? 0)
   }
@@ -74,12 +77,12 @@ export class RecordBatchBuilder {
     return this.count === 0
   }
 
-  /** Of the batch as it stands, uncompressed. */
+  /** The current size of the batch, uncompressed. */
   get sizeBytes(): number {
     return this.end
   }
 
-  /** How large the batch can be after one more record, at most. */
+  /** Returns an upper bound on the batch's size after adding this record. */
   sizeWith(key: Uint8Array | null, value: Uint8Array | null, headers: readonly HeaderBytes[] = noHeaders): number {
     return this.end + bodyBytes(key, value, headers) + maxVarint32Bytes * 2 + maxVarint64Bytes + 1
   }
@@ -119,8 +122,9 @@ export class RecordBatchBuilder {
   }
 
   /**
-   * The batch, with base offset 0 and no leader epoch: the broker assigns both. A view on the builder's memory, valid
-   * until `reset`, `append` or `finish`. Throws UNSUPPORTED_COMPRESSION_TYPE for a codec without `compress`.
+   * Returns the batch with base offset 0 and no leader epoch, since the broker assigns both. It is a view on the
+   * builder's memory, valid until the next `reset`, `append` or `finish`. Throws UNSUPPORTED_COMPRESSION_TYPE for a
+   * codec without `compress`.
    */
   finish(options: BatchOptions = {}): Uint8Array {
     assert(this.count > 0, 'a batch without records is finished')
@@ -155,7 +159,7 @@ export class RecordBatchBuilder {
   }
 }
 
-/** Key, value and headers with their lengths. */
+/** The size of the key, value and headers, including their length prefixes. */
 function bodyBytes(key: Uint8Array | null, value: Uint8Array | null, headers: readonly HeaderBytes[]): number {
   let size = fieldBytes(key) + fieldBytes(value)
   if (headers.length === 0) return size + 1

@@ -13,9 +13,9 @@
  *  | i64            | i64           | i64         | epoch: i16   | i32           | i32          |
  *  +----------------+---------------+-------------+--------------+---------------+--------------+- - - -+
  *
- * length: of what follows it. crc: CRC-32C from byte 21 to the end, so that the broker may set base offset and leader
- * epoch without touching it. attributes: bits 0-2 codec, 3 timestamp type, 4 transactional, 5 control, 6 delete
- * horizon.
+ * The length counts the bytes that follow it. The crc is the CRC-32C from byte 21 to the end, so the broker can set the
+ * base offset and leader epoch without recomputing it. Attribute bits: 0-2 codec, 3 timestamp type, 4 transactional, 5
+ * control, 6 delete horizon.
  *
  * record: length varint | attributes i8 | timestamp delta varlong | offset delta varint | key length varint, key |
  * value length varint, value | header count varint, then each: key length varint, key, value length varint, value.
@@ -47,7 +47,7 @@ export const BatchLayout = {
 } as const
 
 export const batchHeaderBytes = 61
-/** Base offset and length: what the length field does not count. */
+/** The base offset and length fields, which the length doesn't count. */
 export const batchPrefixBytes = 12
 export const batchMagic = 2
 export const minRecordBytes = 7
@@ -93,7 +93,7 @@ export function batchProducerId(view: DataView, position: number): number {
   return readInt64(view, position + BatchLayout.producerIdAt)
 }
 
-/** A header of two bytes becomes 200 in the memory of a reader. */
+/** Limited because a two-byte header takes 200 bytes in a reader's memory. */
 export const maxRecordHeaders = 10_000
 
 /** Sets what the broker assigns; neither field is inside the CRC. */
@@ -146,8 +146,8 @@ export const batchProblems = {
 export type BatchProblem = keyof typeof batchProblems
 
 /**
- * The error for a refused batch. `where` names it, for example "batch at byte 4096 of FILE". `record`: the one with the
- * problem.
+ * Builds the error for a refused batch. `where` identifies it, for example "batch at byte 4096 of FILE". `record` is
+ * the index of the record with the problem.
  */
 export function batchError(problem: BatchProblem, where: string, record = -1): StreamBusError {
   const [name, text] = batchProblems[problem]
@@ -155,12 +155,12 @@ export function batchError(problem: BatchProblem, where: string, record = -1): S
   return new StreamBusError(name, `${where} ${text}${which}`)
 }
 
-/** The sentence alone, for reports. */
+/** Returns just the problem's text, for reports. */
 export function describeProblem(problem: BatchProblem): string {
   return batchProblems[problem][1]
 }
 
-/** Header fields against each other and against `availableBytes`; all but the CRC. */
+/** Checks the header fields against each other and against `availableBytes`. Doesn't check the CRC. */
 export function checkBatchHeader(view: DataView, position: number, availableBytes: number): BatchProblem | 'ok' {
   if (availableBytes < batchHeaderBytes) return 'header'
   const size = view.getInt32(position + BatchLayout.lengthAt) + batchPrefixBytes
@@ -171,7 +171,7 @@ export function checkBatchHeader(view: DataView, position: number, availableByte
   if ((attributes & BatchAttribute.codecMask) >= codecNames.length) return 'codec'
   const count = view.getInt32(position + BatchLayout.recordCountAt)
   const offsetCount = view.getInt32(position + BatchLayout.lastOffsetDeltaAt) + 1
-  // Compaction takes records out, perhaps all of them; the batch keeps its offsets.
+  // Compaction removes records, perhaps all of them, but the batch keeps its offsets.
   if (count < 0 || offsetCount < 1 || count > offsetCount) return 'count'
   const least = (attributes & BatchAttribute.codecMask) === 0 ? count * minRecordBytes : Math.min(count, 1)
   if (size - batchHeaderBytes < least) return 'count'
@@ -185,7 +185,7 @@ function checkNumbers(view: DataView, position: number): BatchProblem | 'ok' {
     isSafeInt64(view, position + BatchLayout.maxTimestampAt) &&
     isSafeInt64(view, position + BatchLayout.producerIdAt)
   if (!isSafe) return 'number'
-  // Without a producer id epoch and sequence are -1; control batches carry an id without a sequence.
+  // Without a producer id, the epoch and sequence are -1. Control batches have an id but no sequence.
   const hasProducer = view.getInt32(position + BatchLayout.producerIdAt) >= 0
   const isControl = (view.getUint16(position + BatchLayout.attributesAt) & BatchAttribute.control) !== 0
   const hasEpoch = view.getInt16(position + BatchLayout.producerEpochAt) >= 0
@@ -203,7 +203,9 @@ export function batchCrcMatches(bytes: Uint8Array, view: DataView, position: num
   return computed === view.getUint32(position + BatchLayout.crcAt)
 }
 
-/** Header and CRC of the batch at `position`, of which `availableBytes` are there. `view` covers `bytes`. */
+/**
+ * Checks the header and CRC of the batch at `position`, of which `availableBytes` are present. `view` covers `bytes`.
+ */
 export function validateBatch(
   bytes: Uint8Array,
   view: DataView,
@@ -215,7 +217,10 @@ export function validateBatch(
   return batchCrcMatches(bytes, view, position, batchSizeBytes(view, position)) ? 'ok' : 'crc'
 }
 
-/** What a producer may send, beyond `validateBatch`: a record for each offset, nothing that only a broker writes. */
+/**
+ * Checks, beyond `validateBatch`, that a producer's batch has a record for each offset and nothing that only a broker
+ * may write.
+ */
 export function checkProducedBatch(view: DataView, position: number): BatchProblem | 'ok' {
   const count = view.getInt32(position + BatchLayout.recordCountAt)
   if (count < 1 || view.getInt32(position + BatchLayout.lastOffsetDeltaAt) !== count - 1) return 'count'
@@ -227,7 +232,10 @@ export function checkProducedBatch(view: DataView, position: number): BatchProbl
   return hasNumbersOfNobody(view, position) ? 'producer' : 'ok'
 }
 
-/** Negative, but not -1. Folders of releases before 0.5 may hold such batches. */
+/**
+ * Whether a batch without a producer id has producer fields that are negative but not -1. Folders from releases before
+ * 0.5 may hold such batches.
+ */
 function hasNumbersOfNobody(view: DataView, position: number): boolean {
   const high = view.getInt32(position + BatchLayout.producerIdAt)
   if (high >= 0) return false
@@ -236,11 +244,11 @@ function hasNumbersOfNobody(view: DataView, position: number): boolean {
   return (high & low & epoch & view.getInt32(position + BatchLayout.baseSequenceAt)) !== -1
 }
 
-/** A reusable cursor on one batch. Field reads throw CORRUPT_MESSAGE beyond 2^53 - 1; `validate` first. */
+/** A reusable cursor on one batch. Reading a field beyond 2^53 - 1 throws CORRUPT_MESSAGE, so call `validate` first. */
 export class RecordBatchView {
   bytes: Uint8Array
   view: DataView
-  /** Of the batch's first byte in `bytes`. */
+  /** The position of the batch's first byte in `bytes`. */
   position: number
 
   constructor(bytes: Uint8Array = new Uint8Array(0), position = 0) {
@@ -249,7 +257,7 @@ export class RecordBatchView {
     this.position = position
   }
 
-  /** Moves to a batch; other bytes cost one DataView. */
+  /** Moves to a batch. Switching to a different `bytes` allocates one DataView. */
   over(bytes: Uint8Array, position: number): this {
     if (bytes !== this.bytes) {
       this.bytes = bytes
@@ -267,7 +275,7 @@ export class RecordBatchView {
     writeInt64(this.view, this.position, offset)
   }
 
-  /** Of the whole batch. */
+  /** The size of the whole batch. */
   get sizeBytes(): number {
     return batchSizeBytes(this.view, this.position)
   }
@@ -284,7 +292,7 @@ export class RecordBatchView {
     return this.view.getInt8(this.position + BatchLayout.magicAt)
   }
 
-  /** Whether all of it is what its producer sealed. */
+  /** Whether the batch still matches the CRC that its producer computed. */
   crcMatches(): boolean {
     return batchCrcMatches(this.bytes, this.view, this.position, this.sizeBytes)
   }
@@ -341,15 +349,15 @@ export class RecordBatchView {
     return this.view.getInt32(this.position + BatchLayout.recordCountAt)
   }
 
-  /** Header and CRC, with `availableBytes` from the batch's first byte on. */
+  /** Checks the header and CRC. `availableBytes` counts from the batch's first byte. */
   validate(availableBytes = this.bytes.length - this.position): BatchProblem | 'ok' {
     return validateBatch(this.bytes, this.view, this.position, availableBytes)
   }
 }
 
 /**
- * Calls `onBatch` with a cursor on each whole batch of bytes[start, end), CRCs unchecked; returns where the last whole
- * one ends. Throws when a header is not one of version 2.
+ * Calls `onBatch` with a cursor on each whole batch in bytes[start, end), without checking CRCs. Returns where the last
+ * whole batch ends. Throws if a header isn't a valid version 2 header.
  */
 export function forEachBatch(
   bytes: Uint8Array,
@@ -404,7 +412,7 @@ export class RecordReader {
   valueStart = -1
   valueEnd = -1
   headerCount = 0
-  /** Where the headers lie in `bytes`, for `readHeaders`. */
+  /** Where the headers start in `bytes`, for `readHeaders`. */
   headersStart = 0
   /** @internal */
   protected readonly cursor = new VarintCursor()
@@ -485,7 +493,7 @@ export class RecordReader {
     return true
   }
 
-  /** Offsets ascend, and leave room for the records that follow. */
+  /** Offsets must ascend, and leave enough offsets for the records that follow. */
   private passGap(offsetDelta: number): void {
     const missingCount = offsetDelta - this.index
     const isInOrder = missingCount >= this.missingCount && missingCount <= this.maxMissing

@@ -1,5 +1,5 @@
 /**
- * Checks the records of a batch as it arrives: every reader can read what passes.
+ * Checks the records of a batch on arrival, so that every reader can read any batch that passes.
  * Runs on: shards, and main for compressed batches; once per record. Touches: the bytes it is given (reads).
  *
  * It costs 10 to 17 ns a record, a quarter of a walk with RecordReader, because it reads varints of one and two bytes
@@ -13,26 +13,26 @@ import { maxVarint32Bytes, maxVarint64Bytes } from './varint.js'
 const twoBytes = 0x3fff
 
 export class RecordCheck {
-  /** The least and the largest timestamp delta of the records checked so far. */
+  /** The smallest and largest timestamp deltas of the records checked so far. */
   minDelta = Number.POSITIVE_INFINITY
   largestDelta = Number.NEGATIVE_INFINITY
   /** Where the records checked so far end. */
   position = 0
   /** The record with the problem, or the last one checked, counted from 0. */
   index = 0
-  /** A walk ends with the record that uses them up, so that its caller can let others go first. */
+  /** A budget of headers. A walk stops after the record that uses it up, so that its caller can yield to other work. */
   headersLeft = Number.POSITIVE_INFINITY
-  /** The topic is compacted. */
+  /** True if the topic is compacted. */
   needsKeys = false
-  /** The offsets of the batch that have no record. Only a copied batch has any. */
+  /** The number of the batch's offsets that have no record. Only a copied batch has any. */
   maxMissing = 0
-  /** Those of them before the last record checked. */
+  /** How many of those come before the last record checked. */
   private missingCount = 0
-  /** Where the long varint or the headers end that were read last; -1: they are wrong. */
+  /** The position after the long varint or headers that were read last, or -1 if they are invalid. */
   private after = 0
   private headerProblem: BatchProblem = 'headers'
 
-  /** For a batch whose `count` records are bytes[start, end). */
+  /** Checks a batch whose `count` records are in bytes[start, end). */
   check(bytes: Uint8Array, start: number, end: number, count: number): BatchProblem | 'ok' {
     this.minDelta = Number.POSITIVE_INFINITY
     this.largestDelta = Number.NEGATIVE_INFINITY
@@ -41,7 +41,7 @@ export class RecordCheck {
     return problem === 'ok' && this.position !== end ? 'records' : problem
   }
 
-  /** For the records [first, last) of a batch, which begin at `start`. May end earlier: see `headersLeft`. */
+  /** Checks the records [first, last) of a batch, which begin at `start`. May stop early: see `headersLeft`. */
   walk(bytes: Uint8Array, start: number, end: number, first: number, last: number): BatchProblem | 'ok' {
     let least = this.minDelta
     let largest = this.largestDelta
@@ -50,7 +50,7 @@ export class RecordCheck {
     for (let index = first; index < until; index++) {
       this.index = index
       if (end - at < minRecordBytes) return 'records'
-      // Each of these blocks reads a varint into `zigzag`; an even one is twice its value, 1 is -1.
+      // Each of these blocks reads a varint into `zigzag`. An even result is twice the value, and 1 means -1.
       let zigzag = bytes[at++]!
       if (zigzag > 127) {
         zigzag = (zigzag & 127) | (bytes[at++]! << 7)
@@ -136,7 +136,7 @@ export class RecordCheck {
     return 'ok'
   }
 
-  /** Offsets ascend, and leave room for the records that follow. */
+  /** Offsets must ascend, and leave enough offsets for the records that follow. */
   private passGap(zigzag: number, index: number): boolean {
     const missingCount = (zigzag >>> 1) - index
     if ((zigzag & 1) === 1 || missingCount < this.missingCount || missingCount > this.maxMissing) return false
@@ -144,7 +144,10 @@ export class RecordCheck {
     return true
   }
 
-  /** Where the headers from `at` on end; negative: they are wrong, for the reason in `headerProblem`. */
+  /**
+   * Returns where the headers that begin at `start` end, or a negative number if they are invalid (see
+   * `headerProblem`).
+   */
   private headersEnd(bytes: Uint8Array, start: number, stop: number): number {
     const count = this.int32(bytes, start, stop)
     let at = this.after
@@ -175,7 +178,7 @@ export class RecordCheck {
     return (zigzag >>> 1) ^ -(zigzag & 1)
   }
 
-  /** As it is written: its lowest bit is the sign. */
+  /** Returns the value still zigzag-encoded, with the sign in its lowest bit. */
   private longVarint32(bytes: Uint8Array, start: number, end: number): number {
     const last = Math.min(end, start + maxVarint32Bytes)
     let zigzag = 0
@@ -190,7 +193,7 @@ export class RecordCheck {
     return 0
   }
 
-  /** Beyond 2^53 - 1 it counts as too long. */
+  /** A value beyond 2^53 - 1 counts as too long. */
   private varint64(bytes: Uint8Array, start: number, end: number): number {
     const last = Math.min(end, start + maxVarint64Bytes)
     const isNegative = (bytes[start]! & 1) === 1

@@ -8,16 +8,18 @@ import { type Decompress, type RecordBatchView, RecordReader } from './record-ba
 export interface TimestampOffset {
   readonly offset: number
   readonly timestamp: number
-  /** The batch's records were not read. This is its first offset and its largest time, so a reader misses nothing. */
+  /**
+   * The batch's records weren't read. The result is its first offset and largest timestamp, so a reader misses nothing.
+   */
   readonly isRough?: true
 }
 
-/** In place of a time: the first record with the largest timestamp. */
+/** A special timestamp that asks for the first record with the largest timestamp. */
 export const largestTime = -3
 
 /**
- * The first record at or above `fromOffset` that is not older than `timestamp`. The result is rough if the batch can't
- * be unpacked here, or can't be read: releases before 0.5 took such batches.
+ * Returns the first record at or above `fromOffset` that isn't older than `timestamp`. The result is rough if the batch
+ * can't be decompressed here or can't be read; releases before 0.5 accepted such batches.
  */
 export function findInBatch(
   batch: RecordBatchView,

@@ -1,6 +1,6 @@
 /**
- * How much packed bytes unpack to, before anything is unpacked: the libraries that unpack snappy, lz4 and zstd take no
- * limit, and a few kilobytes can hold gigabytes.
+ * Computes the decompressed size of compressed bytes without decompressing them. The snappy, lz4 and zstd libraries
+ * accept no limit, and a few kilobytes can hold gigabytes.
  * Runs on: clients, browsers, the broker's main thread. Touches: the bytes it is given. Formats: RFC 1952, snappy's
  * format_description, lz4_Frame_format with lz4_Block_format, and RFC 8878.
  */
@@ -8,8 +8,8 @@ import { codecNames } from './record-batch.js'
 import { xerialBlocks } from './xerial.js'
 
 /**
- * What the bytes of a batch unpack to, by the id of their codec; zstd may hold less. Beyond `enoughBytes` it stops
- * counting. Throws for what the codec can't have written.
+ * Returns the decompressed size of a batch's bytes, given their codec id; for zstd it is an upper bound. Stops counting
+ * beyond `enoughBytes`. Throws if the codec can't have written the bytes.
  */
 export function maxUnpackedBytes(codec: number, bytes: Uint8Array, enoughBytes: number): number {
   switch (codecNames[codec]) {
@@ -28,12 +28,12 @@ export function maxUnpackedBytes(codec: number, bytes: Uint8Array, enoughBytes: 
 }
 
 const gzipMagic = 0x1f8b08
-/** Header and trailer around the least content. */
+/** The header and trailer around the smallest possible content. */
 const minGzipBytes = 20
-/** Deflate packs no better than this. */
+/** Deflate's best possible compression ratio. */
 const deflateRatio = 1032
 
-/** What a gzip file of one member says at its end. */
+/** Returns the size stored at the end of a single-member gzip file. */
 export function gzipUnpackedBytes(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (bytes.length < minGzipBytes || view.getUint32(0) >>> 8 !== gzipMagic) throw new Error('no gzip file')
@@ -44,7 +44,10 @@ export function gzipUnpackedBytes(bytes: Uint8Array): number {
 
 const maxVarintBytes = 5
 
-/** What a raw snappy block says at its start; the libraries hold it to that. Throws for what is no length. */
+/**
+ * Returns the size stored at the start of a raw snappy block, which the libraries enforce. Throws if there is no valid
+ * length.
+ */
 export function snappyUnpackedBytes(bytes: Uint8Array): number {
   let length = 0
   for (let index = 0; index < maxVarintBytes; index++) {
@@ -60,7 +63,7 @@ const lz4MaxBlockBytes = [0, 0, 0, 0, 64 * 1024, 256 * 1024, 1024 * 1024, 4 * 10
 const uncompressedBit = 0x8000_0000
 const minMatchBytes = 4
 
-/** For the first frame in `bytes`; stops counting beyond `enoughBytes`. Throws for what is no lz4 frame. */
+/** Measures the first frame in `bytes`, and stops counting beyond `enoughBytes`. Throws if it isn't an lz4 frame. */
 export function lz4UnpackedBytes(bytes: Uint8Array, enoughBytes: number): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (bytes.length < 7 || view.getUint32(0, true) !== lz4Magic) throw new Error('no lz4 frame')
@@ -84,7 +87,7 @@ export function lz4UnpackedBytes(bytes: Uint8Array, enoughBytes: number): number
   }
 }
 
-/** By its tokens: nothing is copied. */
+/** Adds up the lengths in the block's tokens, without copying anything. */
 function lz4BlockBytes(bytes: Uint8Array, start: number, end: number, maxBlockBytes: number): number {
   let position = start
   let unpackedBytes = 0
@@ -122,8 +125,8 @@ const zstdMaxBlockBytes = 128 * 1024
 const ZstdBlock = { raw: 0, rle: 1, compressed: 2 } as const
 
 /**
- * For all frames in `bytes`. A compressed block counts as large as it may become, so the result is up to 128 KiB too
- * much for each frame. It stops counting beyond `enoughBytes`. Throws for what is no zstd frame.
+ * Measures all frames in `bytes`. A compressed block counts at its maximum size, so the result is up to 128 KiB too
+ * large per frame. Stops counting beyond `enoughBytes`. Throws if the bytes aren't zstd frames.
  */
 export function zstdMaxBytes(bytes: Uint8Array, enoughBytes: number): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

@@ -25,7 +25,7 @@ export function sizeOfVarint64(value: number): number {
   return size
 }
 
-/** Writes a 32-bit value; returns the position after it. The caller has made room. */
+/** Writes a 32-bit value and returns the position after it. The caller must ensure that there is space. */
 export function writeVarint32(bytes: Uint8Array, position: number, value: number): number {
   let at = position
   let rest = ((value << 1) ^ (value >> 31)) >>> 0
@@ -37,7 +37,7 @@ export function writeVarint32(bytes: Uint8Array, position: number, value: number
   return at
 }
 
-/** Writes a safe integer; returns the position after it. The caller has made room. */
+/** Writes a safe integer and returns the position after it. The caller must ensure that there is space. */
 export function writeVarint64(bytes: Uint8Array, position: number, value: number): number {
   if (value === (value | 0)) return writeVarint32(bytes, position, value)
   // The doubled value may exceed 2^53, so sign and magnitude are never joined in one number.
@@ -58,7 +58,7 @@ export function writeVarint64(bytes: Uint8Array, position: number, value: number
 /** Reads varints one after the other; every read is bounds checked. Throws CORRUPT_MESSAGE. */
 export class VarintCursor {
   bytes: Uint8Array = new Uint8Array(0)
-  /** Of the next byte to be read. */
+  /** The position of the next byte to read. */
   position = 0
   end = 0
 

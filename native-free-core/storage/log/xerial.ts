@@ -11,7 +11,7 @@ const headerBytes = 16
 /** snappy looks no further back than this, so larger blocks pack no better. */
 const blockBytes = 64 * 1024
 
-/** Smaller blocks, on average, have no purpose but to keep readers busy: 32 KiB pack to 1.5 KB at best. */
+/** A smaller average block size serves only to keep readers busy: 32 KiB compresses to 1.5 KB at best. */
 const minBlockBytes = 64
 
 /** The raw blocks in `bytes`. Throws if a block is cut off, or if there are far too many. */
@@ -30,7 +30,7 @@ export function xerialBlocks(bytes: Uint8Array): Uint8Array[] {
   return blocks
 }
 
-/** `bytes` packed by `pack`, block by block. */
+/** Compresses `bytes` with `pack`, block by block, and frames the result. */
 export function xerialFrame(bytes: Uint8Array, pack: (block: Uint8Array) => Uint8Array): Uint8Array {
   const blocks: Uint8Array[] = []
   for (let start = 0; start < bytes.length; start += blockBytes)

@@ -1,25 +1,36 @@
 /**
- * Who waits for one write. Whoever asks for a change brings a completion and a ticket, which comes back with each call.
- * They wait for that write and never for an offset: another leader can put another record at the same offset.
+ * The requests that wait for one write. A caller that asks for a change passes a completion and a `requestId`, which is
+ * handed back with each callback. Requests wait for the write and never for an offset, because another leader can put a
+ * different record at the same offset.
  * Runs on: shard worker. Touches: nothing. Parallel arrays: a push allocates nothing.
  */
 import type { Replica } from './replica.js'
 
-/** One object serves all changes of its kind: the ticket tells them apart. `offset` is that of the change. */
+/** One object serves all changes of its kind, and `requestId` distinguishes them. `offset` is the change's offset. */
 export interface Completion {
-  /** The journal write on this broker has returned. Few need to know: another leader may still take it back. */
+  /**
+   * The journal write on this broker has returned. Few callers need this, since another leader may still undo the
+   * change.
+   */
   written?(requestId: number, replica: Replica, offset: number): void
-  /** Nothing takes it back any more. With one copy of the partition that is the moment when it is written. */
+  /**
+   * The change can't be undone any more. With a single copy of the partition, that happens as soon as it is written.
+   */
   agreed(requestId: number, replica: Replica, offset: number): void
-  /** The write failed, or this broker no longer leads. The change may still survive. `code` is of the error table. */
+  /**
+   * The write failed, or this broker is no longer the leader. The change may still survive. `code` is from the error
+   * table.
+   */
   takenBack(requestId: number, replica: Replica, code: number): void
-  /** A leader's refusal that had to wait for a majority. `detail` goes with the code. Default: `takenBack`. */
+  /**
+   * Reports a leader's refusal that had to wait for a majority. `detail` accompanies the code. Defaults to `takenBack`.
+   */
   refused?(requestId: number, replica: Replica, code: number, detail: number): void
-  /** The same, for a batch that has the broker's time. */
+  /** Returns the same completion for a batch that is stamped with the broker's time. */
   withAppendTime?(appendMs: number): Completion
 }
 
-/** Refuses once a write is agreed: that proves that this broker still led when it decided. */
+/** Delays a refusal until a write is agreed, which proves that this broker was still the leader when it decided. */
 export function refusalOnceAgreed(completion: Completion, code: number, detail: number): Completion {
   return {
     agreed(requestId, replica) {
@@ -46,12 +57,12 @@ export class Completions {
     this.offsets[index] = offset
   }
 
-  /** The write has returned here; other copies have yet to agree. */
+  /** Call this when the local write has returned but other copies have yet to agree. */
   written(): void {
     while (this.writtenCount < this.count) this.reportWritten(this.writtenCount++)
   }
 
-  /** The write is written and agreed. */
+  /** Call this when the write is both written and agreed. */
   complete(): void {
     for (let index = 0; index < this.count; index++) {
       if (index >= this.writtenCount) this.reportWritten(index)

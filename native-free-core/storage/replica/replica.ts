@@ -18,9 +18,9 @@ import type { Marker } from '../transactions/marker.js'
 
 /** What a replica needs to know of a batch. */
 export interface BatchSummary {
-  /** The offsets that it takes. */
+  /** The number of offsets that the batch takes. */
   readonly recordCount: number
-  /** -1: none. */
+  /** -1 if the batch has no producer id. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number
@@ -28,7 +28,7 @@ export interface BatchSummary {
   readonly isTransactional?: boolean
   /** A producer that the partition doesn't know needn't start with sequence 0. */
   readonly mayHaveAnySequence?: boolean
-  /** Of a batch that ends a transaction. */
+  /** Set if the batch ends a transaction. */
   readonly marker?: Marker | undefined
 }
 
@@ -48,11 +48,11 @@ export class Replica {
   lastStableOffset: number
   logEndOffset: number
   leaderEpoch: number
-  /** As of the high watermark. An only copy takes nothing back, so it has them as of the log end. */
+  /** The producers as of the high watermark. A sole copy never rolls back, so it tracks them as of the log end. */
   readonly producers: ProducerState
   /** While it leads other copies: the producers with batches that are not agreed, as of the log end. */
   private ahead: ProducerState | undefined
-  /** Those whose markers are in no segment yet, in their order. The log knows the others. */
+  /** The aborted transactions whose markers aren't in a segment yet, in marker order. The log has the others. */
   readonly recentlyAborted: AbortedTransaction[] = []
 
   constructor({ logStartOffset, endOffset, leaderEpoch, producers }: ReplicaStart) {
@@ -64,7 +64,7 @@ export class Replica {
     this.findStableOffset()
   }
 
-  /** The state that knows the producer as of the log end. */
+  /** Returns the state that holds the producer's entry as of the log end. */
   newestStateOf(producerId: number): ProducerState {
     return this.ahead?.has(producerId) === true ? this.ahead : this.producers
   }
@@ -76,7 +76,7 @@ export class Replica {
     return producers.check(producerId, producerEpoch, baseSequence, recordCount)
   }
 
-  /** Gives the batch the offsets at the log end. */
+  /** Assigns the offsets at the log end to the batch. */
   append(batch: BatchSummary): void {
     const { ahead, producers } = this
     if (ahead !== undefined && !ahead.has(batch.producerId)) ahead.copyProducer(batch.producerId, producers)
@@ -89,19 +89,19 @@ export class Replica {
     this.nextLogStartOffset = offset
   }
 
-  /** The only copy has written everything. True when the log start moved. */
+  /** Call this when a sole copy has written everything. Returns true if the log start moved. */
   agreeWithItself(): boolean {
     this.highWatermark = this.logEndOffset
     this.findStableOffset()
     return this.agreeLogStart(this.nextLogStartOffset)
   }
 
-  /** The partition has moved, and its epochs count from here. */
+  /** Call this when the partition has moved. Its epochs continue from `leaderEpoch`. */
   restartEpochs(leaderEpoch: number): void {
     this.leaderEpoch = leaderEpoch
   }
 
-  /** From now on what is appended can be taken back. */
+  /** Makes this copy the leader. Appends from here on can be taken back. */
   lead(leaderEpoch: number): void {
     assert(this.ahead === undefined, 'a replica leads twice')
     assert(leaderEpoch >= this.leaderEpoch, 'a leader epoch falls')
@@ -109,7 +109,7 @@ export class Replica {
     this.ahead = new ProducerState()
   }
 
-  /** A majority has written the batch. False: this copy has it already. */
+  /** Call this when a majority has written the batch. Returns false if this copy already has it. */
   agree(batch: BatchSummary, baseOffset: number): boolean {
     const endOffset = baseOffset + batch.recordCount
     if (endOffset <= this.highWatermark) return false
@@ -122,7 +122,7 @@ export class Replica {
     return true
   }
 
-  /** True when the log start moved: it only moves up. */
+  /** Returns true if the log start moved. It only ever moves up. */
   agreeLogStart(offset: number): boolean {
     if (offset <= this.logStartOffset) return false
     assert(offset <= this.highWatermark, 'a log start passes the high watermark')
@@ -133,7 +133,7 @@ export class Replica {
     return true
   }
 
-  /** It leads no more, and returns to what is agreed. The next leader may still agree on what was ahead. */
+  /** Stops leading and rolls back to what is agreed. The next leader may still agree on what was ahead. */
   takeBack(): void {
     assert(this.ahead !== undefined, 'a replica that does not lead takes something back')
     this.logEndOffset = this.highWatermark
@@ -141,7 +141,7 @@ export class Replica {
     this.ahead = undefined
   }
 
-  /** Segments hold everything below `endOffset`. */
+  /** Call this when the segments hold everything below `endOffset`. */
   settled(endOffset: number): void {
     const { recentlyAborted } = this
     if (recentlyAborted.length > 0) recentlyAborted.splice(0, countAbortedBelow(recentlyAborted, endOffset))

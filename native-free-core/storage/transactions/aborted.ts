@@ -1,5 +1,5 @@
 /**
- * Aborted transactions: finds those that concern a read, and takes their records out of it.
+ * Aborted transactions: finds those that affect a read, and removes their records from it.
  * Runs on: shards, front-end threads, jobs. Touches: the bytes it is given.
  */
 import {
@@ -23,13 +23,13 @@ export interface AbortedTransaction extends AbortedRange {
   readonly stableOffset: number
 }
 
-/** All aborted transactions with records in a stretch of the log that ends at `endOffset`. */
+/** All aborted transactions that have records in a range of the log that ends at `endOffset`. */
 export interface AbortedWindow {
   readonly aborted: readonly AbortedRange[]
   readonly endOffset: number
 }
 
-/** How many have their marker below `offset`. They are in the order of their markers. */
+/** Counts the transactions whose marker is below `offset`. `all` must be in marker order. */
 export function countAbortedBelow(all: Pick<readonly AbortedRange[], 'length' | 'at'>, offset: number): number {
   let [low, high] = [0, all.length]
   while (low < high) {
@@ -41,8 +41,8 @@ export function countAbortedBelow(all: Pick<readonly AbortedRange[], 'length' | 
 }
 
 /**
- * Ends the window early where it would have more than `most`. `candidates` begin with the first whose marker lies at or
- * after the window's start, and come in the order of their markers.
+ * Ends the window early if it would hold more than `most` transactions. `candidates` must be in marker order, starting
+ * with the first whose marker is at or after the window's start.
  */
 export function abortedWindow(
   candidates: Iterable<AbortedTransaction>,

@@ -61,7 +61,7 @@ export function encodeMarker({ producerId, epoch, serial, isCommit }: Marker, ti
   return bytes
 }
 
-/** Undefined: the batch is not a marker. If it has a marker's size, all of it must lie within the view. */
+/** Returns undefined if the batch isn't a marker. A batch of a marker's size must be entirely within the view. */
 export function markerAt(view: DataView, position: number): Marker | undefined {
   if ((view.getUint16(position + BatchLayout.attributesAt) & BatchAttribute.control) === 0) return undefined
   if (view.getInt32(position + BatchLayout.lengthAt) !== markerBytes - batchPrefixBytes) return undefined
