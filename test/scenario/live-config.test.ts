@@ -247,7 +247,7 @@ describe('a key that needs no restart', function () {
     maxSubscriptions: 'test/unit/gateway/shared-limits.test.ts',
     maxConnectionsPerPrincipal: 'test/unit/gateway/connection-limits.test.ts',
     maxConnectionsPerAddress: 'test/unit/gateway/connection-limits.test.ts',
-    shutdownTimeoutMs: 'test/scenario/systemd.test.ts',
+    shutdownTimeoutMs: 'test/slow/systemd.test.ts',
     maxExpiryHoldMs: 'test/scenario/clock.test.ts',
     replaceAfterMs: 'test/cluster/repair.test.ts',
     compactionCheckIntervalMs: 'test/scenario/compaction.test.ts',

@@ -5,11 +5,11 @@
 import { fileURLToPath } from 'node:url'
 import { expect } from 'chai'
 import { widthOf } from '#src/terminal/text-width.js'
-import { FakeBroker } from '../../../support/fake-broker.js'
-import { cliOnPty, endPtys, Pty, whyNoPty } from '../../../support/pty.js'
-import { runCli } from '../../../support/run-cli.js'
+import { FakeBroker } from '../support/fake-broker.js'
+import { cliOnPty, endPtys, Pty, whyNoPty } from '../support/pty.js'
+import { runCli } from '../support/run-cli.js'
 
-const program = fileURLToPath(new URL('../../../support/cli-main.js', import.meta.url))
+const program = fileURLToPath(new URL('../support/cli-main.js', import.meta.url))
 
 const styles = new RegExp(`${'\\x1b'}\\[[0-9;]*m`, 'g')
 

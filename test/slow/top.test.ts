@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { type Client, connect } from '#src/client/index.js'
-import { FakeBroker } from '../../../support/fake-broker.js'
-import { cliOnPty, endPtys, whyNoPty } from '../../../support/pty.js'
-import { runCli } from '../../../support/run-cli.js'
+import { FakeBroker } from '../support/fake-broker.js'
+import { cliOnPty, endPtys, whyNoPty } from '../support/pty.js'
+import { runCli } from '../support/run-cli.js'
 
 describe('top', () => {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-top-'))

@@ -26,7 +26,7 @@ import { clusterAt, contentOf, createTopic, plant } from '../support/migration-s
 import { seedOfRun, withSeedAsync } from '../support/random.js'
 import { runCli } from '../support/run-cli.js'
 
-const replay = 'npm test -- test/scenario/migrate.test.ts'
+const replay = 'npm test -- test/slow/migrate.test.ts'
 
 describe('a migration', () => {
   let fixtures: KafkaFixture[]

@@ -20,7 +20,7 @@ import { machine } from '#src/cli/doctor/probes.js'
 import { dryRunStart } from '#src/cli/doctor/start-dry-run.js'
 import type { ConnectOptions } from '#src/client/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { runCli } from '../../support/run-cli.js'
+import { runCli } from '../support/run-cli.js'
 
 describe('before a first start', () => {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-first-'))
