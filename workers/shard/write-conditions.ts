@@ -1,10 +1,11 @@
 /**
- * Decides conditional writes: has a key had a record since some offset, agreed or not? The key index answers for
- * everything before that. When in doubt this says yes, and the keys worker asks again with a later offset.
+ * Decides conditional writes: has a key had a record, agreed or not, since a given offset? The key index covers
+ * everything before that offset. When in doubt the answer is yes, and the keys worker asks again with a later offset.
  * Runs on: shard worker. Touches: the request ring's bytes (reads).
  *
- * Only partitions that get conditional writes are watched. A shard doesn't unpack batches, so a compressed one counts
- * as a write to every key. A steady flow of those would starve the conditional write; it may then hold them briefly.
+ * Only partitions that get conditional writes are watched. A shard doesn't decompress batches, so a compressed one
+ * counts as a write to every key. A steady flow of those would starve a conditional write, which may therefore hold
+ * them back briefly.
  */
 import { murmur2 } from '#core/storage/log/murmur2.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
@@ -16,9 +17,9 @@ type Batch = Pick<IncomingBatch, 'bytes' | 'at'>
 
 interface Watch {
   readonly epoch: number
-  /** By the hash of a key: the offset after its last record. */
+  /** The offset after a key's last record, indexed by the key's hash. */
   readonly ends: Float64Array
-  /** `ends` knows every record from `startOffset` to before `endOffset`. */
+  /** `ends` covers every record from `startOffset` up to, but not including, `endOffset`. */
   startOffset: number
   endOffset: number
   askedOffset: number
@@ -26,14 +27,14 @@ interface Watch {
 
 const slotCount = 2048
 const maxWatches = 256
-/** A watch ends after so many records without a conditional write. */
+/** A watch ends after this many records without a conditional write. */
 const idleRecords = 100_000
 const longestHoldMs = 200
-/** After a hold, there is none for so many times as long. */
+/** After a hold, no new one starts for this multiple of its duration. */
 const restFactor = 3
 
 export class WriteConditions {
-  /** The steady time at which the hold ends; infinity: there is none. */
+  /** The steady time at which the hold ends, or infinity if there is no hold. */
   holdEndMs = Number.POSITIVE_INFINITY
   private held: Watched | undefined
   private holdStartMs = 0
@@ -42,7 +43,7 @@ export class WriteConditions {
   private readonly view = new RecordBatchView()
   private readonly records = new RecordReader()
 
-  /** The batch is a valid, uncompressed one with a single record. */
+  /** The batch must be valid, uncompressed, and hold a single record. */
   mayHaveChanged(partition: Watched, { bytes, at }: Batch, sinceOffset: number): boolean {
     const watch = this.watchOf(partition, partition.logEndOffset) ?? this.startWatch(partition)
     watch.askedOffset = watch.endOffset
@@ -50,7 +51,7 @@ export class WriteConditions {
     return sinceOffset < watch.startOffset || sinceOffset > watch.endOffset || watch.ends[this.slot()]! > sinceOffset
   }
 
-  /** `baseOffset`: the log's end before the batch was offered to it. */
+  /** `baseOffset` is the log end offset before the append was attempted. */
   appended(partition: Watched, { bytes, at }: Batch, baseOffset: number): void {
     const watch = this.watches.size === 0 ? undefined : this.watchOf(partition, baseOffset)
     const endOffset = partition.logEndOffset
@@ -64,7 +65,7 @@ export class WriteConditions {
     }
   }
 
-  /** The same for a marker, which changes no key. */
+  /** Like `appended`, for a marker, which changes no key. */
   appendedMarker(partition: Watched, baseOffset: number): void {
     const watch = this.watchOf(partition, baseOffset)
     if (watch !== undefined) watch.endOffset = partition.logEndOffset
@@ -78,7 +79,7 @@ export class WriteConditions {
     return this.held === partition
   }
 
-  /** Makes the partition's producers wait, unless producers on this shard have waited just now. */
+  /** Makes the partition's producers wait, unless producers on this shard were held very recently. */
   hold(partition: Watched, durationMs: number, nowMs: number): void {
     if (durationMs === 0 || this.isHolding || nowMs < this.nextHoldMs) return
     this.held = partition
@@ -92,7 +93,7 @@ export class WriteConditions {
     this.nextHoldMs = nowMs + restFactor * Math.min(nowMs - this.holdStartMs, longestHoldMs)
   }
 
-  /** A watch that has missed records, or is from another leadership, is void. */
+  /** Discards a watch that has missed records, or is from another leader epoch. */
   private watchOf(partition: Watched, endOffset: number): Watch | undefined {
     const watch = this.watches.get(partition)
     if (watch === undefined || (watch.epoch === partition.servingEpoch && watch.endOffset === endOffset)) return watch
@@ -108,7 +109,7 @@ export class WriteConditions {
     return watch
   }
 
-  /** The keys of one partition share the low bits of their hash. */
+  /** Uses the high bits, because the keys of one partition share the low bits of their hash. */
   private slot(): number {
     const { bytes, keyStart, keyEnd } = this.records
     return (murmur2(bytes, keyStart, keyEnd) >>> 16) % slotCount

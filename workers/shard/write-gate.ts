@@ -1,5 +1,6 @@
 /**
- * Decides whether a shard takes writes, and from which producers. Answers with codes of the error table; 0: it does.
+ * Decides whether a shard accepts writes, and from which producers. Its checks return 0 to accept, or a code from the
+ * error table.
  * Runs on: shard worker. Touches: nothing; the limits may forget silent producers.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -17,16 +18,19 @@ const maxUnseenProducerIds = 10_000_000
 export class WriteGate {
   readonly reserve: DiskReserve
   readonly producerLimits: ProducerLimits
-  /** Why nothing is written any more. */
+  /** The error that stopped all writes, if any. */
   failure: StreamBusError | undefined
   isStopping = false
   /** From the metadata image: no producer has this id or a higher one. */
   nextProducerId = 0
-  /** Another broker may have allocated ids that this one has yet to learn of. */
+  /** If true, another broker may have allocated ids that this one doesn't know yet. */
   isInCluster = false
   /** In a cluster any partition may move, so every broker must be able to store every batch. */
   largestBatchBytes = Number.POSITIVE_INFINITY
-  /** Free space besides the reserve that a large batch needs: journals then hold more, and their files grow. */
+  /**
+   * The free space that a large batch needs beyond the reserve, because it makes journals hold more and their files
+   * grow.
+   */
   beyondLapsBytes = 0
 
   constructor(reserve: DiskReserve, producerLimits: ProducerLimits) {
@@ -43,8 +47,8 @@ export class WriteGate {
   }
 
   /**
-   * For a coordinator's entry. The reserve is there for it: consumers go on when the disk is full, and coordinators
-   * keep their logs small.
+   * Checks a coordinator's entry, which may use the reserve. That lets consumers continue when the disk is full, and
+   * lets coordinators keep their logs small.
    */
   refusalOfOwnEntry(partition: Partition, payloadBytes: number): number {
     if (this.failure !== undefined) return KAFKA_STORAGE_ERROR.code
@@ -53,7 +57,7 @@ export class WriteGate {
     return entryBytes(payloadBytes) > partition.ring.largestEntryBytes ? MESSAGE_TOO_LARGE.code : 0
   }
 
-  /** For ids that the cluster never allocated, and for one producer too many. */
+  /** Refuses ids that the cluster never allocated, and producers beyond the limit. */
   refusalOfProducer(partition: Partition, producerId: number, baseSequence: number, steadyMs: number): number {
     if (producerId < 0) return 0
     if (producerId >= this.nextProducerId) {
@@ -64,7 +68,7 @@ export class WriteGate {
     return this.producerLimits.admits(partition, steadyMs) ? 0 : errorTable.TOO_MANY_PRODUCERS.code
   }
 
-  /** For a partition that is not here: the shard may have failed at making its files. */
+  /** The error code for a partition that isn't here. The shard may have failed to create its files. */
   get unknownCode(): number {
     return this.failure === undefined ? errorTable.UNKNOWN_TOPIC_ID.code : KAFKA_STORAGE_ERROR.code
   }

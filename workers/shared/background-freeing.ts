@@ -6,19 +6,21 @@
 import { close, lstatSync, openSync, readdirSync } from 'node:fs'
 
 export const minBackgroundBytes = 4 << 20
-/** Beyond this the caller waits after all. A closed file counts until the event loop's next turn. */
+/**
+ * Beyond this many open files, the caller has to wait after all. A closed file counts until the event loop's next turn.
+ */
 const maxOpen = 32
 
 export class BackgroundFreeing {
   private openCount = 0
 
-  /** `remove` takes away the name `path`, which is a file's or a flat folder's. */
+  /** `remove` must remove the name `path`, which is a file or a folder without subfolders. */
   around(path: string, remove: () => void): void {
     const files: number[] = []
     try {
       this.hold(path, files)
     } catch {
-      // Without a descriptor it only takes longer. If more is wrong, `remove` says so.
+      // Without a descriptor the removal is only slower. `remove` reports any other problem.
     }
     try {
       remove()

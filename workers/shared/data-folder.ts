@@ -1,5 +1,6 @@
 /**
- * Opens the data folder for this broker alone: the lock, broker.meta, and whether it can be written at all.
+ * Opens the data folder exclusively for this broker: takes the lock, checks broker.meta, and checks that the folder is
+ * writable.
  * Runs on: metadata worker, before anything else is read there. Touches: broker.meta, the folder's lock.
  */
 import { randomBytes } from 'node:crypto'
@@ -21,11 +22,11 @@ import { readText, writeText } from './small-files.js'
 
 export interface DataFolderIdentity {
   readonly brokerId: number
-  /** For a folder that has none yet. */
+  /** Used if the folder has no cluster id yet. */
   readonly clusterId: Uuid
-  /** Tells two openings by one process apart; made up if absent. */
+  /** Distinguishes two openings by the same process. Generated if absent. */
   readonly lockToken?: string | undefined
-  /** Of openings by this process that are over although they left their lock. */
+  /** The tokens of this process's earlier openings that ended without releasing their lock. */
   readonly endedLockTokens?: readonly string[] | undefined
   /** Present when the broker has clusterPeers. */
   readonly cluster?: object
@@ -53,7 +54,7 @@ export function openDataFolder(disk: Disk, folder: string, identity: DataFolderI
     usable(folder, () => {
       for (const name of folders) disk.makeFolder(`${folder}/${name}`)
       if (known === undefined) syncNamesAbove(disk, folder)
-      // At every start: whoever made a name may have been killed before its sync.
+      // Sync at every start, because the process that created a name may have been killed before syncing it.
       disk.syncFolder(folder)
       writeMeta(disk, folder, known, identity)
     })
@@ -65,13 +66,13 @@ export function openDataFolder(disk: Disk, folder: string, identity: DataFolderI
   }
 }
 
-/** A new folder is on the medium only when the names on the way to it are. */
+/** A new folder is durable only once the names on the path to it are. */
 function syncNamesAbove(disk: Disk, folder: string): void {
   for (let at = folder; at !== folderOf(at); at = folderOf(at)) {
     try {
       disk.syncFolder(folderOf(at))
     } catch (error) {
-      // A folder that this user may not read is none that it has made anything in.
+      // If this user can't read a folder, it hasn't created anything in it.
       if (!isRefusal(systemErrorCode(error))) throw error
     }
   }
@@ -81,7 +82,7 @@ function isRefusal(code: string | undefined): boolean {
   return code === 'EACCES' || code === 'EPERM' || code === 'EROFS'
 }
 
-/** A refusal of the system, told as what it means for the folder. */
+/** Runs `action`, and reports a system error as an unusable data folder. */
 function usable<T>(folder: string, action: () => T): T {
   try {
     return action()

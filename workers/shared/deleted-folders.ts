@@ -1,6 +1,6 @@
 /**
- * Folders of deleted partitions. They are renamed at once to `NAME-PARTITION.TOPICID-deleted`, so that a new topic of
- * the same name finds its place free; their space is freed later, a few at a time. A long NAME is cut.
+ * Folders of deleted partitions. They are renamed at once to `NAME-PARTITION.TOPICID-deleted`, so that a new topic can
+ * reuse the name. Their space is freed later, a few at a time. A long NAME is truncated.
  * Runs on: recovery (sync worker) and shards, never both at a time for one folder. Touches: data/topics.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -9,7 +9,7 @@ import { crc32cOf } from '#core/storage/log/crc32c.js'
 import type { Disk } from './disk.js'
 
 const suffix = '-deleted'
-/** Of a topic's name. A file's name has at most 255 bytes, and a topic's may take 249 of them. */
+/** How much of the topic name is kept. A file name has at most 255 bytes, and a topic name may take 249. */
 const keptNameLength = 80
 
 export function isDeletedFolder(name: string): boolean {
@@ -24,7 +24,7 @@ export class DeletedFolders {
     this.disk = disk
   }
 
-  /** Takes the folder of a topic out of the way. */
+  /** Renames a topic's folder out of the way. */
   add(folder: string, topicId: Uuid): void {
     const nameStart = folder.lastIndexOf('/') + 1
     const nameEnd = Math.max(nameStart, folder.lastIndexOf('-'))
@@ -38,8 +38,8 @@ export class DeletedFolders {
   }
 
   /**
-   * At a start: takes on this shard's share of what an earlier run left in `root`. What is deleted from now on is freed
-   * by the shard that deleted it.
+   * At startup, takes on this shard's share of what an earlier run left in `root`. Folders deleted later are freed by
+   * the shard that deleted them.
    */
   takeShare(root: string, shard: number, shardCount: number): void {
     for (const name of this.disk.list(root)) {

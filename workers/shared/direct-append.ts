@@ -1,36 +1,39 @@
 /**
- * Appends to files past the page cache: whole blocks go straight to the medium, what is left at both ends through the
- * cache, into pages of its own.
+ * Appends to files with direct I/O. Whole blocks bypass the page cache, and the partial blocks at both ends go through
+ * it, into pages of their own.
  * Runs on: the shard that writes segments. Touches: files, by the calls that it is given; memory of its own.
  *
  *        position                                            end
  *   |.......####|########|########|########|########|####......|     blocks of 4 KiB
  *          cache|              past it              |cache
  *
- * Nothing is synced by it. docs/internals/decisions/0018 has the reasons and the figures.
+ * It syncs nothing. docs/internals/decisions/0018 has the reasons and the figures.
  */
 import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 
-/** No drive or file system asks for more of a write past the page cache. */
+/** No drive or file system requires a larger alignment for direct I/O. */
 export const directAlignment = 4096
-/** For less the cache costs less, even with new pages: a call costs 0.1 ms (0018), a page of the cache up to 8 µs. */
+/**
+ * Below this size the page cache is cheaper, even with new pages: a direct call costs 0.1 ms (0018), a cache page up to
+ * 8 µs.
+ */
 export const minDirectBytes = 32 * 1024
 const stagingBytes = 1024 * 1024
 
-/** Writes of which a count that is too small is not continued; returns how many bytes were taken. */
+/** A single write that isn't continued after a short count. Returns the number of bytes written. */
 type WriteOnce = (bytes: Uint8Array, position: number) => number
 
 export interface AppendCalls {
-  /** Past the page cache; position and length are multiples of `directAlignment`. */
+  /** Bypasses the page cache. Position and length must be multiples of `directAlignment`. */
   readonly direct: WriteOnce
-  /** Through it, all of the bytes. */
+  /** Writes all of the bytes through the page cache. */
   cached(bytes: Uint8Array, position: number): void
 }
 
 export class DirectAppend {
   private staging: Buffer | undefined
 
-  /** Begins at a page and is used by all files, one after the other. */
+  /** Page-aligned staging memory, which all files use in turn. */
   get memory(): Buffer {
     this.staging ??= Buffer.from(pageAlignedMemory(stagingBytes))
     return this.staging
@@ -38,7 +41,7 @@ export class DirectAppend {
 
   /** Writes all views one after the other from `position` on. */
   append(views: readonly Uint8Array[], position: number, calls: AppendCalls): void {
-    // What is staged lies in memory as it lies in its first block.
+    // Staged bytes have the same alignment in memory as in their first block.
     let start = position % directAlignment
     let filled = start
     let from = position
@@ -68,7 +71,7 @@ export class DirectAppend {
     while (at < lastBlock) {
       const count = calls.direct(memory.subarray(at, lastBlock), position + at - start)
       const blocks = Math.floor(count / directAlignment) * directAlignment
-      // A count that ends within a block can't be continued past the cache.
+      // A write that stopped inside a block can't be continued with direct I/O.
       if (blocks === 0) break
       at += blocks
     }

@@ -1,10 +1,10 @@
 /**
- * The only door to files for all workers: synchronous, positioned, and replaceable by a double that loses writes.
+ * The only file interface for all workers: synchronous, positioned, and replaceable by a test double that loses writes.
  * Runs on: every worker, and recovery. Touches: files. Never: the main thread's event loop.
  *
- * A durable write is one that is on the medium when it returns. Linux does it with O_DSYNC. Windows has no such flag
- * and macOS's does not reach the drive: there each write to a 'durable-write' file is followed by a sync.
- * `durableWrite` says which of the two is in force.
+ * A durable write is on the medium when it returns. Linux provides that with O_DSYNC. Windows has no such flag, and
+ * macOS's doesn't reach the drive, so there each write to a 'durable-write' file is followed by a sync. `durableWrite`
+ * names the method in use.
  */
 import {
   closeSync,
@@ -59,9 +59,9 @@ export interface FileTimes {
 export interface Disk {
   open(path: string, mode: OpenMode): FileHandle
   /**
-   * As `mode`, past the page cache; undefined where that can't be done from memory that lies as `memory` does, or the
-   * file has no whole block. What is written must begin at a multiple of `directAlignment` from the start of `memory`,
-   * and position and length must be such multiples. The first block of `memory` is overwritten.
+   * Opens the file in `mode` for direct I/O. Returns undefined if that isn't possible with the alignment of `memory`,
+   * or the file has no whole block. Written bytes must start at a multiple of `directAlignment` from the start of
+   * `memory`, and position and length must be such multiples too. Overwrites the first block of `memory`.
    */
   openDirect(path: string, memory: Uint8Array, mode: DirectMode): FileHandle | undefined
   close(file: FileHandle): void
@@ -70,23 +70,26 @@ export interface Disk {
   /** Writes all views one after the other; a short count is continued. */
   writev(file: FileHandle, views: readonly Uint8Array[], position: number): void
   /**
-   * As writev, at the end of the file: much at once goes past the page cache, where `appendsDirectly` says so and
-   * system and file system can. When it fails, any part of it may have been written.
+   * Like writev, at the end of the file. Large appends bypass the page cache if `appendsDirectly` is set and the system
+   * and file system support it. After a failure, any part of the data may have been written.
    */
   append(file: FileHandle, views: readonly Uint8Array[], position: number): void
   appendsDirectly: boolean
   /** If set, the space of a large file that is removed or replaced comes free a little after the call has returned. */
   freesInBackground?: boolean
   /**
-   * If set, a call that finds no free descriptor reports that here, once, and waits for one. Others open and close
-   * descriptors all the time, so their lack says nothing about the disk. Unset at the start, where nobody frees any.
+   * If set, a call that finds no free descriptor reports it here once, and waits for one. Other threads open and close
+   * descriptors all the time, so a shortage doesn't mean that the disk has failed. Unset during startup, when nothing
+   * frees any.
    */
   onNoDescriptor?: ((error: StreamBusError) => void) | undefined
-  /** The paths are those of the operating system, which can lock them. */
+  /** True if the paths are real ones, which the operating system can lock. */
   readonly isReal?: boolean
-  /** If set, it is called before files are changed and after each write, and throws if the folder is another's. */
+  /**
+   * If set, it is called before files are changed and after each write, and throws if another broker owns the folder.
+   */
   fence?: (() => void) | undefined
-  /** Reads until `into` is full or the file ends; returns how many bytes came. */
+  /** Reads until `into` is full or the file ends. Returns the number of bytes read. */
   read(file: FileHandle, into: Uint8Array, position: number): number
   /** Data, and the length if it changed, are on the medium when it returns. */
   sync(file: FileHandle): void
@@ -97,15 +100,15 @@ export interface Disk {
   timesOf(path: string): FileTimes
   setModified(path: string, timeMs: number): void
   truncate(file: FileHandle, sizeBytes: number): void
-  /** With all folders above it. */
+  /** Also creates all missing parent folders. */
   makeFolder(path: string): void
   /** The names in a folder, in ascending order. */
   list(path: string): string[]
   rename(from: string, to: string): void
   remove(path: string): void
   /**
-   * With everything in it; fine if it is absent. If `path` is a symbolic link, the link goes, and everything in the
-   * folder that it leads to; that folder stays, because it may be a mount point.
+   * Removes a folder and its contents, if it exists. For a symbolic link, it removes the link and empties the target,
+   * but keeps the target folder because that may be a mount point.
    */
   removeFolder(path: string): void
   exists(path: string): boolean
@@ -113,7 +116,7 @@ export interface Disk {
   freeBytes(path: string): number
   /** The size of the file system that holds `path`. */
   totalBytes(path: string): number
-  /** The file system that holds `folder`, if it can be synced as a whole and says reliably whether that worked. */
+  /** Returns the file system that holds `folder`, if it can be synced as a whole and reliably reports the result. */
   wholeFileSystem(folder: string): WholeFileSystem | undefined
 }
 
@@ -121,7 +124,7 @@ export interface Disk {
 export const durableWrite: 'O_DSYNC' | 'write + sync' =
   constants.O_DSYNC === undefined || process.platform === 'darwin' ? 'write + sync' : 'O_DSYNC'
 
-/** One call takes at most so many views (IOV_MAX of Linux, macOS and the BSDs). */
+/** One call takes at most this many views (IOV_MAX on Linux, macOS and the BSDs). */
 export const maxViewsPerWrite = 1024
 
 /** The code of the system's error (`ENOSPC`, `EIO`, `ENOENT`, ...) behind what a Disk threw, if there is one. */
@@ -133,7 +136,7 @@ export function systemErrorCode(error: unknown): string | undefined {
   return undefined
 }
 
-/** The number of that error, above 0; 0: there is none. */
+/** Returns the positive errno behind what a Disk threw, or 0 if there is none. */
 export function systemErrno(error: unknown): number {
   for (let at = error; typeof at === 'object' && at !== null; at = (at as { cause?: unknown }).cause) {
     const { errno } = at as { errno?: unknown }
@@ -169,13 +172,13 @@ const remedies: Readonly<Record<string, string>> = {
 }
 
 /**
- * A double that only wants to see, lose or shorten writes derives from this and overrides `rawWrite`: all bytes that
- * reach a file pass it.
+ * To observe, lose or shorten writes, a test double extends this class and overrides `rawWrite`, which sees every byte
+ * written to a file.
  */
 export class RealDisk implements Disk {
   private readonly paths = new Map<FileHandle, string>()
   private readonly syncAfterWrite = new Set<FileHandle>()
-  /** The same files past the page cache; undefined: it was tried, and can't be done. */
+  /** Direct I/O handles for the same files. Undefined if opening one was tried and isn't possible. */
   private readonly direct = new Map<FileHandle, FileHandle | undefined>()
   private readonly directAppend = new DirectAppend()
   private readonly freeing = new BackgroundFreeing()
@@ -185,7 +188,7 @@ export class RealDisk implements Disk {
   readonly isReal = true
   fence: (() => void) | undefined
 
-  /** One positioned system call; returns how many bytes were taken, which may be fewer than were given. */
+  /** Makes one positioned system call. Returns the number of bytes written, which may be fewer than were given. */
   protected rawWrite(file: FileHandle, views: readonly Uint8Array[], position: number): number {
     if (views.length === 1) {
       const only = views[0]!
@@ -206,13 +209,14 @@ export class RealDisk implements Disk {
     let file: FileHandle | undefined
     try {
       file = openSync(path, openFlags[mode] | constants.O_DIRECT)
-      // A file system may refuse the flag only when it is used, and what it asks of memory is the same for a read.
+      // Test with a read, because a file system may reject the flag only on use, and reads need the same memory
+      // alignment.
       if (readSync(file, memory, 0, directAlignment, 0) === directAlignment) {
         this.paths.set(file, path)
         return file
       }
     } catch {
-      // It can't: whoever asked writes through the page cache, and hears there if more is wrong.
+      // Direct I/O isn't possible. The caller writes through the page cache, and any other problem shows up there.
     }
     if (file !== undefined) closeSync(file)
     return undefined
@@ -246,7 +250,7 @@ export class RealDisk implements Disk {
     })
   }
 
-  /** A file is asked once it has a block that can be read. */
+  /** Direct I/O is tried once the file has a whole block to read. */
   private directOf(file: FileHandle, sizeBytes: number): FileHandle | undefined {
     if (sizeBytes < directAlignment || this.direct.has(file)) return this.direct.get(file)
     const opened = this.openDirect(this.pathOf(file), this.directAppend.memory, 'read-write')
@@ -259,7 +263,7 @@ export class RealDisk implements Disk {
     try {
       return this.rawWrite(file, [bytes], position)
     } catch (error) {
-      // A file system that asks for more than a block's alignment: the cache takes it.
+      // The file system requires more than block alignment, so fall back to the page cache.
       if (systemErrorCode(error) === 'EINVAL') return 0
       throw storageError(`write at ${position}`, this.pathOf(file), error)
     }
@@ -277,7 +281,7 @@ export class RealDisk implements Disk {
     } catch (error) {
       throw storageError(`write at ${position}`, this.pathOf(file), error)
     }
-    // A broker that took the folder during the write may have missed it, so it must not be acknowledged.
+    // A broker that took over the folder during the write may have missed it, so the write must not be acknowledged.
     this.fence?.()
   }
 
@@ -304,7 +308,7 @@ export class RealDisk implements Disk {
   }
 
   syncFolder(path: string): void {
-    // Windows opens no folders; NTFS journals names by itself.
+    // Windows can't open folders, and NTFS journals names by itself.
     if (process.platform === 'win32') return
     this.attempt('sync of the folder', path, () => {
       const folder = openSync(path, constants.O_RDONLY)
@@ -390,7 +394,10 @@ export class RealDisk implements Disk {
     return this.paths.get(file) ?? `descriptor ${file}`
   }
 
-  /** A call that needs a descriptor may be repeated: without one it did nothing, or a part that is fine to repeat. */
+  /**
+   * A call that failed for lack of a descriptor can be retried, because it did nothing or only something that is safe
+   * to repeat.
+   */
   private attempt<T>(operation: string, path: string, call: () => T): T {
     for (let isFirst = true; ; isFirst = false) {
       try {
@@ -405,7 +412,7 @@ export class RealDisk implements Disk {
   }
 }
 
-/** Node's own recursive mkdir never ends below /proc, which answers that the parent is missing although it is there. */
+/** Node's recursive mkdir loops forever below /proc, which reports the parent as missing even though it exists. */
 function makeFolders(path: string): void {
   if (existsSync(path) && statSync(path).isDirectory()) return
   const parent = dirname(path)
@@ -432,7 +439,9 @@ function storageError(operation: string, path: string, error: unknown): StreamBu
   })
 }
 
-/** What another thread's call on the disk failed with; `errno` is the system's number of it, 0 if there is none. */
+/**
+ * Builds the error for another thread's failed disk call. `errno` is the system's error number, or 0 if there is none.
+ */
 export function storageErrorOf(operation: string, path: string, errno: number): StreamBusError {
   const [code, text] = getSystemErrorMap().get(-errno) ?? ['the disk refused it', '']
   const remedy = remedies[code]
@@ -440,7 +449,7 @@ export function storageErrorOf(operation: string, path: string, errno: number): 
   return new StreamBusError('KAFKA_STORAGE_ERROR', message, remedy === undefined ? {} : { remedy })
 }
 
-/** Calls `write` until everything is written; returns how much that was. A short count is no error. */
+/** Calls `write` until everything is written, and returns the total. A short count isn't an error. */
 export function writeInParts(
   views: readonly Uint8Array[],
   position: number,
@@ -451,7 +460,7 @@ export function writeInParts(
   let rest = views
   while (written < total) {
     const count = write(rest, position + written)
-    // A write that takes nothing and reports nothing would be repeated for ever.
+    // A write that makes no progress and reports no error would be retried forever.
     if (count <= 0) throw new Error(`the system took ${count} of ${total - written} bytes`)
     written += count
     if (written < total) rest = dropFirst(rest, count)
@@ -479,7 +488,9 @@ export function createDisk(): Disk {
   return new RealDisk()
 }
 
-/** What a worker is started with: the path of a module that exports another `createDisk`, in tests. */
+/**
+ * The disk options that a worker is started with. Tests pass the path of a module that exports another `createDisk`.
+ */
 export interface DiskChoice {
   readonly diskModule?: string | undefined
   /** The fault board, with `chaos: true`. */

@@ -1,12 +1,12 @@
 /**
- * The lock of a data folder. docs/internals/storage.md has the table of who is refused, and why.
+ * Locks a data folder. docs/internals/storage.md has a table of who is refused, and why.
  * Runs on: metadata worker. Touches: broker.lock, broker.lock.held.
  *
  * The operating system holds a lock on broker.lock.held. broker.lock names the holder, for messages, for older releases
- * and for the fence. They are two files because Windows and SMB let nobody else read a locked one.
+ * and for the fence. There are two files because Windows and SMB don't let others read a locked file.
  *
- * Whoever takes over a stale broker.lock first moves it away: of two, one finds nothing to move. What was moved is
- * looked at again, and every owner looks again at its own lock.
+ * To take over a stale broker.lock, a broker first moves it away, so of two contenders one finds nothing to move. The
+ * moved file is checked again, and every owner rechecks its own lock.
  */
 import { randomBytes } from 'node:crypto'
 import { closeSync, fstatSync, openSync, utimes } from 'node:fs'
@@ -31,16 +31,16 @@ export interface FolderLock {
   verify(): void
   /** Shows that the holder is alive, to brokers that can't test the system's lock. Call it every `lockRenewalMs`. */
   renew(): void
-  /** Frees the folder; the last thing of a clean stop. */
+  /** Releases the folder. This is the last step of a clean stop. */
   unlock(): void
 }
 
 export const lockRenewalMs = 500
-/** A lock that is watched for so long without a renewal is stale. */
+/** A lock that isn't renewed while it is watched for this long is stale. */
 const silenceMs = 5000
 const watchIntervalMs = 100
 
-/** `endedTokens`: of openings by this process that are over although they left their lock. */
+/** `endedTokens` are those of this process's earlier openings that ended without releasing their lock. */
 export function lockFolder(disk: Disk, folder: string, token: string, endedTokens: readonly string[]): FolderLock {
   const path = `${folder}/${brokerLockName}`
   const taken = disk.isReal === true ? takeSystemLock(`${path}.held`) : 'unavailable'
@@ -63,7 +63,7 @@ export function lockFolder(disk: Disk, folder: string, token: string, endedToken
     renew() {
       if (disk.isReal !== true || isRenewing) return
       isRenewing = true
-      // In the background, so that a busy disk delays no heartbeat of raft.
+      // Renew in the background, so that a busy disk doesn't delay raft's heartbeats.
       utimes(path, new Date(), new Date(), () => {
         isRenewing = false
       })
@@ -76,19 +76,22 @@ export function lockFolder(disk: Disk, folder: string, token: string, endedToken
   }
 }
 
-/** Judges the holder of a broker.lock that was found although the system's lock was free, or unavailable. */
+/** Checks the holder of a broker.lock that exists even though the system's lock was free or unavailable. */
 function isAlive(holder: LockHolder, folder: string, hasSystemLock: boolean): boolean {
   const wouldExcludeUs = hasSystemLock && holder.hasSystemLock && isOfThisBoot(holder)
   const listed = isInProcessTable(holder)
   if (listed === 'yes') return true
   if (wouldExcludeUs) return false
-  // Better refused than shared.
+  // Refusing to start is safer than sharing the folder.
   if (listed === 'maybe') return true
   if (holder.pidNamespace !== undefined) return !sharesProcessTable(holder) && isRenewed(`${folder}/${brokerLockName}`)
   return isOfThisBoot(holder) && isOpenForWriting(`${folder}/journals/shard-0.journal`, `${folder}/${brokerMetaName}`)
 }
 
-/** Waits for a change of the file's time. The time itself says nothing, because another machine's clock wrote it. */
+/**
+ * Waits for the file's modification time to change. The value itself means nothing, because it comes from another
+ * machine's clock.
+ */
 function isRenewed(path: string): boolean {
   const first = modifiedMs(path)
   const neverWoken = new Int32Array(new SharedArrayBuffer(4))
@@ -100,7 +103,7 @@ function isRenewed(path: string): boolean {
   return false
 }
 
-/** Opens the file, because NFS answers a plain stat from its cache. Undefined: the file is gone. */
+/** Opens the file, because NFS answers a plain stat from its cache. Returns undefined if the file is gone. */
 function modifiedMs(path: string): number | undefined {
   let file: number | undefined
   try {
@@ -144,7 +147,7 @@ function moveAway(disk: Disk, path: string, stale: string): void {
     throw error
   }
   const moved = readText(disk, aside)
-  // Another took over between our look and our move: it is given its lock back, and finds out if it was too late.
+  // Another broker took over between our check and our move. Give it its lock back; it finds out if that was too late.
   if (moved !== stale && !disk.exists(path)) disk.rename(aside, path)
   else disk.remove(aside)
 }
@@ -170,7 +173,7 @@ function copyRefusal(folder: string, text: string): StreamBusError | undefined {
   })
 }
 
-/** `text`: of broker.lock, which a holder that is just starting has yet to write. */
+/** `text` is the content of broker.lock, which a holder that is just starting may not have written yet. */
 function inUse(folder: string, text = ''): StreamBusError {
   const holder = parseHolder(text)
   const isVisible = isInProcessTable(holder) !== 'no'

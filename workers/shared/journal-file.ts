@@ -23,10 +23,10 @@ export interface JournalIdentity {
   readonly journal: number
 }
 
-/** What a new journal is filled with at once; the rest of its first lap is filled ahead of the tail. */
+/** How much of a new journal is zero-filled at once. The rest of its first lap is filled ahead of the tail. */
 export const initialFillBytes = 1 << 20
 const zeroBytes = 1 << 20
-/** Of the chain walk; it grows with what is asked for. */
+/** The initial size of the chain walk's buffer, which grows on demand. */
 const firstReadBytes = 1 << 16
 
 /**
@@ -90,8 +90,8 @@ export function filledBytes(disk: Disk, path: string): number {
 }
 
 /**
- * The superblock in force. Throws DATA_FORMAT_TOO_NEW, or JOURNAL_DAMAGED when neither copy is valid or the journal
- * is another cluster's or broker's.
+ * Returns the current superblock. Throws DATA_FORMAT_TOO_NEW, or JOURNAL_DAMAGED if neither copy is valid or the
+ * journal belongs to another cluster or broker.
  */
 export function loadSuperblock(
   disk: Disk,

@@ -8,8 +8,8 @@
  * Invariants: one commit at a time; a commit that returned is on disk; head <= committed <= cursor <= head + capacity;
  * the floor is raised before memory below it is overwritten, and never passes the head.
  *
- * Laps may end before the capacity. Only an entry that has no room otherwise goes beyond, so the rest takes neither
- * memory nor disk space until a large batch comes.
+ * A lap may end before the capacity. Only an entry that can't fit otherwise goes past the lap's end, so the rest uses
+ * neither memory nor disk space until a large batch arrives.
  */
 import type { JournalShape } from '#core/base/config/batch-limits.js'
 import { assert } from '#core/base/errors/assert.js'
@@ -30,23 +30,23 @@ import {
 } from '#core/storage/journal/superblock.js'
 import type { Disk, FileHandle } from './disk.js'
 
-/** How far the floor is raised at a time, to spare atomic operations. */
+/** How far the floor is raised at a time, to save atomic operations. */
 const floorStepBytes = 256 * 1024
 
-/** Where a journal's commits go; a ring of memory alone has none. */
+/** Where a journal's commits go. A memory-only ring has no store. */
 export interface JournalStore {
   readonly disk: Disk
   readonly path: string
-  /** As it stands in the file: emptied by recovery, or new. */
+  /** The superblock in the file, which is new or was emptied by recovery. */
   readonly superblock: Superblock
-  /** Of this run: random. */
+  /** This run's random id. */
   readonly runId: RunId
-  /** Commits go past the page cache where the system can (docs/internals/decisions/0014). */
+  /** Commits bypass the page cache where the system supports it (docs/internals/decisions/0014). */
   readonly isDirect?: boolean
 }
 
 export interface JournalOptions {
-  /** Undefined: for topics that do not ask for synced writes; a commit is then only a boundary. */
+  /** Undefined for topics that don't ask for synced writes. A commit is then only a boundary. */
   readonly store: JournalStore | undefined
   readonly crc: Crc32c
   /** The ring's memory; its size is the capacity. */
@@ -57,14 +57,14 @@ export interface JournalOptions {
   readonly shape?: JournalShape | undefined
 }
 
-/** The durable end of a journal: its file and the superblock in force. */
+/** The durable side of a journal: its file and the current superblock. */
 class JournalWriter {
   superblock: Superblock
-  /** The head in the copy that counts where the newest one is damaged. */
+  /** The head in the older copy, which recovery uses if the newest one is damaged. */
   otherHeadPosition: number
   readonly path: string
   readonly file: FileHandle
-  /** Past the page cache; undefined: commits go through it. */
+  /** The direct I/O handle, or undefined if commits go through the page cache. */
   private readonly directFile: FileHandle | undefined
   private readonly disk: Disk
   private readonly crc: Crc32c
@@ -81,8 +81,8 @@ class JournalWriter {
   }
 
   /**
-   * The run's id is on disk, in both copies, before its first commit: a commit of another run is never accepted, and
-   * a copy that still says "clean" or names the run before would hide this run's commits if the other were damaged.
+   * Writes the run's id to both copies before its first commit. Commits of another run are never accepted, so a copy
+   * that still said "clean" or named the previous run would hide this run's commits if the other copy were damaged.
    */
   private beginRun(runId: RunId): void {
     assert(runId !== this.superblock.runId, 'a run needs an id of its own')
@@ -127,12 +127,12 @@ export class Journal {
   private head: number
   private committed: number
   private cursor: number
-  /** The start of the newest lap, and what the lap before it left out beyond `lapBytes`. */
+  /** The start of the newest lap, and the bytes beyond `lapBytes` that the previous lap skipped. */
   private skipEnd = 0
   private skippedBytes = 0
   private entryCount = 0
   private number: number
-  /** One for all commits: an object for each would be a tenth of what the shard leaves to be collected. */
+  /** Reused for all commits, because an object per commit would make up a tenth of the shard's garbage. */
   private readonly header = {
     position: 0,
     number: 0,
@@ -145,7 +145,7 @@ export class Journal {
     bodyCrc: 0,
   }
   private previousCrc = 0
-  /** Of the last commit, for metrics. */
+  /** The size of the last commit, for metrics. */
   lastCommitBytes = 0
 
   constructor(options: JournalOptions) {
@@ -173,7 +173,7 @@ export class Journal {
     return this.head
   }
 
-  /** What lies below is replayed by no start any more, whatever becomes of one copy of the superblock. */
+  /** No start replays anything below this position, even if one copy of the superblock is damaged. */
   get reclaimedPosition(): number {
     return this.writer?.otherHeadPosition ?? this.head
   }
@@ -187,12 +187,12 @@ export class Journal {
     return this.unsettledBytes + this.openBytes
   }
 
-  /** Of the commits since the head. */
+  /** The size of the commits since the head. */
   get unsettledBytes(): number {
     return this.committed - this.head - (this.head < this.skipEnd ? this.skippedBytes : 0)
   }
 
-  /** The position that lies so many used bytes after the head. */
+  /** Returns the position `sizeBytes` after the head, counting only used bytes. */
   positionAfterHead(sizeBytes: number): number {
     const { head, skipEnd, skippedBytes } = this
     return head + sizeBytes + (head < skipEnd && head + sizeBytes >= skipEnd - skippedBytes ? skippedBytes : 0)
@@ -206,7 +206,7 @@ export class Journal {
     return this.cursor - this.committed
   }
 
-  /** The first place after the head that the head may move to; the head itself when nothing is committed. */
+  /** The first position after the head that the head may move to, or the head itself if nothing is committed. */
   get nextBoundaryPosition(): number {
     return this.boundaries.firstPosition ?? this.head
   }
@@ -216,7 +216,7 @@ export class Journal {
     return this.floor
   }
 
-  /** False for a ring of memory alone. */
+  /** False for a memory-only ring. */
   get isDurable(): boolean {
     return this.writer !== undefined
   }
@@ -233,8 +233,8 @@ export class Journal {
   }
 
   /**
-   * Room for an entry of `lengthBytes` (a multiple of 8) in the open commit; returns its absolute position, or -1
-   * when the journal is full until more is settled. May write a commit, where the lap ends.
+   * Reserves space for an entry of `lengthBytes` (a multiple of 8) in the open commit. Returns its absolute position,
+   * or -1 if the journal is full until more is settled. May write a commit at the end of a lap.
    */
   reserve(lengthBytes: number): number {
     assert(lengthBytes <= this.largestEntryBytes, 'journal entry larger than the journal allows')
@@ -248,7 +248,7 @@ export class Journal {
     return this.take(start, lengthBytes)
   }
 
-  /** Only if it would not fit before its present place, where the head may come to rest. */
+  /** An entry may pass the lap's end only if it wouldn't fit before its current position, where the head may stop. */
   private mayPassLapEnd(startIndex: number, lengthBytes: number): boolean {
     const fitsBefore = roundUpToCommit(commitHeaderBytes + lengthBytes) <= startIndex
     return !fitsBefore && startIndex + lengthBytes <= this.capacityBytes
@@ -287,12 +287,14 @@ export class Journal {
     return roundUpToCommit(end) - this.head <= this.capacityBytes
   }
 
-  /** Readers must see the floor above what is overwritten before it is: a read-modify-write orders the two. */
+  /**
+   * Readers must see the raised floor before the memory below it is overwritten. A read-modify-write orders the two.
+   */
   private raiseFloor(end: number): void {
     const needed = roundUpToCommit(end) - this.capacityBytes
     if (needed <= this.floor) return
     const target = Math.min(needed + floorStepBytes, this.head)
-    // The floor never passes the head: unsettled bytes are found nowhere else.
+    // The floor never passes the head, because unsettled bytes exist nowhere else.
     assert(target >= needed, 'journal would overwrite unsettled entries')
     const units = Math.ceil(target / floorUnitBytes)
     Atomics.add(this.floorWord, floorIndex, (units - this.floor / floorUnitBytes) | 0)
@@ -363,7 +365,7 @@ export class Journal {
     this.writer?.writeSuperblock(this.writer.superblock)
   }
 
-  /** The last act of a clean stop: says that there is nothing to recover. The head must have reached the end. */
+  /** The last step of a clean stop: records that there is nothing to recover. The head must have reached the end. */
   close(): void {
     assert(!this.hasOpenCommit, 'journal closed with an open commit')
     if (this.writer === undefined) return

@@ -42,7 +42,7 @@ export const markOf = (offset: number, isDeletion = false): number => offset * 2
 export const offsetOf = (mark: number): number => Math.floor(mark / 2)
 export const isTombstone = (mark: number): boolean => mark % 2 === 1
 
-/** Binary search: how many of `count` sorted things are below the one that is wanted. */
+/** Returns how many of `count` sorted items are below the wanted one, by binary search. */
 export function countBelow(count: number, isBelow: (index: number) => boolean): number {
   let low = 0
   for (let high = count; low < high; ) {

@@ -10,7 +10,7 @@ export class MergedEntries implements EntryCursor {
   private readonly cursors: EntryCursor[]
   private least: EntryCursor | undefined
 
-  /** The runs cover offsets that don't overlap, the oldest first. */
+  /** The runs must be ordered oldest first, and their offsets must not overlap. */
   constructor(cursors: readonly EntryCursor[]) {
     this.cursors = cursors.filter((cursor) => cursor.next())
     this.least = this.findLeast()

@@ -7,7 +7,7 @@ import { blockBytes, type RunBlock } from './run-format.js'
 
 export const maxOpenRuns = 64
 
-/** Two generations: what isn't used while the newer one fills up is forgotten. */
+/** A cache with two generations. A block that isn't used while the newer one fills up is evicted. */
 class RecentBlocks {
   private readonly maxBytes: number
   private newer = new Map<number, RunBlock>()

@@ -24,14 +24,14 @@ export const BlockLayout = {
   noteLengthAt: 16,
   noteAt: 18,
 } as const
-/** The most that an entry takes besides its name. */
+/** The most bytes that an entry takes besides its name. */
 export const entryOverheadBytes = 14
 const sameName = -1
 
 export interface RunBlock {
   readonly names: readonly string[]
   readonly marks: readonly number[]
-  /** An estimate of its heap. */
+  /** An estimate of its heap size. */
   readonly sizeBytes: number
 }
 
@@ -69,7 +69,7 @@ export function readEntries(block: Buffer, most: number): RunBlock {
   const cursor = new VarintCursor().over(block, BlockLayout.entriesAt, blockBytes)
   const count = Math.min(most, block.readUInt16BE(BlockLayout.countAt))
   if (count === 0) throw new Error('a block has no entries')
-  // Slices of one text are faster, but each would keep all of it in memory.
+  // Slices of one string are faster, but each slice keeps the whole string in memory.
   const text = count > 1 ? block.toString('latin1') : undefined
   const names: string[] = []
   const marks: number[] = []
