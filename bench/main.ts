@@ -1,32 +1,70 @@
 /**
- * `npm run bench -- NAME [options]`: runs one benchmark.
- * Runs on: main. Touches: the process of that benchmark.
+ * `npm run bench -- NAME [options]`: the one entry point of the benchmarks. Without a name it lists them.
+ * Runs on: main. Touches: whatever the named command touches.
  */
 import { spawnSync } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
+import { runGate } from './micro/gate.js'
+import { runMicro } from './micro/run-micro.js'
+import { writePages } from './report/pages.js'
+import { catalog } from './runner/catalog.js'
+import { UsageError } from './runner/options.js'
+import { root } from './runner/results.js'
+import { runAll } from './runner/run-all.js'
+import { runBenchmark } from './runner/run-benchmark.js'
 
-const programs: Readonly<Record<string, readonly string[]>> = {
-  all: ['compare/main.js'],
-  short: ['compare/main.js', '--short'],
-  against: ['compare/against.js'],
-  gate: ['micro/gate.js'],
-  slo: ['../../tools/bench-slo.mjs'],
-  console: ['console/open.js'],
-  tail: ['console/tail.js'],
-  search: ['console/search.js'],
-  ...Object.fromEntries(
-    ['cluster', 'kafka', 'migrate', 'transactions', 'streams', 'groups', 'compaction', 'partitions', 'keys'].map(
-      (name) => [name, [`${name}/main.js`]],
-    ),
-  ),
+type Command = readonly [about: string, run: (args: readonly string[]) => number | Promise<number>]
+
+const shortRows = 'produce-100,consume-100-decoded,rate-10k-p1,one-at-a-time,sink-uws,raw-journal-10k'
+const shortArgs = `--only ${shortRows} --subjects streambus,streambus-ws,machine --rounds 1 --seconds 0.4 --warm-up 0.2`
+
+const commands = new Map<string, Command>([
+  ...Object.entries(catalog).map(([name, [about]]): [string, Command] => [
+    name,
+    [about, (args) => runBenchmark(name, args)],
+  ]),
+  ['micro', ['single functions, timed by benny', runMicro]],
+  ['gate', ['single functions beside those of earlier releases; fails if one is slower', runGate]],
+  ['slo', ['a new broker against the objectives in bench/profiles/short.yaml', runSlo]],
+  ['short', ['a few rows of single, without peers', (args) => runBenchmark('single', [...shortArgs.split(' '), ...args])]],
+  ['all', ['measures all that docs/performance.md shows, and writes the pages', runAll]],
+  ['pages', ['writes the tables of docs/performance.md and README.md from bench/results', runPages]],
+])
+
+/** The options are those of `streambus bench slo`. */
+function runSlo(args: readonly string[]): number {
+  const has = (option: string): boolean => args.some((word) => word.split('=')[0] === option)
+  const profile = has('--profile') ? [] : ['--profile', join(root, 'bench/profiles/short.yaml')]
+  const broker = has('--server') ? [] : ['--own-broker']
+  const words = [join(root, 'bin/streambus.js'), 'bench', 'slo', ...profile, ...broker, ...args]
+  return spawnSync(process.execPath, words, { stdio: 'inherit' }).status ?? 1
 }
 
-const [name = '', ...args] = process.argv.slice(2)
-if (Object.hasOwn(programs, name)) {
-  const [program, ...fixed] = programs[name]!
-  const path = fileURLToPath(new URL(program!, import.meta.url))
-  process.exitCode = spawnSync(process.execPath, [path, ...fixed, ...args], { stdio: 'inherit' }).status ?? 1
-} else {
-  console.error(`npm run bench -- NAME, where NAME is one of ${Object.keys(programs).join(', ')}`)
-  process.exitCode = name === '' ? 0 : 2
+async function runPages(args: readonly string[]): Promise<number> {
+  if (args.length > 0) throw new UsageError(`pages got ${args[0]}; use it without options`)
+  await writePages()
+  return 0
 }
+
+async function main([name, ...args]: readonly string[]): Promise<number> {
+  if (name === undefined || name === '--help') {
+    const lines = [...commands].map(([one, [about]]) => `  ${one.padEnd(14)}${about}`)
+    console.log(`npm run bench -- NAME [options]\n\n${lines.join('\n')}\n\nNAME --help lists the options and rows.`)
+    return 0
+  }
+  try {
+    const [, run] = commands.get(name) ?? []
+    if (run === undefined) throw new UsageError(`there is no benchmark ${name}; use ${[...commands.keys()].join(', ')}`)
+    return await run(args)
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error
+    console.error(`error: ${error.message}`)
+    return 2
+  }
+}
+
+// A machine's own list of certificates costs each Node.js that starts 40 ms, and nothing that is measured needs it.
+delete process.env['NODE_EXTRA_CA_CERTS']
+process.exitCode = await main(process.argv.slice(2))
+// After a failed run, a client may still be trying to reconnect.
+setTimeout(() => process.exit(), 1000).unref()

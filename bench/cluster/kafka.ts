@@ -4,18 +4,17 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { collector, fetchJars, Kafka, probe, version } from '../compare/kafka.js'
+import { collector, fetchJars, Kafka, probe } from '../compare/kafka.js'
 import { runTool } from '../compare/processes.js'
 import { ServerProcess } from '../compare/server-process.js'
+import type { Figures, Places } from '../runner/benchmark.js'
 import {
   type ClusterSubject,
   type Fault,
   faultArguments,
-  type Figures,
   freePorts,
   latencyFigures,
   nodeIds,
-  type Places,
   revived,
   type Times,
 } from './subject.js'
@@ -24,7 +23,6 @@ const clusterId = 'StreamBusBenchmarkPeeA'
 const warmUpRecords = 2_000_000
 
 export class KafkaCluster implements ClusterSubject {
-  readonly name = `Kafka ${version}, not synced`
   private readonly places: Places
   private nodes: ServerProcess[] = []
   private driver: Kafka | undefined

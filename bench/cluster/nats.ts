@@ -6,18 +6,17 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
-import { fetchNats, type NatsPrograms, rateIn, version } from '../compare/nats.js'
+import { fetchNats, type NatsPrograms, rateIn } from '../compare/nats.js'
 import { pause, runTool } from '../compare/processes.js'
 import { type Probe, ServerProcess } from '../compare/server-process.js'
+import type { Figures, Places } from '../runner/benchmark.js'
 import {
   type ClusterSubject,
   type Fault,
   faultArguments,
-  type Figures,
   freePorts,
   latencyFigures,
   nodeIds,
-  type Places,
   revived,
   type Times,
 } from './subject.js'
@@ -35,7 +34,6 @@ interface Answer {
 }
 
 export class NatsCluster implements ClusterSubject {
-  readonly name = `NATS ${version}, not synced`
   private readonly places: Places
   private programs: NatsPrograms | undefined
   private nodes: ServerProcess[] = []

@@ -3,7 +3,6 @@
  * Runs on: main. Touches: processes, loopback, load threads.
  */
 import { join } from 'node:path'
-import { releaseVersion } from '#core/version.js'
 import type { LoadOptions } from '#src/tools/bench/load-options.js'
 import { runLoad } from '#src/tools/bench/run-load.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
@@ -13,8 +12,9 @@ import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { pause } from '../compare/processes.js'
 import { pacedWarmUp } from '../compare/streambus.js'
+import type { Figures, Places } from '../runner/benchmark.js'
 import { SteadyWriter } from './steady-writer.js'
-import { type ClusterSubject, type Fault, type Figures, latencyFigures, type Places, type Times } from './subject.js'
+import { type ClusterSubject, type Fault, latencyFigures, type Times } from './subject.js'
 
 /** A fault lasts at least this long, and until all that was sent meanwhile is acknowledged. */
 const faultMs = 1200
@@ -27,7 +27,6 @@ const returnSeconds = 20
 type Load = Omit<LoadOptions, 'kind'>
 
 export class StreamBusCluster implements ClusterSubject {
-  readonly name = `StreamBus ${releaseVersion}, synced`
   private readonly places: Places
   private readonly canBeCutOff: boolean
   private cluster: LocalCluster | undefined
@@ -85,9 +84,9 @@ export class StreamBusCluster implements ClusterSubject {
       return values.reduce((sum, value) => sum + value, 0) / values.length
     }
     return {
-      'in sync after, s': tookSeconds,
-      'P99 before, ms': p99Between(0, steadySeconds),
-      'P99 meanwhile, ms': p99Between(returnAt, returnAt + Math.ceil(tookSeconds)),
+      inSyncSeconds: tookSeconds,
+      p99BeforeMs: p99Between(0, steadySeconds),
+      p99MeanwhileMs: p99Between(returnAt, returnAt + Math.ceil(tookSeconds)),
     }
   }
 

@@ -5,16 +5,9 @@
 import { freePort } from '#src/tools/bench/free-port.js'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import type { ServerProcess } from '../compare/server-process.js'
+import type { Figures } from '../runner/benchmark.js'
 
-/** Of one run, by names that hold their units. */
-export type Figures = Readonly<Record<string, number>>
 export type Fault = 'killed' | 'frozen' | 'cut-off'
-
-export interface Places {
-  readonly root: string
-  readonly folder: string
-  readonly cache: string
-}
 
 export interface Times {
   readonly seconds: number
@@ -22,7 +15,6 @@ export interface Times {
 }
 
 export interface ClusterSubject {
-  readonly name: string
   start(): Promise<void>
   /** Records a second, to one partition. */
   flatOut(times: Times): Promise<number>
@@ -35,7 +27,7 @@ export interface ClusterSubject {
 export const nodeIds = [0, 1, 2] as const
 
 export function latencyFigures({ p50Ms, p99Ms, maxMs }: LatencyResult, recordsPerSecond: number): Figures {
-  return { 'P50, ms': p50Ms, 'P99, ms': p99Ms, 'longest, ms': maxMs, 'records/s': recordsPerSecond }
+  return { p50Ms, p99Ms, maxMs, recordsPerSecond }
 }
 
 export async function freePorts(count: number): Promise<number[]> {

@@ -11,13 +11,14 @@ import { createInterface } from 'node:readline'
 import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { cpuSecondsOf, end, isRunning, runTool, Said, start } from './processes.js'
-import type { SubjectDescription } from './results.js'
 import type { ProduceLoad } from './rows.js'
 import { type Probe, ServerProcess } from './server-process.js'
 import { type Driven, ServerSubject } from './server-subject.js'
 import { cannotMeasure, type Request } from './subject.js'
 
 export const version = '4.3.1'
+/** Kafka syncs only where the name says so. */
+export const kafkaNames = { kafka: `Kafka ${version}`, 'kafka-synced': 'Kafka, synced' }
 export const collector = ['-server', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', '-Djava.awt.headless=true']
 const answerLimitMs = 90_000
 const payloadCount = 2000
@@ -228,13 +229,6 @@ export class KafkaSubject extends ServerSubject {
 
   protected get name(): string {
     return this.isSynced ? 'Kafka, synced' : 'Kafka, not synced'
-  }
-
-  describe(): SubjectDescription {
-    const { address } = this.kafka.options
-    const where = address === undefined ? 'one broker and controller in KRaft mode, -Xmx1G, G1' : `at ${address}`
-    const topics = this.isSynced ? 'topics with flush.messages=1' : 'all defaults'
-    return { name: this.name, version: address === undefined ? version : '', configuration: `${where}; ${topics}` }
   }
 
   get isUp(): boolean {

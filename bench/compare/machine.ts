@@ -1,15 +1,12 @@
 /**
  * The machine as a subject: its limits, each measured in a process of its own.
- * Runs on: main. Touches: processes, /proc.
+ * Runs on: main. Touches: processes.
  */
-import { execFileSync } from 'node:child_process'
-import { availableParallelism, cpus, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { releaseVersion } from '#core/version.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import type { LimitAnswer } from '../limits/main.js'
 import { runTool } from './processes.js'
-import type { Machine, SubjectDescription } from './results.js'
 import { cannotMeasure, type Request, runResultOf, type Subject } from './subject.js'
 
 const besidesSeconds = 30
@@ -20,10 +17,6 @@ export class MachineSubject implements Subject {
 
   constructor(options: { readonly root: string; readonly folder: string }) {
     this.options = options
-  }
-
-  describe(): SubjectDescription {
-    return { name: 'this machine', version: process.version, configuration: 'bench/limits' }
   }
 
   start(): Promise<void> {
@@ -45,24 +38,5 @@ export class MachineSubject implements Subject {
 
   stop(): Promise<void> {
     return Promise.resolve()
-  }
-}
-
-export function machineOf(folder: string): Machine {
-  return {
-    processor: cpus()[0]?.model ?? 'unknown',
-    cores: availableParallelism(),
-    memoryGiB: Math.round(totalmem() / 2 ** 30),
-    platform: `${process.platform} ${process.arch}`,
-    fileSystem: fileSystemOf(folder),
-    node: process.version,
-  }
-}
-
-function fileSystemOf(folder: string): string {
-  try {
-    return execFileSync('stat', ['-f', '-c', '%T', folder]).toString().trim()
-  } catch {
-    return 'unknown'
   }
 }

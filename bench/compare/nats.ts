@@ -10,7 +10,6 @@ import { join } from 'node:path'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { runTool } from './processes.js'
-import type { SubjectDescription } from './results.js'
 import { type Probe, ServerProcess } from './server-process.js'
 import { type Driven, ServerSubject } from './server-subject.js'
 import { cannotMeasure, type Request } from './subject.js'
@@ -56,13 +55,6 @@ export class NatsSubject extends ServerSubject {
 
   protected get name(): string {
     return this.options.sync === 'always' ? 'NATS, synced' : 'NATS, not synced'
-  }
-
-  describe(): SubjectDescription {
-    const { address, sync } = this.options
-    const storage = sync === 'always' ? 'file storage, sync_interval: always' : 'file storage, all defaults'
-    const configuration = address === undefined ? storage : `at ${address}, as it runs`
-    return { name: this.name, version: address === undefined ? version : '', configuration }
   }
 
   get isUp(): boolean {

@@ -1,22 +1,11 @@
 /**
- * The one table of what `npm run bench:all` measures: each row's load, who is measured with it, and its objectives.
+ * The one table of what `npm run bench -- single` measures: each row's load, who is measured with it, and its aims.
  * Runs on: main, and tests. Touches: nothing.
  */
+import type { Aim } from '../runner/benchmark.js'
 
-export const subjectIds = [
-  'streambus-uws',
-  'streambus-ws',
-  'kafka',
-  'kafka-synced',
-  'nats',
-  'nats-synced',
-  'machine',
-] as const
-export type SubjectId = (typeof subjectIds)[number]
+export type SubjectId = 'streambus' | 'streambus-ws' | 'kafka' | 'kafka-synced' | 'nats' | 'nats-synced' | 'machine'
 export type RowId = string
-
-export const groups = ['throughput', 'consume', 'rate', 'latency', 'limits', 'start', 'memory'] as const
-export type Group = (typeof groups)[number]
 
 /** What is sent. Every subject that can is driven with the same. */
 export interface ProduceLoad {
@@ -60,32 +49,19 @@ export type Limit =
   | { readonly what: 'paced-journal'; readonly rate: number; readonly recordBytes: number }
   | { readonly what: 'memory-copy' | 'wake-up' | 'synced-write' }
 
-/** A figure that must be at least or at most `bound`; with `over`, divided by that figure of the same round first. */
-export interface Objective {
-  readonly figure: string
-  readonly atLeast?: number
-  readonly atMost?: number
-  readonly over?: { readonly row?: RowId; readonly subject?: SubjectId; readonly figure?: string }
-  /** How the rounds become one figure; the median when absent. */
-  readonly pool?: 'largest' | 'per-minute'
-  /** Default: the subject on uws. */
-  readonly subject?: SubjectId
-}
-
 export interface Row {
   readonly id: RowId
   readonly name: string
-  readonly group: Group
   readonly load: LoadSpec
   readonly subjects: readonly SubjectId[]
   /** The figures that tables show, the first one is the row's. */
   readonly figures: readonly string[]
-  readonly objectives: readonly Objective[]
+  readonly aims: readonly Aim[]
   /** How many times as long as other rows it is measured. */
   readonly secondsFactor?: number
 }
 
-const both = ['streambus-uws', 'streambus-ws'] as const
+const both = ['streambus', 'streambus-ws'] as const
 const kafkas = ['kafka', 'kafka-synced'] as const
 const large = { kind: 'produce', recordBytes: 100, batchBytes: 262_144, lingerMs: 5, flush: 'commit' } as const
 const ofAMillisecond = { ...large, partitions: 1, batchBytes: 65_536, lingerMs: 0 } as const
@@ -101,18 +77,17 @@ const gcFigures = [
   'shardHeapBytesPerRecord',
   'mainHeapBytesPerRecord',
 ]
-/** Of a row's flat out rate, where the objective is a share of it. */
-const ownMaximum = (row: RowId) => ({ row, figure: 'recordsPerSecond' })
+/** Of a row's flat out rate, where the aim is a share of it. */
+const ownMaximum = (row: RowId) => ({ row })
 
 const throughputRows: readonly Row[] = [
   {
     id: 'produce-100',
-    name: 'produce 100 B, 1 partition, flat out',
-    group: 'throughput',
+    name: 'produce 100 B, flat out',
     load: { ...large, partitions: 1 },
     subjects: [...both, ...kafkas, 'nats', 'nats-synced'],
     figures: throughput,
-    objectives: [
+    aims: [
       { figure: 'recordsPerSecond', atLeast: 2, over: { subject: 'kafka' } },
       { figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka-synced' } },
       { figure: 'brokerSecondsPerMillion', atMost: 0.3 },
@@ -121,56 +96,50 @@ const throughputRows: readonly Row[] = [
   {
     id: 'replay-100',
     name: 'the same by replayed batches',
-    group: 'throughput',
     load: { ...large, kind: 'replay', partitions: 1 },
     subjects: both,
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 4e6 }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 4e6 }],
   },
   {
     id: 'produce-100-16k',
     name: 'produce 100 B, 16 KiB batches',
-    group: 'throughput',
     load: { ...large, partitions: 1, batchBytes: 16_384, lingerMs: 0 },
     subjects: [...both, ...kafkas],
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 5, over: { subject: 'kafka-synced' } }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 5, over: { subject: 'kafka-synced' } }],
   },
   {
     id: 'produce-100-p64',
     name: 'produce 100 B, 64 partitions',
-    group: 'throughput',
     load: { ...large, partitions: 64 },
     subjects: both,
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 0.8, over: ownMaximum('produce-100') }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 0.8, over: ownMaximum('produce-100') }],
   },
   {
     id: 'produce-100-p1000',
     name: 'produce 100 B, 1,000 partitions',
-    group: 'throughput',
     load: { ...large, partitions: 1000 },
     subjects: both,
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 0.6, over: ownMaximum('produce-100') }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 0.6, over: ownMaximum('produce-100') }],
   },
   {
     id: 'produce-100-os',
     name: 'produce 100 B, `flush: os`',
-    group: 'throughput',
     load: { ...large, partitions: 1, flush: 'os' },
     subjects: both,
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 1.2, over: ownMaximum('produce-100') }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 1.2, over: ownMaximum('produce-100') }],
   },
   {
     id: 'produce-1k',
-    name: 'produce 1 KB, 1 partition, flat out',
-    group: 'throughput',
+    name: 'produce 1 KB, flat out',
     load: { ...large, recordBytes: 1024, partitions: 1 },
     subjects: [...both, ...kafkas, 'nats'],
     figures: throughput,
-    objectives: [
+    aims: [
       { figure: 'recordsPerSecond', atLeast: 2, over: { subject: 'kafka-synced' } },
       { figure: 'recordsPerSecond', atLeast: 1.1, over: { subject: 'kafka' } },
     ],
@@ -178,11 +147,10 @@ const throughputRows: readonly Row[] = [
   {
     id: 'produce-1k-os',
     name: 'produce 1 KB, `flush: os`',
-    group: 'throughput',
     load: { ...large, recordBytes: 1024, partitions: 1, flush: 'os' },
     subjects: both,
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 1.5, over: { row: 'produce-1k', subject: 'kafka' } }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 1.5, over: { row: 'produce-1k', subject: 'kafka' } }],
   },
 ]
 
@@ -190,20 +158,18 @@ const consumeRows: readonly Row[] = [
   {
     id: 'consume-100',
     name: 'consume 100 B, by batch',
-    group: 'consume',
     load: { kind: 'consume', isDecoded: false },
     subjects: [...both, 'kafka'],
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
   },
   {
     id: 'consume-100-decoded',
     name: 'consume 100 B, every record decoded',
-    group: 'consume',
     load: { kind: 'consume', isDecoded: true },
     subjects: both,
     figures: throughput,
-    objectives: [{ figure: 'recordsPerSecond', atLeast: 0.5, over: { row: 'consume-100', subject: 'kafka' } }],
+    aims: [{ figure: 'recordsPerSecond', atLeast: 0.5, over: { row: 'consume-100', subject: 'kafka' } }],
   },
 ]
 
@@ -246,23 +212,22 @@ const rates: readonly Rate[] = [
 ]
 
 /** A synced write in place of what is due each millisecond: what the disk alone does to the tail. */
-export const rawJournalRow = (rateId: string): RowId => `raw-journal-${rateId}`
+const rawJournalRow = (rateId: string): RowId => `raw-journal-${rateId}`
 const maxTimesRaw = 10
 
 function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partitions: number): Row {
   const [p50Ms, p99Ms, p999Ms] = bounds
   const never = { row: rawJournalRow(id), subject: 'machine' } as const
-  const cpuBound: readonly Objective[] = rate === 10_000 ? [{ figure: 'brokerSecondsPerMillion', atMost: 15 }] : []
+  const cpuBound: readonly Aim[] = rate === 10_000 ? [{ figure: 'brokerSecondsPerMillion', atMost: 15 }] : []
   return {
     id: `rate-${id}-p${partitions}`,
-    name: `${name}, ${partitions === 1 ? '1 partition' : `${partitions} partitions`}`,
-    group: 'rate',
+    name: partitions === 1 ? name : `${name}, ${partitions} partitions`,
     load: { ...large, recordBytes, partitions, lingerMs: 0, rate },
     subjects: partitions === 1 ? [...both, ...peers] : both,
     figures: latency,
     // A percentile of a thousandth needs as many requests; there are a thousand a second.
     secondsFactor: 3,
-    objectives: [
+    aims: [
       { figure: 'p50Ms', atMost: p50Ms },
       { figure: 'p99Ms', atMost: p99Ms },
       { figure: 'p999Ms', atMost: p999Ms },
@@ -276,23 +241,21 @@ function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partition
 const maximum: Row = {
   id: 'produce-100-64k',
   name: 'produce 100 B, 64 KiB batches, flat out',
-  group: 'throughput',
   load: ofAMillisecond,
   subjects: both,
   figures: throughput,
-  objectives: [],
+  aims: [],
 }
 
 const latencyRows: readonly Row[] = [
   {
     id: 'one-at-a-time',
     name: 'one record at a time, produce to delivery',
-    group: 'latency',
     load: { kind: 'one-at-a-time', recordBytes: 100 },
     subjects: [...both, ...kafkas, 'nats', 'nats-synced'],
     figures: latency,
     secondsFactor: 3,
-    objectives: [
+    aims: [
       { figure: 'p50Ms', atMost: 0.4 },
       { figure: 'p99Ms', atMost: 1 },
     ],
@@ -301,12 +264,11 @@ const latencyRows: readonly Row[] = [
   {
     id: 'half',
     name: 'half of the own maximum, 64 KiB batches',
-    group: 'latency',
     load: { ...ofAMillisecond, rate: { halfOf: maximum.id } },
     subjects: both,
     figures: [...latency, ...gcFigures],
     secondsFactor: 3,
-    objectives: [
+    aims: [
       { figure: 'p99Ms', atMost: 5 },
       { figure: 'p999Ms', atMost: 10 },
       { figure: 'shardGcPausesOver1Ms', atMost: 1, pool: 'per-minute' },
@@ -318,7 +280,7 @@ const latencyRows: readonly Row[] = [
 ]
 
 function limitRow(id: RowId, name: string, limit: Limit, figures: readonly string[]): Row {
-  return { id, name, group: 'limits', load: { kind: 'limit', limit }, subjects: ['machine'], figures, objectives: [] }
+  return { id, name, load: { kind: 'limit', limit }, subjects: ['machine'], figures, aims: [] }
 }
 
 const mebibyte = 1 << 20
@@ -362,12 +324,11 @@ const limitRows: readonly Row[] = [
 const startRows: readonly Row[] = [
   {
     id: 'start',
-    name: 'start on an empty folder; memory after 3 s idle',
-    group: 'start',
+    name: 'start on an empty folder',
     load: { kind: 'start' },
     subjects: [...both, 'kafka', 'nats'],
     figures: ['readyMs', 'idleMiB'],
-    objectives: [
+    aims: [
       { figure: 'readyMs', atMost: 250 },
       { figure: 'idleMiB', atMost: 100 },
     ],
@@ -375,12 +336,11 @@ const startRows: readonly Row[] = [
   {
     id: 'crash-start',
     name: 'start after kill -9 under load, 1,000 partitions',
-    group: 'start',
     load: { kind: 'crash-start' },
     // The front end has no part in it.
-    subjects: ['streambus-uws'],
+    subjects: ['streambus'],
     figures: ['readyMs', 'dataGiB'],
-    objectives: [{ figure: 'readyMs', atMost: 2000 }],
+    aims: [{ figure: 'readyMs', atMost: 2000 }],
   },
 ]
 
@@ -388,20 +348,18 @@ const memoryRows: readonly Row[] = [
   {
     id: 'more-shards',
     name: 'memory with 4 shards under load, of what the formula allows',
-    group: 'memory',
     load: { kind: 'more-shards', shards: 4 },
-    subjects: ['streambus-uws'],
+    subjects: ['streambus'],
     figures: ['largestResidentMiB', 'boundMiB'],
-    objectives: [{ figure: 'largestResidentMiB', atMost: 1, over: { figure: 'boundMiB' } }],
+    aims: [{ figure: 'largestResidentMiB', atMost: 1, over: { figure: 'boundMiB' } }],
   },
   {
     id: 'memory',
-    name: 'most memory under the loads of a round',
-    group: 'memory',
+    name: 'peak memory in a round',
     load: { kind: 'memory' },
     subjects: [...both, 'kafka', 'nats', 'nats-synced'],
     figures: ['largestResidentMiB'],
-    objectives: [{ figure: 'largestResidentMiB', atMost: 400, pool: 'largest' }],
+    aims: [{ figure: 'largestResidentMiB', atMost: 400, pool: 'largest' }],
   },
 ]
 
@@ -420,12 +378,6 @@ export const rows: readonly Row[] = [
 /** The row of which a row's rate is the half; undefined: the row has a rate of its own, or none. */
 export function maximumRowOf({ load }: Row): RowId | undefined {
   return load.kind === 'produce' && typeof load.rate === 'object' ? load.rate.halfOf : undefined
-}
-
-/** With the rows that their rates depend on, in the order in which a round measures them. */
-export function withMaximumRows(wanted: readonly Row[]): Row[] {
-  const ids = new Set(wanted.flatMap((row) => [row.id, maximumRowOf(row)]))
-  return rows.filter(({ id }) => ids.has(id))
 }
 
 export function rowOf(id: RowId): Row {

@@ -7,7 +7,6 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import { forgetLargest, pause } from './processes.js'
-import type { SubjectDescription } from './results.js'
 import type { ServerProcess } from './server-process.js'
 import { type Request, runResultOf, type Subject } from './subject.js'
 
@@ -36,7 +35,6 @@ export abstract class ServerSubject implements Subject {
     this.folder = folder
   }
 
-  abstract describe(): SubjectDescription
   abstract readonly isUp: boolean
   abstract start(): Promise<void>
   abstract stop(): Promise<void>

@@ -12,7 +12,6 @@ import { freePort } from '#src/tools/bench/free-port.js'
 import { runTool } from './processes.js'
 import { CrashedFolder } from './crashed-folder.js'
 import type { ProduceLoad } from './rows.js'
-import type { SubjectDescription } from './results.js'
 import { type Probe, ServerProcess } from './server-process.js'
 import { ServerSubject } from './server-subject.js'
 import { cannotMeasure, type Request } from './subject.js'
@@ -63,12 +62,6 @@ export class StreamBus extends ServerSubject {
   protected get name(): string {
     const { address, frontEnd } = this.options
     return address === undefined ? `StreamBus, ${frontEnd}` : `StreamBus at ${address}`
-  }
-
-  describe(): SubjectDescription {
-    const isOwn = this.options.address === undefined
-    const configuration = isOwn ? 'all defaults but port, folder and front end' : 'as it runs'
-    return { name: this.name, version: releaseVersion, configuration }
   }
 
   get isUp(): boolean {

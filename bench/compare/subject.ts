@@ -5,7 +5,6 @@
 import { environmentOf } from '#src/tools/bench/environment.js'
 import { type LatencyResult, type Load, type RunResult, runResultVersion } from '#src/tools/bench/run-result.js'
 import type { LoadSpec, Row } from './rows.js'
-import type { SubjectDescription } from './results.js'
 
 /** One run that is asked for. */
 export interface Request {
@@ -20,7 +19,6 @@ export interface Request {
 }
 
 export interface Subject {
-  describe(): SubjectDescription
   /** Brings it up and warms it. Called again after it went down. */
   start(): Promise<void>
   readonly isUp: boolean

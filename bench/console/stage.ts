@@ -1,40 +1,61 @@
 /**
  * What the measurements of the console and of filters share: a broker in a process of its own, and records for it.
- * Runs on: the measuring process. Touches: a child process, a temporary folder.
+ * Runs on: the measuring process. Touches: a child process, a browser.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { type Client, connect } from '#src/index.js'
-import { BrokerProcess } from '../../test/chaos/broker-process.js'
+import type { Browser, Page } from 'playwright-core'
+import { type Client, connect } from '#src/client/index.js'
+import type { ServerProcess } from '../compare/server-process.js'
+import { startBrokerOf } from '../compare/streambus.js'
+import { definePart, type Plan, type Row } from '../runner/benchmark.js'
 
 export class Stage {
-  broker!: BrokerProcess
-  client!: Client
-  private readonly dataFolder = mkdtempSync(join(tmpdir(), 'streambus-bench-'))
+  broker: ServerProcess
+  client: Client
+  private launched: Browser | undefined
 
-  /** Runs `measure` with a new broker that has the default settings, and deletes its data afterwards. */
-  static async use(measure: (stage: Stage) => Promise<void>): Promise<void> {
-    const stage = new Stage()
-    process.on('exit', () => rmSync(stage.dataFolder, { recursive: true, force: true, maxRetries: 3 }))
-    await stage.start()
-    try {
-      await measure(stage)
-    } finally {
-      await stage.stop()
-    }
+  constructor(broker: ServerProcess, client: Client) {
+    this.broker = broker
+    this.client = client
   }
 
-  async start(): Promise<void> {
-    this.broker = new BrokerProcess({ dataFolder: this.dataFolder, port: 0 })
-    await this.broker.ready
-    this.client = await connect({ server: this.broker.server })
+  async browser(): Promise<Browser> {
+    // Playwright takes a while to load, and most rows need no browser.
+    this.launched ??= await (await import('../support/chromium.js')).launchChromium()
+    return this.launched
   }
 
-  async stop(): Promise<void> {
+  /** Each page has a context of its own, so nothing comes from the browser's cache. */
+  async withPage<Result>(use: (page: Page) => Promise<Result>): Promise<Result> {
+    const page = await (await this.browser()).newPage({ viewport: { width: 1440, height: 900 } })
+    return use(page).finally(() => page.close())
+  }
+
+  async restart(): Promise<void> {
     await this.client.close()
-    await this.broker.stopCleanly()
+    await this.broker.stop()
+    this.broker = await this.broker.startAgain()
+    this.client = await connect(this.broker.address)
   }
+
+  async closeBrowser(): Promise<void> {
+    await this.launched?.close()
+    this.launched = undefined
+  }
+}
+
+/** Measures the rows on one new broker that has the default settings and the topics of `fill`. */
+export function planOf(fill: (client: Client) => Promise<unknown>, rows: readonly Omit<Row<Stage>, 'subjects'>[]): Plan {
+  const part = definePart<Stage>({
+    rows: rows.map((row) => ({ ...row, subjects: ['streambus'] })),
+    async start({ root, folder }) {
+      const broker = await startBrokerOf(root, folder)
+      const stage = new Stage(broker, await connect(broker.address))
+      await fill(stage.client)
+      return stage
+    },
+    stop: (stage) => Promise.all([stage.closeBrowser(), stage.client.close()]),
+  })
+  return { subjects: { streambus: 'StreamBus' }, parts: [part] }
 }
 
 const countries = ['DE', 'FR', 'IT', 'ES', 'PL']

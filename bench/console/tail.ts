@@ -1,19 +1,44 @@
 /**
- * `npm run bench:tail`: 20,000 records a second into the console's page of messages, for ten minutes or `--seconds`.
- * Prints the tab's memory and its long tasks ten times on the way.
- * Runs on: its own process, on Linux. Touches: a broker process, a browser.
+ * `npm run bench -- tail`: sends 20,000 records a second into the console's page of messages, and measures the tab's
+ * memory and its long tasks.
+ * Runs on: main, on Linux. Touches: a broker process, a browser.
  */
 import { readFileSync } from 'node:fs'
-import { parseArgs } from 'node:util'
 import type { Browser, Page } from 'playwright-core'
-import type { Client } from '#src/index.js'
-import { launchChromium } from '../../test/browser/chromium.js'
+import type { Producer } from '#src/client/index.js'
 import { pause } from '../compare/processes.js'
-import { orderOf, Stage } from './stage.js'
+import { defineBenchmark, type Figures } from '../runner/benchmark.js'
+import { orderOf, planOf, type Stage } from './stage.js'
 
 const recordsPerS = 20_000
-const reportCount = 10
-const { values } = parseArgs({ options: { seconds: { type: 'string', default: '600' } } })
+const lookCount = 10
+
+const figures = {
+  peakMiB: { title: 'the tab before a collection, highest, MiB' },
+  firstMiB: { title: 'the tab after the first collection, MiB' },
+  lastMiB: { title: 'the tab after the last collection, MiB' },
+  heapMiB: { title: 'its heap then, MiB' },
+  nodes: { title: 'its DOM nodes then' },
+  longTasks: { title: 'tasks over 50 ms' },
+  longestTaskMs: { title: 'the longest of them, ms' },
+}
+
+export const benchmark = defineBenchmark({
+  rounds: 1,
+  options: { seconds: { default: 600, about: 'of each run, during which garbage is collected ten times' } },
+  plan: ({ seconds }) =>
+    planOf(
+      () => Promise.resolve(),
+      [
+        {
+          id: 'tail',
+          title: `20,000 records/s for ${seconds} s`,
+          figures,
+          measure: (stage) => stage.withPage((page) => follow(stage, page, seconds)),
+        },
+      ],
+    ),
+})
 
 /** Browsers report the tasks that take more than 50 ms. */
 const watchLongTasks = `
@@ -21,8 +46,7 @@ const watchLongTasks = `
   new PerformanceObserver((list) => longTasksMs.push(...list.getEntries().map((task) => task.duration)))
     .observe({ type: 'longtask' })`
 
-function startWriting(client: Client): NodeJS.Timeout {
-  const producer = client.producer()
+function startWriting(producer: Producer): NodeJS.Timeout {
   const startMs = performance.now()
   let count = 0
   return setInterval(() => {
@@ -40,11 +64,8 @@ async function tabBytes(browser: Browser): Promise<number> {
   return 1024 * Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${tab!.id}/status`, 'utf8'))![1])
 }
 
-const mebibytes = (bytes: number) => `${(bytes / 2 ** 20).toFixed(1)} MiB`
-
-async function report(browser: Browser, page: Page): Promise<string> {
-  const longTasksMs = (await page.evaluate('longTasksMs.splice(0)')) as number[]
-  const status = await page.evaluate("document.querySelector('.progress').innerText.split('\\n')[0]")
+async function look(browser: Browser, page: Page) {
+  const longTasksMs = await page.evaluate<number[]>('longTasksMs.splice(0)')
   const beforeBytes = await tabBytes(browser)
   const session = await page.context().newCDPSession(page)
   await session.send('HeapProfiler.collectGarbage')
@@ -54,33 +75,37 @@ async function report(browser: Browser, page: Page): Promise<string> {
   const afterBytes = await tabBytes(browser)
   // The collection that we forced is not the page's work.
   await page.evaluate('longTasksMs.length = 0')
-  return [
-    `tab ${mebibytes(beforeBytes)}`,
-    `after a collection: tab ${mebibytes(afterBytes)}, heap ${mebibytes(usedSize)}, ${nodes} nodes`,
-    longTasksMs.length === 0
-      ? 'no long task'
-      : `${longTasksMs.length} long tasks, up to ${Math.max(...longTasksMs)} ms`,
-    `"${status}"`,
-  ].join('; ')
+  return { longTasksMs, beforeBytes, afterBytes, usedSize, nodes }
 }
 
-await Stage.use(async ({ broker, client }) => {
+async function follow(stage: Stage, page: Page, seconds: number): Promise<Figures> {
+  const { broker, client } = stage
   await client.admin().createTopic({ name: 'orders', partitions: 6 })
-  const browser = await launchChromium()
-  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } })
-  await page.goto(`http://${broker.server}/topics/orders`)
+  await page.goto(`http://${broker.address}/topics/orders`)
   await page.getByText('No records yet').waitFor()
   await page.evaluate(watchLongTasks)
-  const writing = startWriting(client)
+  const producer = client.producer()
+  const writing = startWriting(producer)
   const startMs = performance.now()
+  const looks: Awaited<ReturnType<typeof look>>[] = []
   try {
-    for (let count = 1; count <= reportCount; count++) {
-      const seconds = (Number(values.seconds) * count) / reportCount
-      await pause(startMs + seconds * 1000 - performance.now())
-      console.log(`${seconds} s: ${await report(browser, page)}`)
+    while (looks.length < lookCount) {
+      await pause(startMs + (seconds * 1000 * (looks.length + 1)) / lookCount - performance.now())
+      looks.push(await look(await stage.browser(), page))
     }
   } finally {
     clearInterval(writing)
-    await browser.close()
   }
-})
+  await producer.close()
+  await client.admin().deleteTopic('orders')
+  const [first, last, tasksMs] = [looks[0]!, looks.at(-1)!, looks.flatMap(({ longTasksMs }) => longTasksMs)]
+  return {
+    peakMiB: Math.max(...looks.map(({ beforeBytes }) => beforeBytes)) / 2 ** 20,
+    firstMiB: first.afterBytes / 2 ** 20,
+    lastMiB: last.afterBytes / 2 ** 20,
+    heapMiB: last.usedSize / 2 ** 20,
+    nodes: last.nodes,
+    longTasks: tasksMs.length,
+    longestTaskMs: Math.max(0, ...tasksMs),
+  }
+}

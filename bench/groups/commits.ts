@@ -6,30 +6,26 @@ import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import { pause } from '../compare/processes.js'
 import { latencyOf } from '#src/tools/bench/statistics.js'
 import { BareMember } from './bare-member.js'
-import type { Figures, Round } from './figures.js'
-import type { Part } from './stage.js'
+import type { Figures } from '../runner/benchmark.js'
+import type { Prepare } from './stage.js'
 
 const load = { topic: 'committed', groups: 8, rate: 1000, pipelined: 100, seconds: 2 }
-const kafkaSubjects = { no: 'Kafka, not synced', yes: 'Kafka, synced' }
 /** The JVMs compile for a long time. */
 const kafkaWarmUpSeconds = 25
 
-export const commits: Part = async (stage) => {
+export const commits: Prepare = async (stage) => {
   const { kafka } = stage
   await stage.createTopic(load.topic, 1, 100)
   await kafka?.command('commit', { ...load, synced: 'no', rate: 0, seconds: kafkaWarmUpSeconds })
   const members: BareMember[] = []
   while (members.length < load.groups) members.push(new BareMember(await stage.connection(), `group-${members.length}`))
   for (const member of members) await member.join(load.topic)
-  return async () => {
-    const found: Round = { StreamBus: figuresOf(await atRate(members), await flatOut(members)) }
-    if (kafka === undefined) return found
-    for (const [synced, subject] of Object.entries(kafkaSubjects)) {
-      const { latency } = await kafka.command('commit', { ...load, synced })
-      const { counted, seconds } = await kafka.command('commit', { ...load, synced, rate: 0 })
-      found[subject] = figuresOf(latency!, counted! / seconds!)
-    }
-    return found
+  return async ({ subject }) => {
+    if (subject === 'streambus') return figuresOf(await atRate(members), await flatOut(members))
+    const synced = subject === 'kafka-synced' ? 'yes' : 'no'
+    const { latency } = await kafka!.command('commit', { ...load, synced })
+    const { counted, seconds } = await kafka!.command('commit', { ...load, synced, rate: 0 })
+    return figuresOf(latency!, counted! / seconds!)
   }
 }
 

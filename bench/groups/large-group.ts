@@ -7,17 +7,17 @@ import type { Producer } from '#src/client/index.js'
 import { pause } from '../compare/processes.js'
 import { latencyOf } from '#src/tools/bench/statistics.js'
 import { BareMember } from './bare-member.js'
-import type { Part } from './stage.js'
+import type { Prepare } from './stage.js'
 
 const topic = 'wide'
 const memberCount = 1000
 const partitionCount = 10_000
 const stableLimitMs = 60_000
 
-export const largeGroup: Part = async (stage) => {
+export const largeGroup: Prepare = async (stage) => {
   await stage.createTopic(topic, partitionCount, 0)
   const producer = stage.client.producer({ lingerMs: 0 })
-  return async (round) => {
+  return async ({ round }) => {
     const members: BareMember[] = []
     while (members.length <= memberCount) members.push(new BareMember(await stage.connection(), `large-${round}`))
     const newcomer = members.pop()!
@@ -39,14 +39,12 @@ export const largeGroup: Part = async (stage) => {
     const [left, joined] = await Promise.all([leaving, joining])
     await Promise.all(members.map((member) => member.leave()))
     return {
-      StreamBus: {
         allStableBeats: all.stableMs / leaver.heartbeatMs,
         targetMs: Math.max(left.targetMs, joined.targetMs),
         stableBeats: Math.max(left.stableMs, joined.stableMs) / leaver.heartbeatMs,
         moved,
         calmProduceMs: calm.maxMs,
         produceDelayMs: Math.max(whileLeaving.maxMs, whileJoining.maxMs) - calm.p50Ms,
-      },
     }
   }
 }

@@ -4,22 +4,22 @@
  */
 import type { Client } from '#src/client/index.js'
 import type { Kafka } from '../compare/kafka.js'
-import type { Round } from './figures.js'
-import type { Part } from './stage.js'
+import type { Prepare } from './stage.js'
 
 const topic = 'read'
 const records = 2_000_000
 
-export const reading: Part = async (stage) => {
+export const reading: Prepare = async (stage) => {
   const { client, kafka } = stage
   await stage.createTopic(topic, 1, records)
-  return async (round) => {
+  return async ({ subject, round }) => {
+    if (subject !== 'streambus') {
+      const [recordRate, recordShare] = await compare(`record-${round}`, (group) => readKafka(kafka!, group))
+      return { recordRate, recordShare }
+    }
     const [recordRate, recordShare] = await compare(`record-${round}`, (group) => read(client, group, 'record'))
     const [batchRate, batchShare] = await compare(`batch-${round}`, (group) => read(client, group, 'batch'))
-    const found: Round = { StreamBus: { recordRate, recordShare, batchRate, batchShare } }
-    if (kafka === undefined) return found
-    const [rate, share] = await compare(`record-${round}`, (group) => readKafka(kafka, group))
-    return { ...found, 'Kafka, new protocol': { recordRate: rate, recordShare: share } }
+    return { recordRate, recordShare, batchRate, batchShare }
   }
 }
 
@@ -28,7 +28,7 @@ async function compare(name: string, rateOf: (group: string) => Promise<number>)
   const before = await rateOf('')
   const inGroup = (await rateOf(`${name}-a`)) + (await rateOf(`${name}-b`))
   const after = await rateOf('')
-  return [inGroup / 2 / 1e6, inGroup / (before + after)]
+  return [inGroup / 2, inGroup / (before + after)]
 }
 
 /** Records a second, from the first to the last. */

@@ -4,14 +4,14 @@
  */
 import { commitOffsets, fetchOffsets } from '#src/client/processing/group-calls.js'
 import type { Kafka } from '../compare/kafka.js'
-import type { Figures, Round } from './figures.js'
-import type { Part, Stage } from './stage.js'
+import type { Figures } from '../runner/benchmark.js'
+import type { Prepare, Stage } from './stage.js'
 
 /** Each partition gets the offsets from 1 to `offset`: a log in use holds outdated commits as well. */
 const load = { topic: 'stored', groups: 1000, partitions: 100, offset: 2 }
 const groups = Array.from({ length: load.groups }, (_, index) => `group-${index}`)
 
-export const restart: Part = async (stage) => {
+export const restart: Prepare = async (stage) => {
   const { kafka } = stage
   const topicId = await stage.createTopic(load.topic, load.partitions, load.partitions * load.offset)
   const connection = await stage.connection()
@@ -23,11 +23,10 @@ export const restart: Part = async (stage) => {
     await kafka?.command('store-offsets', { ...load, offset })
   }
   connection.close()
-  return async () => {
+  return async ({ subject }) => {
     // A JVM that has just started keeps both cores busy.
     await kafka?.server!.stop('SIGKILL')
-    const found: Round = { StreamBus: await restartStreamBus(stage) }
-    return kafka === undefined ? found : { ...found, Kafka: await restartKafka(kafka) }
+    return subject === 'streambus' ? restartStreamBus(stage) : restartKafka(kafka!)
   }
 }
 

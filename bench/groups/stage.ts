@@ -4,17 +4,16 @@
  */
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePort } from '#src/tools/bench/free-port.js'
 import { Connection } from '#src/client/connection.js'
 import { type Client, connect } from '#src/client/index.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
 import type { Kafka } from '../compare/kafka.js'
-import { ServerProcess } from '../compare/server-process.js'
-import { isReady } from '../compare/streambus.js'
-import type { Round } from './figures.js'
+import type { ServerProcess } from '../compare/server-process.js'
+import { startBrokerOf } from '../compare/streambus.js'
+import type { Figures, Turn } from '../runner/benchmark.js'
 
-/** Prepares the brokers, and resolves with the function that measures a round. Round 0 is the warm-up. */
-export type Part = (stage: Stage) => Promise<(round: number) => Promise<Round>>
+/** Prepares the brokers, and resolves with the function that measures one run. */
+export type Prepare = (stage: Stage) => Promise<(turn: Turn) => Promise<Figures>>
 
 export class Stage {
   readonly kafka: Kafka | undefined
@@ -91,15 +90,6 @@ export class Stage {
 }
 
 /** One shard, so that groups and producers share a thread on any machine. */
-async function startStreamBus(root: string, folder: string): Promise<ServerProcess> {
-  const port = await freePort()
-  const env = {
-    ...process.env,
-    STREAMBUS_DATA_FOLDER: mkdtempSync(join(folder, 'streambus-')),
-    STREAMBUS_PORT: String(port),
-    STREAMBUS_SHARDS: '1',
-    STREAMBUS_LOG_LEVEL: 'warn',
-  }
-  const args = [join(root, 'bin/streambus.js'), 'broker']
-  return ServerProcess.start(process.execPath, args, port, isReady, { env })
+function startStreamBus(root: string, folder: string): Promise<ServerProcess> {
+  return startBrokerOf(root, mkdtempSync(join(folder, 'streambus-')), { STREAMBUS_SHARDS: '1' })
 }

@@ -3,8 +3,8 @@
  * Runs on: main. Touches: the JVM that runs the tools.
  */
 import type { Kafka } from '../compare/kafka.js'
-import { runTool } from '../compare/processes.js'
 import type { ServerProcess } from '../compare/server-process.js'
+import type { Figures } from '../runner/benchmark.js'
 
 export interface Load {
   readonly id: string
@@ -19,17 +19,16 @@ const large = { recordBytes: 100, batchBytes: 262_144, partitions: 1 }
 const usual = { ...large, batchBytes: 16_384 }
 
 export const loads: readonly Load[] = [
-  { id: '100-large', title: 'Produce 100 B, batches of 256 KiB', ...large },
-  { id: '1k-large', title: 'Produce 1 KB, batches of 256 KiB', ...large, recordBytes: 1000 },
-  { id: '100-default', title: 'Produce 100 B, default batches', ...usual },
-  { id: '1k-default', title: 'Produce 1 KB, default batches', ...usual, recordBytes: 1000 },
-  { id: 'consume', title: 'Consume 100 B', ...large, isConsuming: true },
-  { id: 'wide', title: 'Produce 100 B, 1,000 partitions', ...usual, partitions: 1000 },
-  { id: 'consume-wide', title: 'Consume 100 B, 1,000 partitions', ...usual, partitions: 1000, isConsuming: true },
+  { id: '100-large', title: 'produce 100 B, batches of 256 KiB', ...large },
+  { id: '1k-large', title: 'produce 1 KB, batches of 256 KiB', ...large, recordBytes: 1000 },
+  { id: '100-default', title: 'produce 100 B, default batches', ...usual },
+  { id: '1k-default', title: 'produce 1 KB, default batches', ...usual, recordBytes: 1000 },
+  { id: 'consume', title: 'consume 100 B', ...large, isConsuming: true },
+  { id: 'wide', title: 'produce 100 B, 1,000 partitions', ...usual, partitions: 1000 },
+  { id: 'consume-wide', title: 'consume 100 B, 1,000 partitions', ...usual, partitions: 1000, isConsuming: true },
 ]
 
 export interface Subject {
-  readonly name: string
   readonly broker: string
   readonly server: ServerProcess
   /** Whether its topics get flush.messages=1. */
@@ -43,10 +42,6 @@ const firstBytesPerSecond = 30e6
 
 /** One load on one subject, with a topic of its own. */
 export class Trial {
-  /** Records a second, of each run. */
-  readonly rates: number[] = []
-  /** The broker's CPU time for each megabyte, in ms. */
-  readonly costs: number[] = []
   private readonly tools: Kafka
   private readonly load: Load
   private readonly subject: Subject
@@ -70,15 +65,13 @@ export class Trial {
     await this.produce()
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<Figures> {
     const { broker, server } = this.subject
     const megabytes = (this.records * this.load.recordBytes) / 1e6
-    // What the last run left in the page cache would be written during this one.
-    await runTool('sync', [])
     await this.tools.command('use', { broker })
     const before = server.cpuSeconds()
-    this.rates.push(await (this.load.isConsuming ? this.consume() : this.produce()))
-    this.costs.push(((server.cpuSeconds() - before) * 1000) / megabytes)
+    const recordsPerSecond = await (this.load.isConsuming ? this.consume() : this.produce())
+    return { recordsPerSecond, cpuMsPerMB: ((server.cpuSeconds() - before) * 1000) / megabytes }
   }
 
   async close(): Promise<void> {
@@ -96,7 +89,7 @@ export class Trial {
   private async consume(): Promise<number> {
     const { printed = '' } = await this.tools.command('consumer-tool', { topic: this.topic, records: this.records })
     const columns = printed.split(',').map(Number)
-    if (columns.at(-6) !== this.records) throw new Error(`${this.subject.name} didn't return all records: ${printed}`)
+    if (columns.at(-6) !== this.records) throw new Error(`the broker didn't return all records: ${printed}`)
     return columns.at(-1)!
   }
 }

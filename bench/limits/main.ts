@@ -1,7 +1,7 @@
 /**
  * One limit of this machine, measured for some seconds, told as one line of JSON:
  * node build/bench/limits/main.js '{"what":"wake-up"}' FOLDER SECONDS
- * FOLDER is on the disk to be measured. `npm run bench:all` runs it for each row of the group limits.
+ * FOLDER is on the disk to be measured. `npm run bench -- single` runs it for the subject `machine`.
  * Runs on: a process of its own, with workers and a sink beside it.
  */
 import type { Limit } from '../compare/rows.js'

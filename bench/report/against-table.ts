@@ -1,42 +1,29 @@
 /**
- * The table of `npm run bench:against`: the figures of two brokers, and whether they differ by more than their noise.
+ * The table of `npm run bench -- against`: the figures of two brokers, and whether they differ by more than their noise.
  * Runs on: main, and tests. Touches: nothing.
  */
+import { ratio } from '#src/tools/bench/statistics.js'
 import { changeOf } from '#src/tools/bench/verdicts.js'
-import { ratio, spreadOf } from '#src/tools/bench/statistics.js'
-import type { Figures } from '../compare/results.js'
-import { figureName } from './objectives.js'
-import { spreadText, unitOf } from './row-figures.js'
-import { table } from './tables.js'
+import type { Figure, Row, Sample } from '../runner/benchmark.js'
+import { runsOf, spreadText, table, valuesOf } from './tables.js'
 
-export interface Comparison {
-  readonly id: string
-  /** Each round has the figures of every checkout, ours first. */
-  readonly rounds: readonly (readonly Figures[])[]
-}
-
-const throughput = ['recordsPerSecond', 'brokerSecondsPerMillion']
-const figuresByRow: Readonly<Record<string, readonly string[]>> = {
-  'one-at-a-time': ['p50Ms', 'p99Ms', 'brokerSecondsPerMillion'],
-  start: ['readyMs', 'idleMiB'],
-}
-
-export function againstTable(rows: readonly Comparison[], otherIndex: number, otherName: string): string {
-  const lines = rows.flatMap(({ id, rounds }) =>
-    (figuresByRow[id] ?? throughput).map((figure) => {
-      const valuesOf = (index: number) => rounds.flatMap((round) => round[index]![figure] ?? [])
-      const title = [...new Set([figureName(figure), unitOf(figure)])].join(', ')
-      return [id, title, ...cellsOf(figure, valuesOf(otherIndex), valuesOf(0))]
+/** Compares the subject `streambus` with `other`. */
+export function againstTable(rows: readonly Row[], samples: readonly Sample[], other: string): string {
+  const measured = rows.filter(({ id }) => samples.some(({ row }) => row === id))
+  const lines = measured.flatMap(({ id, figures }) =>
+    Object.entries(figures).map(([name, figure]) => {
+      const of = (subject: string): number[] => valuesOf(runsOf(samples, id, subject), name)
+      return [id, figure.title, ...cellsOf(figure, of(other), of('streambus'))]
     }),
   )
-  return table(['row', 'figure', otherName, 'this checkout', 'ratio (95 % interval)', ''], lines)
+  return table(['Row', 'Figure', other, 'This checkout', 'Ratio (95 % interval)', ''], lines)
 }
 
-function cellsOf(figure: string, theirs: readonly number[], ours: readonly number[]): string[] {
-  const spreads = [theirs, ours].map((values) => spreadText(spreadOf(values), figure))
+function cellsOf(figure: Figure, theirs: readonly number[], ours: readonly number[]): string[] {
+  const spreads = [spreadText(theirs), spreadText(ours)]
   const found = ratio(theirs, ours)
   if (found === undefined) return [...spreads, '-', 'not measured']
   const interval = found.interval === undefined ? '' : ` (${found.interval.map((end) => end.toFixed(2)).join(' to ')})`
-  const change = changeOf(found, 1, figure === 'recordsPerSecond' ? 'at least' : 'at most')
+  const change = changeOf(found, 1, figure.isHigherBetter ? 'at least' : 'at most')
   return [...spreads, found.estimate.toFixed(2) + interval, change]
 }

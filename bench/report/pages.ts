@@ -1,66 +1,68 @@
 /**
- * Writes tables and plots into the pages, between markers; everything else in a page is written by hand.
- * Runs on: main, and tests. Touches: docs/performance.md, docs/images, README.md.
+ * Writes the saved results into the pages, between markers. Everything else in a page is written by hand.
+ * Runs on: main, and tests. Touches: docs/performance.md, README.md.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
-import { join, relative } from 'node:path'
-import type { Results } from '../compare/results.js'
-import { latencyPlot, shapesPlot, throughputPlot } from './images.js'
-import {
-  cpuTable,
-  failuresTable,
-  latencyTable,
-  limitsTable,
-  machineText,
-  objectivesTable,
-  readmeTable,
-  stagesTable,
-  startTable,
-  throughputTable,
-  wsTable,
-} from './tables.js'
+import { join } from 'node:path'
+import { median } from '#src/tools/bench/statistics.js'
+import { rowsOf } from '../runner/benchmark.js'
+import { catalog, planOf } from '../runner/catalog.js'
+import { type Results, root, savedResults } from '../runner/results.js'
+import { judge } from './aims.js'
+import { captionOf, figuresTable, numberText, runsOf, table, valuesOf } from './tables.js'
 
-/** By the name in the marker. */
-const parts: Readonly<Record<string, (results: Results) => string>> = {
-  machine: machineText,
-  objectives: objectivesTable,
-  ws: wsTable,
-  throughput: throughputTable,
-  cpu: cpuTable,
-  latency: latencyTable,
-  stages: stagesTable,
-  start: startTable,
-  limits: limitsTable,
-  failures: failuresTable,
-  readme: readmeTable,
-}
+export const pagePaths = ['docs/performance.md', 'README.md']
+
+type ResultsOf = (name: string) => Results | undefined
 
 const markedPart = /(<!-- measured: (\w+) -->\n)[^]*?(<!-- end of measured -->)/g
 
-/** The page with its marked parts made anew. */
-export function rendered(page: string, results: Results): string {
-  return page.replace(markedPart, (_, start: string, name: string, end: string) => {
-    const part = parts[name]
-    if (part === undefined) throw new Error(`measured: ${name} is no part; expected ${Object.keys(parts).join(', ')}`)
-    return `${start}\n${part(results)}\n\n${end}`
-  })
-}
-
-/** Every file that is made from results, by its path in the repository. */
-export function renderedFiles(root: string, results: Results): ReadonlyMap<string, string> {
-  const page = (path: string) => [path, rendered(readFileSync(join(root, path), 'utf8'), results)] as const
-  return new Map([
-    page('docs/performance.md'),
-    page('README.md'),
-    ['docs/images/throughput.svg', throughputPlot(results)],
-    ['docs/images/shapes.svg', shapesPlot(results)],
-    ['docs/images/latency.svg', latencyPlot(results)],
-  ])
-}
-
-export function writePages(root: string, results: Results, from: string): void {
-  for (const [path, text] of renderedFiles(root, results)) {
-    writeFileSync(join(root, path), text)
-    console.error(`wrote ${path} from ${relative(root, from)}`)
+/** Returns the page with its marked parts rewritten. A marker names a benchmark, or `readme`. */
+export async function rendered(page: string, resultsOf: ResultsOf = savedResults): Promise<string> {
+  const parts = new Map<string, string>()
+  for (const [, , name = ''] of page.matchAll(markedPart)) {
+    if (name === 'readme') parts.set(name, headlines(resultsOf))
+    else if (Object.hasOwn(catalog, name)) parts.set(name, await sectionOf(name, resultsOf(name)))
+    else throw new Error(`a marker names ${name}; use readme, ${Object.keys(catalog).join(', ')}`)
   }
+  return page.replace(markedPart, (_, start: string, name: string, end: string) => `${start}${parts.get(name)}\n${end}`)
+}
+
+export async function writePages(): Promise<void> {
+  for (const path of pagePaths) writeFileSync(join(root, path), await rendered(readFileSync(join(root, path), 'utf8')))
+  console.error(`wrote ${pagePaths.join(' and ')} from bench/results`)
+}
+
+async function sectionOf(name: string, results: Results | undefined): Promise<string> {
+  if (results === undefined) return `This release was not measured. Run \`npm run bench -- ${name}\`.`
+  const rows = rowsOf((await planOf(results.command)).plan)
+  const verdicts = judge(rows, results).map(({ verdict }) => verdict)
+  const met = verdicts.filter((verdict) => verdict === 'met').length
+  const aims = verdicts.length === 0 ? '' : ` Aims met: ${met} of ${verdicts.length}.`
+  return `${captionOf(results)}${aims}\n\n${figuresTable(rows, results, ({ isDetail }) => !isDetail)}`
+}
+
+const headlineSubjects = ['streambus', 'kafka', 'kafka-synced', 'nats', 'nats-synced']
+const headlineRows = [
+  ['One broker: records/s', 'single', 'produce-100', 'recordsPerSecond'],
+  ['... with records of 1 KB', 'single', 'produce-1k', 'recordsPerSecond'],
+  ['... P99 at 10,000 records/s, ms', 'single', 'rate-10k-p1', 'p99Ms'],
+  ['... peak memory, MiB', 'single', 'memory', 'largestResidentMiB'],
+  ['Three copies: records/s', 'cluster', 'flat-out', 'recordsPerSecond'],
+  ['... P99 at 10,000 records/s, ms', 'cluster', 'rate-10000', 'p99Ms'],
+] as const
+
+/** The README's table has medians only. */
+function headlines(resultsOf: ResultsOf): string {
+  const all = ['single', 'cluster'].flatMap((name) => resultsOf(name) ?? [])
+  if (all.length === 0) return 'This release was not measured. Run `npm run bench -- all`.'
+  const ids = headlineSubjects.filter((id) => all[0]!.samples.some(({ subject }) => subject === id))
+  const lines = headlineRows.flatMap(([title, name, row, figure]) => {
+    const medians = ids.map((id) => median(valuesOf(runsOf(resultsOf(name)?.samples ?? [], row, id), figure)))
+    const cells = medians.map((value) => (value === undefined ? '-' : numberText(value)))
+    return cells.every((cell) => cell === '-') ? [] : [[title, ...cells]]
+  })
+  const sources = new Set(all.map(({ release, machine }) => `StreamBus ${release} on ${machine}`))
+  const head = ['100-byte records, one partition', ...ids.map((id) => all[0]!.subjects[id]!)]
+  return `\n${table(head, lines)}\n\nMedians from \`npm run bench -- all\`: ${[...sources].join('; ')}.\n`
 }

@@ -5,9 +5,8 @@
 import { latencyOf } from '#src/tools/bench/statistics.js'
 import { pause } from '../compare/processes.js'
 import type { ServerProcess } from '../compare/server-process.js'
+import type { Figures } from '../runner/benchmark.js'
 import { Line, spread } from './line.js'
-
-export type Figures = Record<string, number>
 
 const valueBytes = 100
 const value = 'x'.repeat(valueBytes)
@@ -34,11 +33,7 @@ export async function appends(server: ServerProcess, writers: number, seconds: n
     }
     line.close()
   })
-  return {
-    [`rate${writers}`]: times.length / seconds,
-    ...(times.length > 0 && { [`p99Ms${writers}`]: latencyOf(times).p99Ms }),
-    [`failed${writers}`]: failed,
-  }
+  return { rate: times.length / seconds, failed, ...(times.length > 0 && { p99Ms: latencyOf(times).p99Ms }) }
 }
 
 /** One SSE reader for each stream. Latency counts from when an append was due. */

@@ -1,5 +1,5 @@
 /**
- * The two loads of `bench:transactions`, with Kafka's Java client and with ours.
+ * The two loads of the benchmark of transactions, with Kafka's Java client and with ours.
  * Runs on: main. Touches: the JVM that drives Kafka's client, a connection for each of our producers.
  */
 import { latencyOf } from '#src/tools/bench/statistics.js'
@@ -7,7 +7,6 @@ import { connect } from '#src/client/index.js'
 import type { Kafka } from '../compare/kafka.js'
 
 export interface Subject {
-  readonly name: string
   create(topic: string): Promise<unknown>
   remove(topic: string): Promise<unknown>
   fill(topic: string, records: number): Promise<unknown>
@@ -21,9 +20,8 @@ const recordBytes = 100
 const partitions = 4
 const warmUpMs = 500
 
-export function withJavaClient(name: string, tools: Kafka, broker: string, synced: 'yes' | 'no'): Subject {
+export function withJavaClient(tools: Kafka, broker: string, synced: 'yes' | 'no'): Subject {
   return {
-    name,
     create: (topic) => tools.command('create', { broker, topic, partitions, synced }),
     remove: (topic) => tools.command('delete', { broker, topic }),
     async fill(topic, records) {
@@ -47,7 +45,7 @@ export function withJavaClient(name: string, tools: Kafka, broker: string, synce
   }
 }
 
-export async function withOurClient(name: string, server: string): Promise<Subject & { close(): Promise<void> }> {
+export async function withOurClient(server: string): Promise<Subject & { close(): Promise<void> }> {
   const client = await connect(server)
   const value = new Uint8Array(recordBytes)
 
@@ -68,7 +66,6 @@ export async function withOurClient(name: string, server: string): Promise<Subje
   }
 
   return {
-    name,
     close: () => client.close(),
     create: (topic) => client.admin().createTopic({ name: topic, partitions }),
     remove: (topic) => client.admin().deleteTopic(topic),

@@ -1,24 +1,60 @@
 /**
- * `npm run bench:partitions [-- COUNT...]`: what many partitions cost a cluster of three brokers with three copies.
- * `--brokers 1` measures a broker on its own.
- * Runs on: a process of its own. Touches: broker processes, a temporary folder, loopback, /proc.
+ * `npm run bench -- partitions`: what many partitions cost a cluster of three brokers with three copies.
+ * Runs on: main. Touches: broker processes, loopback, /proc.
  */
-import { availableParallelism } from 'node:os'
-import { resolve } from 'node:path'
+import { mkdtempSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { parseArgs } from 'node:util'
 import type { ClusterDocument, SetStatus } from '#core/cluster/status/cluster-document.js'
 import { cpuMsOf, residentMiBOf, threadCpuMs } from '#src/tools/bench/process-cpu.js'
 import { type Client, connect } from '#src/client/index.js'
 import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { defineBenchmark, definePart, type Figures, type Places, placesOnly, type Row } from '../runner/benchmark.js'
+import { count as wholeNumber, UsageError } from '../runner/options.js'
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { brokers: { type: 'string', default: '3' }, program: { type: 'string', default: 'bin/streambus.js' } },
+const detail = (title: string) => ({ title, isDetail: true }) as const
+const states = { empty: 'empty', written: 'a record in each, just written', settled: 'a record in each, in segments' }
+const figures = {
+  createSeconds: { title: 'create them, s' },
+  foldersSeconds: detail('until all folders exist, s'),
+  createElections: detail('leader changes meanwhile'),
+  fillSeconds: detail('write a record to each, s'),
+  ...Object.fromEntries(
+    Object.entries(states).flatMap(([state, text]) => [
+      [`${state}ReadySeconds`, { title: `ready after kill -9 (${text}), s`, ...(state === 'empty' && { isDetail: true }) }],
+      [`${state}CpuSeconds`, detail('... its CPU time, s')],
+      [`${state}OpenSeconds`, detail('... until all logs are open, s')],
+      [`${state}Elections`, detail('... leader changes, apart from those to the returning broker')],
+    ]),
+  ),
+  idlePercent: { title: 'the busiest idle broker, % of a core' },
+  residentMiB: { title: 'the largest broker, MiB' },
+}
+
+export const benchmark = defineBenchmark({
+  rounds: 3,
+  options: {
+    counts: { default: '3000,30000', about: 'numbers of partitions, separated by commas' },
+    brokers: wholeNumber(3, 'and as many copies'),
+    program: { default: '', about: 'the bin/streambus.js of another checkout' },
+  },
+  plan({ counts, brokers, program }) {
+    if (!/^[1-9]\d*(,[1-9]\d*)*$/.test(counts)) throw new UsageError(`--counts is "${counts}"; use a list like 10,3000`)
+    const rows = counts.split(',').map(
+      (id): Row<Places> => ({
+        id,
+        title: `${Number(id).toLocaleString('en-US')} partitions`,
+        subjects: ['streambus'],
+        figures,
+        measure: ({ root, folder }) =>
+          measure(resolve(program || join(root, 'bin/streambus.js')), folder, brokers, Number(id)),
+      }),
+    )
+    return { subjects: { streambus: 'StreamBus' }, parts: [definePart({ start: placesOnly, rows })] }
+  },
 })
-const brokerCount = Number(values.brokers)
-const counts = positionals.length > 0 ? positionals.map(Number) : [3000, 30_000]
+
 const partitionsPerTopic = 3000
 const requestsAtOnce = 500
 const idleMs = 5000
@@ -29,6 +65,7 @@ const longestWaitMs = 120_000
 class Run {
   private readonly cluster: LocalCluster
   private readonly client: Client
+  private readonly found: Record<string, number> = {}
   private readonly topics: { name: string; partitions: number }[] = []
 
   constructor(cluster: LocalCluster, client: Client, count: number) {
@@ -39,41 +76,44 @@ class Run {
     }
   }
 
-  async measure(): Promise<void> {
+  async measure(): Promise<Figures> {
     await this.untilLeadersRest()
     const before = await this.sets()
     const startedMs = performance.now()
-    for (const topic of this.topics) await this.client.admin().createTopic({ ...topic, replicationFactor: brokerCount })
-    print('create', secondsSince(startedMs))
+    const replicationFactor = this.cluster.brokers.length
+    for (const topic of this.topics) await this.client.admin().createTopic({ ...topic, replicationFactor })
+    this.found['createSeconds'] = secondsSince(startedMs)
     await this.untilQuiet()
-    print('... until all folders exist', secondsSince(startedMs))
-    print('... leader changes', electionsBetween(before, await this.sets()))
+    this.found['foldersSeconds'] = secondsSince(startedMs)
+    this.found['createElections'] = electionsBetween(before, await this.sets())
     await this.killAndReturn('empty')
     await this.fill()
-    await this.killAndReturn('a record in each, just written')
-    await this.killAndReturn('a record in each, in segments')
+    await this.killAndReturn('written')
+    await this.killAndReturn('settled')
     await this.checkEnds()
     await this.measureIdle()
+    return this.found
   }
 
   private get victim(): LocalBroker {
     return this.cluster.brokers.at(-1)!
   }
 
-  private async killAndReturn(state: string): Promise<void> {
+  private async killAndReturn(state: keyof typeof states): Promise<void> {
     const { victim } = this
     await victim.kill()
     await until(async () => (await this.sets()).every(({ leader }) => leader >= 0 && leader !== victim.id))
     const before = await this.sets()
     const startedMs = performance.now()
     await victim.start(longestWaitMs)
-    print(`ready after a kill: ${state}`, `${secondsSince(startedMs)}, ${seconds(cpuMsOf(victim.pid!) ?? 0)} of CPU`)
+    this.found[`${state}ReadySeconds`] = secondsSince(startedMs)
+    this.found[`${state}CpuSeconds`] = (cpuMsOf(victim.pid!) ?? 0) / 1000
     await this.untilQuiet()
-    print('... until all logs are open', secondsSince(startedMs))
+    this.found[`${state}OpenSeconds`] = secondsSince(startedMs)
     await this.untilLeadersRest()
     const after = await this.sets()
     const takenBack = after.filter(({ leader }) => leader === victim.id).length
-    print('... leads taken back, other leader changes', `${takenBack}, ${electionsBetween(before, after) - takenBack}`)
+    this.found[`${state}Elections`] = electionsBetween(before, after) - takenBack
   }
 
   private async fill(): Promise<void> {
@@ -84,7 +124,7 @@ class Run {
       await Promise.all(sent)
     }
     await producer.close()
-    print('write a record to each', secondsSince(startedMs))
+    this.found['fillSeconds'] = secondsSince(startedMs)
   }
 
   private async checkEnds(): Promise<void> {
@@ -102,8 +142,8 @@ class Run {
   private async measureIdle(): Promise<void> {
     await this.untilQuiet()
     const shares = await this.sharesOver(idleMs)
-    print("an idle broker's share of a core", shares.map((share) => `${(100 * share).toFixed(1)} %`).join(', '))
-    print('memory', this.cluster.brokers.map(({ pid }) => `${Math.round(residentMiBOf(pid!) ?? 0)} MiB`).join(', '))
+    this.found['idlePercent'] = 100 * Math.max(...shares)
+    this.found['residentMiB'] = Math.max(...this.cluster.brokers.map(({ pid }) => residentMiBOf(pid!) ?? 0))
   }
 
   private async sharesOver(durationMs: number): Promise<number[]> {
@@ -121,13 +161,13 @@ class Run {
   private untilLeadersRest(): Promise<void> {
     return until(async () => {
       const sets = await this.sets()
-      const least = Math.floor(sets.length / brokerCount)
+      const least = Math.floor(sets.length / this.cluster.brokers.length)
       return this.cluster.brokers.every(({ id }) => sets.filter(({ leader }) => leader === id).length >= least)
     })
   }
 
   private async sets(): Promise<readonly SetStatus[]> {
-    if (brokerCount === 1) return []
+    if (this.cluster.brokers.length === 1) return []
     const answer = await fetch(`http://${this.cluster.servers[0]}/v1/cluster`)
     // The route answers with the status document.
     return ((await answer.json()) as { cluster: ClusterDocument }).cluster.sets
@@ -149,26 +189,17 @@ function sum(numbers: Iterable<number>): number {
   return [...numbers].reduce((total, number) => total + number, 0)
 }
 
-function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(1)} s`
+function secondsSince(startedMs: number): number {
+  return (performance.now() - startedMs) / 1000
 }
 
-function secondsSince(startedMs: number): string {
-  return seconds(performance.now() - startedMs)
-}
-
-function print(what: string, figure: string | number): void {
-  console.log(`  ${what.padEnd(52)} ${figure}`)
-}
-
-for (const count of counts) {
-  console.log(`${count} partitions, ${brokerCount} broker(s) on ${availableParallelism()} cores`)
-  const config = brokerCount === 1 ? { clusterPeers: [] } : {}
-  const cluster = await LocalCluster.start({ program: [resolve(values.program)], size: brokerCount, config })
+async function measure(program: string, parent: string, size: number, count: number): Promise<Figures> {
+  const folder = mkdtempSync(join(parent, 'cluster-'))
+  const cluster = await LocalCluster.start({ program: [program], folder, size, config: size === 1 ? { clusterPeers: [] } : {} })
   let client: Client | undefined
   try {
     client = await connect({ servers: cluster.servers })
-    await new Run(cluster, client, count).measure()
+    return await new Run(cluster, client, count).measure()
   } finally {
     await client?.close()
     // A clean stop would sync files that are about to be deleted.

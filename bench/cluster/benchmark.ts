@@ -1,0 +1,132 @@
+/**
+ * `npm run bench -- cluster`: three brokers beside three nodes of Kafka and of NATS.
+ * Runs on: main. Touches: the three clusters.
+ */
+import { titled } from '../compare/figures.js'
+import { kafkaNames } from '../compare/kafka.js'
+import { version as natsVersion } from '../compare/nats.js'
+import { defineBenchmark, definePart, type Row } from '../runner/benchmark.js'
+import { count, type OptionValues } from '../runner/options.js'
+import { KafkaCluster } from './kafka.js'
+import { NatsCluster } from './nats.js'
+import { StreamBusCluster } from './streambus.js'
+import type { ClusterSubject, Fault } from './subject.js'
+
+type Stage = Readonly<Record<string, ClusterSubject>> & { readonly streambus: StreamBusCluster }
+
+const options = {
+  seconds: { default: 3, about: 'of each run' },
+  'warm-up': { default: 1, about: 'seconds before each run' },
+  'warm-rounds': { ...count(2, 'rounds that are not counted; JVMs need them'), mayBeZero: true },
+  failovers: count(50, "StreamBus's runs of each failover"),
+  'peer-failovers': { ...count(3, 'the same for Kafka and NATS'), mayBeZero: true },
+  'catch-ups': count(1, 'how often a broker goes away'),
+  away: { default: 60, about: 'for how many seconds' },
+} as const
+type Options = OptionValues<typeof options>
+
+const subjects = { streambus: 'StreamBus', kafka: kafkaNames.kafka, nats: `NATS ${natsVersion}` }
+const all = Object.keys(subjects)
+
+export const benchmark = defineBenchmark({
+  rounds: 5,
+  options,
+  plan(given) {
+    const faults = ['killed', 'frozen', 'cut-off'] as const
+    const failovers = [100, 5000].flatMap((partitions) => faults.map((fault) => failoverRow(fault, partitions, given)))
+    const part = definePart<Stage>({
+      rows: [...rateRows(given), catchUpRow(given), ...failovers],
+      async start(places, ids, rowIds) {
+        const streambus = new StreamBusCluster(places, { canBeCutOff: rowIds.some((id) => id.startsWith('cut-off')) })
+        const stage: Stage = { streambus, kafka: new KafkaCluster(places), nats: new NatsCluster(places) }
+        try {
+          for (const id of ids) await stage[id]!.start()
+        } catch (error) {
+          await stopAll(stage)
+          throw error
+        }
+        return stage
+      },
+      stop: stopAll,
+    })
+    return { subjects, parts: [part] }
+  },
+})
+
+function stopAll(stage: Stage): Promise<unknown> {
+  return Promise.allSettled(Object.values(stage).map((subject) => subject.stop()))
+}
+
+function rateRows(given: Options): Row<Stage>[] {
+  const times = { seconds: given.seconds, warmUpSeconds: given['warm-up'] }
+  const warmUpRounds = given['warm-rounds']
+  const figures = titled(['p50Ms', 'p99Ms', 'maxMs', 'recordsPerSecond'])
+  return [
+    {
+      id: 'flat-out',
+      title: 'produce 100 B, flat out',
+      subjects: all,
+      warmUpRounds,
+      figures: titled(['recordsPerSecond']),
+      aims: [{ figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka' } }],
+      measure: async (stage, { subject }) => ({ recordsPerSecond: await stage[subject]!.flatOut(times) }),
+    },
+    ...[10_000, 50_000].map(
+      (rate): Row<Stage> => ({
+        id: `rate-${rate}`,
+        title: `${rate.toLocaleString('en-US')}/s of 100 B`,
+        subjects: all,
+        warmUpRounds,
+        figures: { ...figures, recordsPerSecond: { title: 'records/s', isHigherBetter: true, isDetail: true } },
+        aims: [
+          { figure: 'p50Ms', atMost: 2 },
+          { figure: 'p99Ms', atMost: 0.5, over: { subject: 'kafka' } },
+        ],
+        measure: async (stage, { subject }) => ({ ...(await stage[subject]!.atRate(rate, times)), wantedRate: rate }),
+      }),
+    ),
+    {
+      id: 'follower-frozen',
+      title: '10,000/s, a follower freezes',
+      subjects: ['streambus'],
+      warmUpRounds,
+      figures,
+      measure: ({ streambus }) => streambus.withFrozenFollower(10_000, times),
+    },
+  ]
+}
+
+/** Faults are measured alone, because a node that was killed is cold again. */
+function catchUpRow(given: Options): Row<Stage> {
+  return {
+    id: 'catch-up',
+    title: `a broker returns after ${given.away} s at 20 MB/s`,
+    subjects: ['streambus'],
+    isAlone: true,
+    figures: {
+      inSyncSeconds: { title: 'in sync after, s' },
+      p99BeforeMs: { title: 'P99 before, ms' },
+      p99MeanwhileMs: { title: 'P99 meanwhile, ms' },
+    },
+    aims: [{ figure: 'inSyncSeconds', atMost: 15 }],
+    roundsOf: () => given['catch-ups'],
+    measure: ({ streambus }) => streambus.catchUp(given.away),
+  }
+}
+
+function failoverRow(fault: Fault, partitions: number, given: Options): Row<Stage> {
+  return {
+    id: `${fault}-${partitions}`,
+    title: `leader ${fault.replace('-', ' ')}, ${partitions.toLocaleString('en-US')} partitions`,
+    // Cutting off a peer would take a firewall.
+    subjects: fault !== 'cut-off' && partitions === 100 ? all : ['streambus'],
+    isAlone: true,
+    figures: { gapMs: { title: 'no acknowledgement, ms' } },
+    aims: [
+      { figure: 'gapMs', atMost: 800 },
+      { figure: 'gapMs', atMost: 1500, pool: 'largest' },
+    ],
+    roundsOf: (subject) => (subject === 'streambus' ? given.failovers : given['peer-failovers']),
+    measure: async (stage, { subject }) => ({ gapMs: await stage[subject]!.failover(fault, partitions) }),
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * `npm run bench -- single`: one StreamBus broker on each front end, beside Kafka, NATS and this machine's limits.
+ * Runs on: main. Touches: the subjects.
+ */
+import { calibrationMs } from '#src/tools/bench/environment.js'
+import { type Aim, defineBenchmark, definePart, type Figures, type Places, type Row, type Turn, VoidRun } from '../runner/benchmark.js'
+import type { OptionValues } from '../runner/options.js'
+import { figuresOf, titled } from './figures.js'
+import { Kafka, kafkaNames, KafkaSubject } from './kafka.js'
+import { MachineSubject } from './machine.js'
+import { NatsSubject, version as natsVersion } from './nats.js'
+import { rateOf } from './rate-of.js'
+import { type Row as LoadRow, maximumRowOf, rows, type SubjectId } from './rows.js'
+import { StreamBus } from './streambus.js'
+import type { Subject } from './subject.js'
+
+const options = {
+  seconds: { default: 2, about: 'of each run; runs that measure latency take three times as long' },
+  'warm-up': { default: 0.8, about: 'seconds before each run' },
+  'crash-gigabytes': { default: 0.2, about: 'of data under the start after kill -9; the aim is meant for 5' },
+  streambus: { default: '', about: 'HOST:PORT of a running broker, which is measured instead of a new one' },
+  kafka: { default: '', about: 'the same for Kafka' },
+  nats: { default: '', about: 'the same for NATS' },
+} as const
+type Options = OptionValues<typeof options>
+
+/** A subject that has failed this often is not started again. */
+const maxStarts = 4
+const startLimitMs = 240_000
+const runLimitMs = 300_000
+/** The start after a crash first has to write its data. */
+const limitMsPerGigabyte = 120_000
+
+export const benchmark = defineBenchmark({
+  rounds: 7,
+  options,
+  plan(given) {
+    const names: Partial<Record<SubjectId, string>> = {
+      streambus: given.streambus ? `StreamBus at ${given.streambus}` : 'StreamBus',
+      ...(!given.streambus && { 'streambus-ws': 'StreamBus on ws' }),
+      ...kafkaNames,
+      ...(given.kafka && { kafka: `Kafka at ${given.kafka}` }),
+      nats: given.nats ? `NATS at ${given.nats}` : `NATS ${natsVersion}`,
+      // A NATS server that is already running decides itself whether it syncs.
+      ...(!given.nats && { 'nats-synced': 'NATS, synced' }),
+      machine: 'This machine',
+    }
+    const part = definePart({
+      start: (places, ids) => Stage.start(places, ids, given),
+      stop: (stage) => stage.stop(),
+      rows: rows.map(rowFor),
+    })
+    return { subjects: names, parts: [part] }
+  },
+})
+
+function rowFor(row: LoadRow): Row<Stage> {
+  const figures = titled(row.figures)
+  // The page shows a throughput once, and not again beside each latency.
+  for (const name of row.secondsFactor === undefined ? [] : ['recordsPerSecond', 'brokerSecondsPerMillion']) {
+    figures[name] = { ...figures[name]!, isDetail: true }
+  }
+  const maximum = maximumRowOf(row)
+  return {
+    id: row.id,
+    title: row.name,
+    subjects: row.subjects,
+    figures,
+    aims: [...row.aims, ...aimsOnWs(row)],
+    needs: maximum === undefined ? [] : [maximum],
+    measure: (stage, turn) => stage.measure(row, turn),
+  }
+}
+
+/** The front end `ws` is compared with `uws` in the same round. */
+function aimsOnWs({ subjects, figures }: LoadRow): Aim[] {
+  const onWs = { subject: 'streambus-ws', over: { subject: 'streambus' } }
+  if (!subjects.includes('streambus-ws')) return []
+  if (figures[0] === 'recordsPerSecond') return [{ ...onWs, figure: 'recordsPerSecond', atLeast: 0.7 }]
+  return ['p50Ms', 'p99Ms'].filter((name) => figures.includes(name)).map((figure) => ({ ...onWs, figure, atMost: 1.5 }))
+}
+
+class Stage {
+  private readonly subjects: ReadonlyMap<string, Subject>
+  private readonly given: Options
+  private readonly starts = new Map<string, number>()
+  private topicCount = 0
+  private round = 0
+
+  /** All subjects are up and warm before the first run, so each costs the others what it costs when idle. */
+  static async start(places: Places, ids: readonly string[], given: Options): Promise<Stage> {
+    const stage = new Stage(new Map(Object.entries(subjectsIn(places, given)).filter(([id]) => ids.includes(id))), given)
+    // The subject's first run tries again, and fails with the reason.
+    for (const id of ids) await stage.bringUp(id).catch(() => undefined)
+    return stage
+  }
+
+  private constructor(subjects: ReadonlyMap<string, Subject>, given: Options) {
+    this.subjects = subjects
+    this.given = given
+  }
+
+  async measure(row: LoadRow, { subject: id, round, samples }: Turn): Promise<Figures> {
+    const subject = await this.bringUp(id)
+    if (round > this.round) for (const one of this.subjects.values()) if (one.isUp) one.beginRound()
+    this.round = round
+    const request = {
+      row,
+      round,
+      topic: `bench-${process.pid}-${++this.topicCount}`,
+      seconds: this.given.seconds * (row.secondsFactor ?? 1),
+      warmUpSeconds: this.given['warm-up'],
+      rate: rateOf(row, round, id, samples),
+    }
+    const calibration = calibrationMs()
+    const gigabytes = row.load.kind === 'crash-start' ? this.given['crash-gigabytes'] : 0
+    const result = await within(runLimitMs + gigabytes * limitMsPerGigabyte, subject.measure(request))
+    const { failed, lost, duplicated, outOfOrder } = result.records
+    if (failed || lost || duplicated || outOfOrder) throw new Error(`wrong records: ${JSON.stringify(result.records)}`)
+    if (result.void !== undefined) throw new VoidRun(result.void)
+    return { ...figuresOf(result), calibrationMs: calibration }
+  }
+
+  private async bringUp(id: string): Promise<Subject> {
+    const subject = this.subjects.get(id)!
+    if (subject.isUp) return subject
+    const count = (this.starts.get(id) ?? 0) + 1
+    if (count > maxStarts) throw new Error(`${id} went down or did not start ${maxStarts} times`)
+    this.starts.set(id, count)
+    await within(startLimitMs, subject.start())
+    return subject
+  }
+
+  stop(): Promise<unknown> {
+    return Promise.allSettled([...this.subjects.values()].map((subject) => subject.stop()))
+  }
+}
+
+function subjectsIn(places: Places, given: Options): Record<SubjectId, Subject> {
+  const own = { ...places, crashGigabytes: given['crash-gigabytes'], warmSeconds: given.seconds < 1 ? 1 : 3 }
+  const kafka = new Kafka({ ...places, address: given.kafka || undefined })
+  return {
+    streambus: new StreamBus({ ...own, frontEnd: 'uws', address: given.streambus || undefined }),
+    'streambus-ws': new StreamBus({ ...own, frontEnd: 'ws', address: undefined }),
+    kafka: new KafkaSubject(kafka, false),
+    'kafka-synced': new KafkaSubject(kafka, true),
+    nats: new NatsSubject({ ...places, sync: 'default', address: given.nats || undefined }),
+    'nats-synced': new NatsSubject({ ...places, sync: 'always', address: undefined }),
+    machine: new MachineSubject(places),
+  }
+}
+
+async function within<Value>(limitMs: number, work: Promise<Value>): Promise<Value> {
+  let timer: NodeJS.Timeout | undefined
+  const late = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`took longer than ${limitMs / 1000} s`)), limitMs)
+  })
+  try {
+    return await Promise.race([work, late])
+  } finally {
+    clearTimeout(timer)
+  }
+}

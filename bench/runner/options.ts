@@ -1,0 +1,73 @@
+/**
+ * Reads a command line against a table of options. The type of an option is that of its default.
+ * Runs on: main. Touches: nothing.
+ */
+
+export interface Option {
+  readonly default: string | number | boolean
+  readonly about: string
+  /** Other numbers must be above 0. */
+  readonly mayBeZero?: true
+  /** The number must be whole. */
+  readonly isWhole?: true
+}
+
+export type OptionTable = Readonly<Record<string, Option>>
+type Widened<Value> = Value extends string ? string : Value extends number ? number : boolean
+export type OptionValues<Table extends OptionTable> = {
+  readonly [Name in keyof Table]: Widened<Table[Name]['default']>
+}
+
+/** The command line is wrong. The exit code is 2. */
+export class UsageError extends Error {}
+
+export const count = (value: number, about: string) => ({ default: value, about, isWhole: true }) as const
+
+export function parseOptions<Table extends OptionTable>(
+  table: Table,
+  args: readonly string[],
+  takesOperands = false,
+): { options: OptionValues<Table>; operands: string[] } {
+  const options = Object.fromEntries(Object.entries(table).map(([name, option]) => [name, option.default]))
+  const operands: string[] = []
+  for (const left = [...args]; left.length > 0; ) {
+    const word = left.shift()!
+    const [, name = '', attached] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? []
+    if (takesOperands && !word.startsWith('-')) operands.push(word)
+    else if (!Object.hasOwn(table, name)) {
+      throw new UsageError(`there is no option ${word}; use --help, --${Object.keys(table).join(', --')}`)
+    } else if (typeof table[name]!.default !== 'boolean') {
+      options[name] = valueOf(name, table[name]!, attached ?? left.shift())
+    } else if (attached === undefined) options[name] = true
+    else throw new UsageError(`--${name} is "${attached}"; use it without a value`)
+  }
+  // Each value has the type of its default.
+  return { options: options as OptionValues<Table>, operands }
+}
+
+function valueOf(name: string, option: Option, text: string | undefined): string | number {
+  if (text === undefined || text.startsWith('--')) throw new UsageError(`--${name} needs a value: ${option.about}`)
+  if (typeof option.default === 'string') return text
+  const value = text.trim() === '' ? Number.NaN : Number(text)
+  const isNumber = option.isWhole ? Number.isInteger(value) : Number.isFinite(value)
+  if (isNumber && (value > 0 || (value === 0 && option.mayBeZero))) return value
+  const wanted = `${option.isWhole ? 'a whole number' : 'a number'} ${option.mayBeZero ? 'from' : 'above'} 0`
+  throw new UsageError(`--${name} is "${text}"; use ${wanted}`)
+}
+
+/** Returns the names in a list with commas, or all known ones for an empty list. */
+export function namesIn(option: string, list: string, known: readonly string[]): readonly string[] {
+  const names = list === '' ? known : list.split(',')
+  const unknown = names.find((name) => !known.includes(name))
+  if (unknown !== undefined) throw new UsageError(`--${option} has "${unknown}"; use ${known.join(', ')}`)
+  return names
+}
+
+export function usageOf(command: string, table: OptionTable): string {
+  const lines = Object.entries(table).map(([name, option]) => {
+    const value = { string: ' TEXT', number: ' N' }[String(typeof option.default)] ?? ''
+    const otherwise = option.default === '' || value === '' ? '' : ` (${option.default})`
+    return `  ${`--${name}${value}`.padEnd(22)}${option.about}${otherwise}`
+  })
+  return [`npm run bench -- ${command} [options]`, '', ...lines].join('\n')
+}
