@@ -26,7 +26,10 @@ const commands = new Map<string, Command>([
   ['micro', ['single functions, timed by benny', runMicro]],
   ['gate', ['single functions beside those of earlier releases; fails if one is slower', runGate]],
   ['slo', ['a new broker against the objectives in bench/profiles/short.yaml', runSlo]],
-  ['short', ['a few rows of single, without peers', (args) => runBenchmark('single', [...shortArgs.split(' '), ...args])]],
+  [
+    'short',
+    ['a few rows of single, without peers', (args) => runBenchmark('single', [...shortArgs.split(' '), ...args])],
+  ],
   ['all', ['measures all that docs/performance.md shows, and writes the pages', runAll]],
   ['pages', ['writes the tables of docs/performance.md and README.md from bench/results', runPages]],
 ])

@@ -13,6 +13,7 @@ import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { pause } from '../compare/processes.js'
 import { pacedWarmUp } from '../compare/streambus.js'
 import type { Figures, Places } from '../runner/benchmark.js'
+import { followedBy } from '../support/followed-by.js'
 import { SteadyWriter } from './steady-writer.js'
 import { type ClusterSubject, type Fault, latencyFigures, type Times } from './subject.js'
 
@@ -194,12 +195,4 @@ async function gapOf(fault: Fault, leader: LocalBroker, writer: SteadyWriter): P
 async function overLine({ id, server }: LocalBroker, act: (line: BrokerConnection) => Promise<void>): Promise<void> {
   const line = await BrokerConnection.open(id, server, {})
   await followedBy(act(line), () => line.client.close())
-}
-
-async function followedBy<Result>(work: Promise<Result>, cleanUp: () => unknown): Promise<Result> {
-  try {
-    return await work
-  } finally {
-    await cleanUp()
-  }
 }

@@ -13,6 +13,7 @@ import type { ServerProcess } from '../compare/server-process.js'
 import { startBrokerOf } from '../compare/streambus.js'
 import { defineBenchmark, definePart, type Figures, type Places, placesOnly, type Row } from '../runner/benchmark.js'
 import { count } from '../runner/options.js'
+import { followedBy } from '../support/followed-by.js'
 
 export const benchmark = defineBenchmark({
   rounds: 3,
@@ -58,7 +59,7 @@ async function withBroker<Result>(
   const broker = await startBrokerOf(root, data, environment)
   try {
     const client = await connect(broker.address)
-    return await use(client, broker).finally(() => client.close())
+    return await followedBy(use(client, broker), () => client.close())
   } finally {
     await broker.stop()
   }

@@ -47,7 +47,10 @@ export const benchmark = defineBenchmark({
         id,
         title,
         subjects,
-        figures: titled([...(load.kind === 'e2e' ? ['p50Ms', 'p99Ms'] : ['recordsPerSecond']), 'brokerSecondsPerMillion']),
+        figures: titled([
+          ...(load.kind === 'e2e' ? ['p50Ms', 'p99Ms'] : ['recordsPerSecond']),
+          'brokerSecondsPerMillion',
+        ]),
         // The broker compiles its code under the first load of each kind.
         warmUpRounds: 1,
         measure: ({ brokers }, { subject }) => measureLoad(brokers.get(subject)!, { ...load, seconds, warmUpSeconds }),

@@ -3,7 +3,16 @@
  * Runs on: main. Touches: the subjects.
  */
 import { calibrationMs } from '#src/tools/bench/environment.js'
-import { type Aim, defineBenchmark, definePart, type Figures, type Places, type Row, type Turn, VoidRun } from '../runner/benchmark.js'
+import {
+  type Aim,
+  defineBenchmark,
+  definePart,
+  type Figures,
+  type Places,
+  type Row,
+  type Turn,
+  VoidRun,
+} from '../runner/benchmark.js'
 import type { OptionValues } from '../runner/options.js'
 import { figuresOf, titled } from './figures.js'
 import { Kafka, kafkaNames, KafkaSubject } from './kafka.js'
@@ -89,7 +98,10 @@ class Stage {
 
   /** All subjects are up and warm before the first run, so each costs the others what it costs when idle. */
   static async start(places: Places, ids: readonly string[], given: Options): Promise<Stage> {
-    const stage = new Stage(new Map(Object.entries(subjectsIn(places, given)).filter(([id]) => ids.includes(id))), given)
+    const stage = new Stage(
+      new Map(Object.entries(subjectsIn(places, given)).filter(([id]) => ids.includes(id))),
+      given,
+    )
     // The subject's first run tries again, and fails with the reason.
     for (const id of ids) await stage.bringUp(id).catch(() => undefined)
     return stage

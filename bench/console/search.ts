@@ -8,6 +8,7 @@ import { latencyOf } from '#src/tools/bench/statistics.js'
 import { pause } from '../compare/processes.js'
 import { defineBenchmark, type Figures } from '../runner/benchmark.js'
 import { count, UsageError } from '../runner/options.js'
+import { followedBy } from '../support/followed-by.js'
 import { orderOf, planOf, type Stage, whenShown } from './stage.js'
 
 /** Consumers begin with the oldest records and the console with the newest, so there is a match near each end. */
@@ -41,7 +42,8 @@ export const benchmark = defineBenchmark({
           title: 'first match in the console',
           isAlone: true,
           figures: firstFigures,
-          measure: (stage) => stage.withPage((page) => afterRestart(stage, () => firstRowMs(page, stage.broker.address))),
+          measure: (stage) =>
+            stage.withPage((page) => afterRestart(stage, () => firstRowMs(page, stage.broker.address))),
           finish: (stage) => stage.closeBrowser(),
         },
         {
@@ -185,5 +187,5 @@ async function crowd({ client, broker }: Stage, round: number): Promise<Figures>
     consumer.run({ eachRecord: () => {} }).catch(() => {})
   }
   await pause(1000)
-  return { firstMs: await firstMatchMs(client).finally(() => other.close()) }
+  return { firstMs: await followedBy(firstMatchMs(client), () => other.close()) }
 }

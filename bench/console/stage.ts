@@ -7,6 +7,7 @@ import { type Client, connect } from '#src/client/index.js'
 import type { ServerProcess } from '../compare/server-process.js'
 import { startBrokerOf } from '../compare/streambus.js'
 import { definePart, type Plan, type Row } from '../runner/benchmark.js'
+import { followedBy } from '../support/followed-by.js'
 
 export class Stage {
   broker: ServerProcess
@@ -27,7 +28,7 @@ export class Stage {
   /** Each page has a context of its own, so nothing comes from the browser's cache. */
   async withPage<Result>(use: (page: Page) => Promise<Result>): Promise<Result> {
     const page = await (await this.browser()).newPage({ viewport: { width: 1440, height: 900 } })
-    return use(page).finally(() => page.close())
+    return followedBy(use(page), () => page.close())
   }
 
   async restart(): Promise<void> {
@@ -44,7 +45,10 @@ export class Stage {
 }
 
 /** Measures the rows on one new broker that has the default settings and the topics of `fill`. */
-export function planOf(fill: (client: Client) => Promise<unknown>, rows: readonly Omit<Row<Stage>, 'subjects'>[]): Plan {
+export function planOf(
+  fill: (client: Client) => Promise<unknown>,
+  rows: readonly Omit<Row<Stage>, 'subjects'>[],
+): Plan {
   const part = definePart<Stage>({
     rows: rows.map((row) => ({ ...row, subjects: ['streambus'] })),
     async start({ root, folder }) {

@@ -39,12 +39,12 @@ export const largeGroup: Prepare = async (stage) => {
     const [left, joined] = await Promise.all([leaving, joining])
     await Promise.all(members.map((member) => member.leave()))
     return {
-        allStableBeats: all.stableMs / leaver.heartbeatMs,
-        targetMs: Math.max(left.targetMs, joined.targetMs),
-        stableBeats: Math.max(left.stableMs, joined.stableMs) / leaver.heartbeatMs,
-        moved,
-        calmProduceMs: calm.maxMs,
-        produceDelayMs: Math.max(whileLeaving.maxMs, whileJoining.maxMs) - calm.p50Ms,
+      allStableBeats: all.stableMs / leaver.heartbeatMs,
+      targetMs: Math.max(left.targetMs, joined.targetMs),
+      stableBeats: Math.max(left.stableMs, joined.stableMs) / leaver.heartbeatMs,
+      moved,
+      calmProduceMs: calm.maxMs,
+      produceDelayMs: Math.max(whileLeaving.maxMs, whileJoining.maxMs) - calm.p50Ms,
     }
   }
 }

@@ -11,6 +11,7 @@ import type { ServerProcess } from '../compare/server-process.js'
 import { startBrokerOf } from '../compare/streambus.js'
 import { defineBenchmark, definePart, type Figures, type Places, placesOnly } from '../runner/benchmark.js'
 import { count } from '../runner/options.js'
+import { followedBy } from '../support/followed-by.js'
 
 const figures = {
   indexSeconds: { title: 'build the index, s' },
@@ -23,14 +24,14 @@ const figures = {
   putRate: { title: 'conditional puts/s, 64 at a time', isHigherBetter: true },
   pageMs: { title: 'a page of 1,000 keys, ms', isDetail: true },
 } as const
-const requestCount = 5000
+const loadMs = 1500
 
 export const benchmark = defineBenchmark({
   rounds: 3,
   options: { keys: count(1_000_000, 'in the topic') },
   plan({ keys }) {
     const title = `${keys.toLocaleString('en-US')} keys`
-    const measure = (places: Places) => measureKeys(places, keys).finally(endAll)
+    const measure = (places: Places) => followedBy(measureKeys(places, keys), endAll)
     const rows = [{ id: 'keys', title, subjects: ['streambus'], figures, measure }]
     return { subjects: { streambus: 'StreamBus' }, parts: [definePart({ start: placesOnly, rows })] }
   },
@@ -70,15 +71,16 @@ async function measureKeys({ root, folder }: Places, keyCount: number): Promise<
 
 async function withClient<Result>(broker: ServerProcess, use: (client: Client) => Promise<Result>): Promise<Result> {
   const client = await connect(broker.address)
-  return use(client).finally(() => client.close())
+  return followedBy(use(client), () => client.close())
 }
 
 async function fill(client: Client, keyCount: number, keyOf: (index: number) => string): Promise<void> {
   await client.admin().createTopic({ name: 'users', partitions: 16 })
   const producer = client.producer()
   const value = JSON.stringify('x'.repeat(98))
-  for (let index = 0; index < keyCount; index++) {
-    if (!producer.write({ topic: 'users', key: keyOf(index), value })) await producer.ready()
+  for (let first = 0; first < keyCount; first += 1000) {
+    const length = Math.min(1000, keyCount - first)
+    await producer.sendBatch(Array.from({ length }, (_, index) => ({ topic: 'users', key: keyOf(first + index), value })))
   }
   await producer.close()
 }
@@ -99,12 +101,12 @@ async function load(atOnce: number, request: (index: number) => Promise<unknown>
   const startMs = performance.now()
   let next = 0
   const run = async (): Promise<void> => {
-    while (next < requestCount) {
+    while (performance.now() - startMs < loadMs) {
       const sentMs = performance.now()
       await request(next++)
       times.push(performance.now() - sentMs)
     }
   }
   await Promise.all(Array.from({ length: atOnce }, run))
-  return { rate: (1000 * requestCount) / (performance.now() - startMs), ...latencyOf(times) }
+  return { rate: (1000 * times.length) / (performance.now() - startMs), ...latencyOf(times) }
 }

@@ -8,7 +8,7 @@ import { Grant } from '#core/coordinators/common/grant.js'
 import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
-import { encodeRequest, FakeTopics, type GroupApi, joinOf, type RequestOf } from '../../test/support/group-fixture.js'
+import { encodeRequest, FakeTopics, type GroupApi, joinOf, type RequestOf } from '../support/group-requests.js'
 import type { MicroCase } from './micro-case.js'
 
 const requestCount = 20_000

@@ -34,7 +34,10 @@ export async function runMicro(args: readonly string[]): Promise<number> {
   // The other benchmarks don't need benny.
   const { timeCase } = await import('./time-case.js')
   const cases = await loadCases(casesFolder)
-  const names = chosenNames(cases.map(({ name }) => name), only)
+  const names = chosenNames(
+    cases.map(({ name }) => name),
+    only,
+  )
   const lines: string[][] = []
   for (const one of cases.filter(({ name }) => names.includes(name))) {
     console.error(one.name)

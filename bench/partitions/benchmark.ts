@@ -22,7 +22,10 @@ const figures = {
   fillSeconds: detail('write a record to each, s'),
   ...Object.fromEntries(
     Object.entries(states).flatMap(([state, text]) => [
-      [`${state}ReadySeconds`, { title: `ready after kill -9 (${text}), s`, ...(state === 'empty' && { isDetail: true }) }],
+      [
+        `${state}ReadySeconds`,
+        { title: `ready after kill -9 (${text}), s`, ...(state === 'empty' && { isDetail: true }) },
+      ],
       [`${state}CpuSeconds`, detail('... its CPU time, s')],
       [`${state}OpenSeconds`, detail('... until all logs are open, s')],
       [`${state}Elections`, detail('... leader changes, apart from those to the returning broker')],
@@ -195,7 +198,12 @@ function secondsSince(startedMs: number): number {
 
 async function measure(program: string, parent: string, size: number, count: number): Promise<Figures> {
   const folder = mkdtempSync(join(parent, 'cluster-'))
-  const cluster = await LocalCluster.start({ program: [program], folder, size, config: size === 1 ? { clusterPeers: [] } : {} })
+  const cluster = await LocalCluster.start({
+    program: [program],
+    folder,
+    size,
+    config: size === 1 ? { clusterPeers: [] } : {},
+  })
   let client: Client | undefined
   try {
     client = await connect({ servers: cluster.servers })

@@ -40,7 +40,7 @@ export function captionOf({ command, release, machine, startedAt }: Results): st
 export function figuresTable(
   rows: readonly Row[],
   { samples, subjects }: Results,
-  isShown = (_: Figure): boolean => true,
+  isShown: (figure: Figure) => boolean = () => true,
 ): string {
   const ids = Object.keys(subjects).filter((id) => samples.some(({ subject }) => subject === id))
   const lines = rows.flatMap((row) => {

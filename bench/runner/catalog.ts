@@ -11,7 +11,10 @@ type Entry = readonly [about: string, load: () => Promise<{ readonly benchmark: 
 
 export const catalog: Readonly<Record<string, Entry>> = {
   single: ["one broker beside Kafka, NATS and the machine's limits", () => import('../compare/benchmark.js')],
-  cluster: ['three copies beside Kafka and NATS: rates, failover, catching up', () => import('../cluster/benchmark.js')],
+  cluster: [
+    'three copies beside Kafka and NATS: rates, failover, catching up',
+    () => import('../cluster/benchmark.js'),
+  ],
   kafka: ["Kafka's own tools against our Kafka listener and against Kafka", () => import('../kafka/benchmark.js')],
   groups: ['consumer groups beside Kafka', () => import('../groups/benchmark.js')],
   transactions: ['transactions and an exactly-once copy beside Kafka', () => import('../transactions/benchmark.js')],

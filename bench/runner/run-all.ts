@@ -54,7 +54,9 @@ export async function runAll(args: readonly string[]): Promise<number> {
     }
     const isGood = await runInProcess(`${name} ${words} --rounds ${options.rounds} --save`.split(/ +/))
     if (!isGood) exitCode = 1
-    outcomes.push(`${name}: ${isGood ? 'saved' : 'FAILED'} after ${(process.uptime() / 60 - startMinutes).toFixed(1)} min`)
+    outcomes.push(
+      `${name}: ${isGood ? 'saved' : 'FAILED'} after ${(process.uptime() / 60 - startMinutes).toFixed(1)} min`,
+    )
   }
   console.log(`\n${outcomes.join('\n')}`)
   return signal.aborted ? interruptedExitCode : exitCode

@@ -9,6 +9,7 @@ import { abortOnSignals, endAll, runTool } from '../compare/processes.js'
 import { aimsTable } from '../report/aims.js'
 import { writePages } from '../report/pages.js'
 import { captionOf, figuresTable, numberText } from '../report/tables.js'
+import { followedBy } from '../support/followed-by.js'
 import { type Part, type Places, type Plan, type Row, rowsOf, type Sample } from './benchmark.js'
 import { loadBenchmark, optionsOf, placeOptions, planOf } from './catalog.js'
 import { namesIn, UsageError, usageOf } from './options.js'
@@ -59,7 +60,11 @@ export async function runBenchmark(name: string, args: readonly string[]): Promi
 
 export function chosenRows(plan: Plan, only: string, subjects: readonly string[]): Row[] {
   const all = rowsOf(plan)
-  const ids = namesIn('only', only, all.map(({ id }) => id))
+  const ids = namesIn(
+    'only',
+    only,
+    all.map(({ id }) => id),
+  )
   const needed = all.flatMap(({ id, needs = [] }) => (ids.includes(id) ? [id, ...needs] : []))
   const rows = all.filter((row) => needed.includes(row.id) && row.subjects.some((id) => subjects.includes(id)))
   if (rows.length === 0) throw new UsageError(`no row of ${ids.join()} measures ${subjects.join()}; change --subjects`)
@@ -73,8 +78,12 @@ async function measurePart(part: Part, places: Places, run: Rounds): Promise<voi
   const subjects = run.subjects.filter((id) => rows.some((row) => row.subjects.includes(id)))
   log(`starting ${subjects.join(', ')}`)
   try {
-    const stage = await part.start(places, subjects, rows.map(({ id }) => id))
-    await measureRounds(rows, stage, run).finally(() => part.stop?.(stage))
+    const stage = await part.start(
+      places,
+      subjects,
+      rows.map(({ id }) => id),
+    )
+    await followedBy(measureRounds(rows, stage, run), () => part.stop?.(stage))
   } catch (error) {
     if (run.signal.aborted) return
     const failed = error instanceof Error ? error.message : String(error)
@@ -129,7 +138,11 @@ async function printHelp(name: string): Promise<number> {
   const benchmark = await loadBenchmark(name)
   const { plan } = await planOf(benchmark.operands === undefined ? [name] : [name, root])
   console.log(usageOf(`${name} ${benchmark.operands ?? ''}`.trim(), optionsOf(benchmark)))
-  console.log(`\nRows:\n${rowsOf(plan).map(({ id, title }) => `  ${id.padEnd(22)}${title}`).join('\n')}`)
+  console.log(
+    `\nRows:\n${rowsOf(plan)
+      .map(({ id, title }) => `  ${id.padEnd(22)}${title}`)
+      .join('\n')}`,
+  )
   console.log(`\nSubjects: ${Object.keys(plan.subjects).join(', ')}`)
   return 0
 }

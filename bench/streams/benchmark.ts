@@ -12,6 +12,7 @@ import { isReady, startBrokerOf } from '../compare/streambus.js'
 import { defineBenchmark, definePart, type Places, placesOnly, type Row } from '../runner/benchmark.js'
 import { count } from '../runner/options.js'
 import { installedProject } from '../support/installed-project.js'
+import { followedBy } from '../support/followed-by.js'
 import { appends, cold, readers } from './parts.js'
 
 type Servers = ReadonlyMap<string, ServerProcess>
@@ -54,7 +55,7 @@ export const benchmark = defineBenchmark({
         { figure: 'undelivered', atMost: 0 },
       ],
       measure: async (places, { subject }) =>
-        readers(await start(places, subject), given.readers, 3 * given.seconds).finally(endAll),
+        followedBy(readers(await start(places, subject), given.readers, 3 * given.seconds), endAll),
     }
     const restarted: Row<Places> = {
       id: 'cold',
@@ -69,7 +70,7 @@ export const benchmark = defineBenchmark({
         coldMiB: { title: 'memory afterwards, MiB' },
       },
       aims: [{ figure: 'coldP99Ms', atMost: 10 }],
-      measure: async (places, { subject }) => cold(await start(places, subject), given.streams).finally(endAll),
+      measure: async (places, { subject }) => followedBy(cold(await start(places, subject), given.streams), endAll),
     }
     return { subjects: names, parts: [appending, definePart({ start: placesOnly, rows: [live, restarted] })] }
   },

@@ -2,32 +2,12 @@
  * A Chromium for tests, and a site on loopback whose pages have the client's bundle.
  * Runs on: the test process. Touches: a browser process, a port.
  */
-import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core'
+import type { BrowserContext, Page } from 'playwright-core'
 
-/** The shell comes first: it is the same engine, but doesn't build a window with an address bar for each test. */
-const places = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'].map(
-  (name) => `/usr/bin/${name}`,
-)
-
-/** STREAMBUS_CHROMIUM, or where packages put it; undefined: there is none. */
-export const chromiumPath = process.env['STREAMBUS_CHROMIUM'] ?? places.find((path) => existsSync(path))
-
-const flags = [
-  '--no-sandbox',
-  '--disable-gpu',
-  '--no-first-run',
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-sync',
-]
-
-export function launchChromium(): Promise<Browser> {
-  return chromium.launch({ executablePath: chromiumPath!, args: flags })
-}
+export { chromiumPath, launchChromium } from '../../bench/support/chromium.js'
 
 const blankPage = '<!doctype html><meta charset="utf-8"><title>Test</title><link rel="icon" href="data:,">'
 

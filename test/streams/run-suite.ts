@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { installedProject } from '../support/installed-project.js'
+import { installedProject } from '../../bench/support/installed-project.js'
 import { checkOptions, chosenOption, endWith } from '../support/options.js'
 import { type Brokers, oneBroker, threeBrokers } from './brokers.js'
 

@@ -1,35 +1,36 @@
 /**
- * Tables and plots of the pages are what the committed results say.
+ * The tables of the pages are what the committed results say.
  * Runs on: the test process. Touches: the working tree, reading only.
  */
 import { expect } from 'chai'
-import { join } from 'node:path'
-import { readResults } from '../../bench/compare/results.js'
-import { rows } from '../../bench/compare/rows.js'
-import { renderedFiles } from '../../bench/report/pages.js'
-import { listFiles, readText, root } from './source-tree.js'
-
-function newestResults(): string {
-  const numbered = listFiles(['.json'], 'bench/results').flatMap((path) => {
-    const [, ...version] = /\/(\d+)\.(\d+)\.(\d+)\.json$/.exec(path) ?? []
-    return version.length === 0 ? [] : [{ path, number: version.reduce((sum, part) => sum * 1000 + Number(part), 0) }]
-  })
-  return numbered.sort((one, other) => other.number - one.number)[0]!.path
-}
+import { readdirSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
+import { pagePaths, rendered } from '../../bench/report/pages.js'
+import { rowsOf } from '../../bench/runner/benchmark.js'
+import { planOf } from '../../bench/runner/catalog.js'
+import { savedPath, savedResults } from '../../bench/runner/results.js'
+import { readText } from './source-tree.js'
 
 describe('what was measured', () => {
-  const path = newestResults()
-  const results = readResults(join(root, path))
+  const names = readdirSync(dirname(savedPath('any'))).map((file) => basename(file, '.json'))
 
-  it('is in the pages as the newest results have it', () => {
-    for (const [page, text] of renderedFiles(root, results)) {
-      expect(readText(page), `npm run bench:all -- --render ${path} writes ${page}`).to.equal(text)
+  it('is in the pages as the results have it', async () => {
+    for (const path of pagePaths) {
+      expect(readText(path), `npm run bench -- pages writes ${path}`).to.equal(await rendered(readText(path)))
     }
   })
 
-  it('names rows that there are', () => {
-    const known = new Set(rows.map(({ id }) => id))
-    expect(results.samples.length).to.be.greaterThan(0)
-    expect(results.samples.map(({ row }) => row).filter((id) => !known.has(id))).to.deep.equal([])
+  it('is of one release, and each file has its table', () => {
+    const releases = [...new Set(names.map((name) => savedResults(name)!.release))]
+    expect(releases, 'delete the older files in bench/results').to.have.length(1)
+    for (const name of names) expect(readText('docs/performance.md')).to.contain(`<!-- measured: ${name} -->`)
+  })
+
+  it('names rows that there are', async () => {
+    for (const name of names) {
+      const { command, samples } = savedResults(name)!
+      const known = rowsOf((await planOf(command)).plan).map(({ id }) => id)
+      expect(known, name).to.include.members([...new Set(samples.map(({ row }) => row))])
+    }
   })
 })

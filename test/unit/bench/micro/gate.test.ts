@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { findCommit } from '../../../../bench/micro/earlier-version.js'
 import { compare, measureForGate, verdictOf } from '../../../../bench/micro/gate-judge.js'
-import { processorSeconds } from '../../../../bench/micro/micro-case.js'
+import { timeCase } from '../../../../bench/micro/time-case.js'
 import type { Timer } from '../../../../bench/micro/timer.js'
 
 describe('the gate of micro-benchmarks', () => {
@@ -49,6 +49,18 @@ describe('the gate of micro-benchmarks', () => {
 
   it('times by processor time', async () => {
     const run = () => Array.from({ length: 200_000 }, (_, index) => String(index)).sort()
-    expect(await processorSeconds({ name: 'sort', count: 1, run })).to.be.greaterThan(0)
+    expect((await timeCase({ name: 'sort', count: 1, run }, 1)).processorSeconds).to.be.greaterThan(0)
+  })
+
+  it("runs a case once for each of benny's samples", async () => {
+    let runCount = 0
+    const { samples } = await timeCase({ name: 'count', count: 1, run: () => runCount++ }, 3)
+    expect([samples.length, runCount]).to.deep.equal([3, 3])
+  })
+
+  it('fails with a case that fails', async () => {
+    const run = () => Promise.reject(new Error('broken'))
+    const error = await timeCase({ name: 'fail', count: 1, run }, 1).catch((thrown: Error) => thrown)
+    expect(error).to.have.property('message', 'broken')
   })
 })

@@ -7,11 +7,16 @@ import { againstTable } from '../../../../bench/report/against-table.js'
 
 /** Our figures are `factor` times theirs. Returns the lines for throughput and processor time. */
 function linesFor(factor: number, theirs: readonly number[]): string[] {
-  const figures = (value: number) => ({ recordsPerSecond: value, brokerSecondsPerMillion: value })
-  const rounds = theirs.map((value) => [figures(value * factor), figures(value)])
-  return againstTable([{ id: 'produce-100', rounds }], 1, 'old')
-    .split('\n')
-    .slice(2)
+  const run = (round: number, subject: string, value: number) => ({
+    round,
+    row: 'a',
+    subject,
+    figures: { rate: value, cpu: value },
+  })
+  const samples = theirs.flatMap((value, round) => [run(round, 'streambus', value * factor), run(round, 'old', value)])
+  const figures = { rate: { title: 'records/s', isHigherBetter: true }, cpu: { title: 'CPU' } } as const
+  const row = { id: 'a', title: 'a', subjects: [], figures, measure: () => Promise.resolve({}) }
+  return againstTable([row], samples, 'old').split('\n').slice(2)
 }
 
 describe('the table of two checkouts', () => {

@@ -1,0 +1,144 @@
+/**
+ * Aims are judged by the median of rounds, ratios within each round, and no aim is met that was not measured.
+ * Runs on: the test process.
+ */
+import { expect } from 'chai'
+import { judge } from '../../../../bench/report/aims.js'
+import { rendered } from '../../../../bench/report/pages.js'
+import { figuresTable, spreadText } from '../../../../bench/report/tables.js'
+import { type Figures, rowsOf, type Sample } from '../../../../bench/runner/benchmark.js'
+import { catalog, loadBenchmark, planOf } from '../../../../bench/runner/catalog.js'
+import type { Results } from '../../../../bench/runner/results.js'
+
+const { plan } = await planOf(['single'])
+const rows = rowsOf(plan)
+
+function resultsOf(samples: readonly Sample[]): Results {
+  const head = { command: ['single', '--rounds', '3'], release: '9.9.9', startedAt: '2026-01-01T00:00:00.000Z' }
+  return { ...head, machine: 'a machine', subjects: plan.subjects, samples }
+}
+
+function rounds(row: string, subject: string, ...all: Figures[]): Sample[] {
+  return all.map((figures, index) => ({ round: index + 1, row, subject, figures }))
+}
+
+const rates = (row: string, subject: string, ...values: number[]) =>
+  rounds(row, subject, ...values.map((recordsPerSecond) => ({ recordsPerSecond })))
+
+function judged(samples: readonly Sample[], wanted: RegExp) {
+  return judge(rows, resultsOf(samples)).find((one) => wanted.test(one.wanted))
+}
+
+describe('the aims of a benchmark', () => {
+  it('compare with a peer in the same round, and take the median of those ratios', () => {
+    const own = rates('produce-100', 'streambus', 2e6, 1e6, 3e6)
+    const peer = rates('produce-100', 'kafka', 1e6, 0.4e6, 1e6)
+    expect(judged([...own, ...peer], /at least 2 x Kafka/)).to.deep.include({ values: [2, 2.5, 3], verdict: 'met' })
+  })
+
+  it('say by how much one is missed', () => {
+    expect(judged(rates('replay-100', 'streambus', 3e6), /4 M/)!.verdict).to.equal('missed by 25 %')
+    const late = rounds('one-at-a-time', 'streambus', { p99Ms: 5 })
+    expect(judged(late, /P99/)!.verdict).to.equal('missed by a factor of 5')
+  })
+
+  it('have no verdict without a figure: after a failed run, a void one, or without the peer', () => {
+    const samples: Sample[] = [
+      { round: 1, row: 'replay-100', subject: 'streambus', failed: 'it ended with 1' },
+      { round: 1, row: 'one-at-a-time', subject: 'streambus', failed: 'late', isVoid: true },
+      ...rates('produce-100', 'streambus', 5e6),
+    ]
+    expect(judge(rows, resultsOf(samples))).to.deep.equal([])
+    expect(figuresTable(rows, resultsOf(samples)))
+      .to.contain('1 of 1 runs failed')
+      .and.contain('1 of 1 runs void')
+  })
+
+  it('are missed at a rate that was not kept, whatever the latency', () => {
+    const slow = rounds('rate-50k-p1', 'streambus', { wantedRate: 50_000, recordsPerSecond: 31_000, p99Ms: 0.1 })
+    expect(judged(slow, /P99,/)!.verdict).to.equal('missed: only 31,000 records/s')
+  })
+
+  it('compare the rate that was reached with what was asked for, in each round and in the median', () => {
+    const asked = (wantedRate: number, recordsPerSecond: number) => ({ wantedRate, recordsPerSecond, p99Ms: 0.1 })
+    const half = (...all: Figures[]) => judged(rounds('half', 'streambus', ...all), /P99,/)!.verdict
+    expect(half(asked(6e5, 6e5), asked(7e5, 7e5), asked(8e5, 7e5))).to.equal('met')
+    expect(half(asked(6e5, 5e5), asked(7e5, 7e5), asked(8e5, 7.5e5))).to.equal('missed: only 700,000 records/s')
+    expect(half(asked(6e5, 6e5), asked(7e5, 6e5), asked(8e5, 8e5))).to.equal('missed: only 600,000 records/s')
+  })
+
+  it('count pauses a minute over all rounds, and the longest of them all', () => {
+    const gc = (shardGcPausesOver1Ms: number, shardGcLongestMs: number) => ({
+      seconds: 6,
+      shardGcPausesOver1Ms,
+      shardGcLongestMs,
+    })
+    const samples = rounds('half', 'streambus', gc(0, 1), gc(1, 2), gc(0, 7))
+    expect(judged(samples, /pauses over 1 ms/)!.values[0]).to.be.closeTo((1 / 18) * 60, 1e-9)
+    expect(judged(samples, /longest/)!.values).to.deep.equal([7])
+  })
+
+  it('compare ws with uws', () => {
+    const samples = [...rates('produce-100', 'streambus', 2e6), ...rates('produce-100', 'streambus-ws', 1e6)]
+    expect(judged(samples, /0\.7/)!.verdict).to.equal('missed by 28.6 %')
+  })
+
+  it('name rows, subjects and figures that exist, in every benchmark', async () => {
+    for (const name of Object.keys(catalog)) {
+      if ((await loadBenchmark(name)).operands !== undefined) continue
+      const { plan: one } = await planOf([name])
+      const ids = rowsOf(one).map(({ id }) => id)
+      expect(new Set(ids).size, name).to.equal(ids.length)
+      for (const row of rowsOf(one)) {
+        expect(one.subjects, row.id).to.include.keys(...row.subjects)
+        expect(Object.values(row.figures), row.id).not.to.include(undefined)
+        for (const { figure, over } of row.aims ?? []) {
+          expect(row.figures, row.id).to.include.keys(figure)
+          expect(ids).to.include(over?.row ?? row.id)
+          expect(one.subjects).to.include.keys(over?.subject ?? 'streambus')
+        }
+      }
+    }
+  })
+})
+
+describe('the table of a benchmark', () => {
+  it('writes the median with the lowest and the highest, in three digits', () => {
+    expect(spreadText([999_900, 0.12345, 12_345])).to.equal('12,300 (0.123 to 1 M)')
+    expect([spreadText([2]), spreadText([])]).to.deep.equal(['2', '-'])
+  })
+
+  it('marks a peer that beats StreamBus, by a higher rate or a lower latency', () => {
+    const samples = [
+      ...rounds('rate-10k-p1', 'streambus', { p50Ms: 1, p99Ms: 5, recordsPerSecond: 10 }),
+      ...rounds('rate-10k-p1', 'streambus-ws', { p99Ms: 4 }),
+      ...rounds('rate-10k-p1', 'kafka', { p50Ms: 2, p99Ms: 3, recordsPerSecond: 11 }),
+    ]
+    expect(figuresTable(rows, resultsOf(samples)).match(/\*\*.*?\*\*/g)).to.deep.equal(['**3**', '**11**'])
+  })
+})
+
+describe('the pages with results', () => {
+  const marked = (name: string, text = '') => `<!-- measured: ${name} -->\n${text}<!-- end of measured -->\n`
+  const saved = (name: string) => (name === 'single' ? resultsOf(rates('produce-100', 'streambus', 2e6)) : undefined)
+
+  it('change between the markers only, and name command, release and machine', async () => {
+    const made = await rendered(`before\n${marked('single', 'stale\n')}after\n`, saved)
+    expect(made).to.match(/^before\n<!-- measured: single -->\n[^]*\| 2 M \|\n<!-- end of measured -->\nafter\n$/)
+    expect(made).to.contain('`npm run bench -- single --rounds 3`: StreamBus 9.9.9 on a machine')
+    expect(made).not.to.contain('stale')
+    expect(await rendered(made, saved)).to.equal(made)
+  })
+
+  it('give a benchmark without results its command, and no table', async () => {
+    const line = 'This release was not measured. Run `npm run bench -- keys`.\n'
+    const made = await rendered(`${marked('keys')}between\n${marked('readme')}`, saved)
+    expect(made)
+      .to.contain(`${marked('keys', line)}between\n`)
+      .and.contain('| One broker: records/s | 2 M |')
+  })
+
+  it('refuse a marker that names no benchmark', async () => {
+    expect(await rendered(marked('nothing')).catch((error: Error) => error.message)).to.contain('names nothing')
+  })
+})
