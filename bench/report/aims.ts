@@ -4,10 +4,10 @@
  */
 import type { Bound } from '#src/tools/bench/bound.js'
 import { median } from '#src/tools/bench/statistics.js'
-import { checkValues, isRateKept } from '#src/tools/bench/verdicts.js'
+import { checkValues } from '#src/tools/bench/verdicts.js'
 import type { Aim, Row, Sample } from '../runner/benchmark.js'
 import type { Results } from '../runner/results.js'
-import { numberText, runsOf, spreadText, table, valuesOf } from './tables.js'
+import { numberText, rateIfNotKept, runsOf, spreadText, table, valuesOf } from './tables.js'
 
 export interface Judgement {
   readonly row: Row
@@ -63,16 +63,6 @@ function verdictOf(aim: Aim, values: readonly number[], runs: readonly Sample[])
   if (result.marginPercent === undefined) return 'missed'
   const percent = -result.marginPercent
   return `missed by ${percent > 100 ? `a factor of ${numberText(result.measured / bound)}` : `${numberText(percent)} %`}`
-}
-
-/** The wanted rate can differ between rounds. The median round must keep its own, and the median must be reached. */
-function rateIfNotKept(runs: readonly Sample[]): number | undefined {
-  const paced = runs.flatMap(({ figures }) => (figures?.['wantedRate'] === undefined ? [] : [figures]))
-  if (paced.length === 0) return undefined
-  const reached = paced.map((figures) => figures['recordsPerSecond'] ?? 0)
-  const wanted = paced.map((figures) => figures['wantedRate']!)
-  const share = median(reached.map((rate, index) => rate / wanted[index]!))!
-  return isRateKept(Math.min(share, median(reached)! / median(wanted)!)) ? undefined : median(reached)
 }
 
 function wantedText(row: Row, aim: Aim, subjects: Results['subjects']): string {

@@ -3,6 +3,7 @@
  * Runs on: main, and tests. Touches: nothing.
  */
 import { median, spreadOf } from '#src/tools/bench/statistics.js'
+import { isRateKept } from '#src/tools/bench/verdicts.js'
 import type { Figure, Row, Sample } from '../runner/benchmark.js'
 import type { Results } from '../runner/results.js'
 
@@ -30,6 +31,16 @@ export function runsOf(samples: readonly Sample[], row: string, subject: string)
 
 export function valuesOf(runs: readonly Sample[], figure: string): number[] {
   return runs.flatMap(({ figures }) => figures?.[figure] ?? [])
+}
+
+/** The wanted rate can differ between rounds. The median round must keep its own, and the median must be reached. */
+export function rateIfNotKept(runs: readonly Sample[]): number | undefined {
+  const paced = runs.flatMap(({ figures }) => (figures?.['wantedRate'] === undefined ? [] : [figures]))
+  if (paced.length === 0) return undefined
+  const reached = paced.map((figures) => figures['recordsPerSecond'] ?? 0)
+  const wanted = paced.map((figures) => figures['wantedRate']!)
+  const share = median(reached.map((rate, index) => rate / wanted[index]!))!
+  return isRateKept(Math.min(share, median(reached)! / median(wanted)!)) ? undefined : median(reached)
 }
 
 export function captionOf({ command, release, machine, startedAt }: Results): string {
@@ -66,5 +77,7 @@ function cellOf(runs: readonly Sample[], name: string, figure: Figure, ours: num
   if (theirs === undefined) return note || '-'
   const isPeer = !runs[0]!.subject.startsWith('streambus')
   const isAhead = isPeer && ours !== undefined && (figure.isHigherBetter ? theirs > ours : theirs < ours)
-  return (isAhead ? `**${spreadText(values)}**` : spreadText(values)) + (note && `; ${note}`)
+  const reached = rateIfNotKept(runs)
+  const text = isAhead && reached === undefined ? `**${spreadText(values)}**` : spreadText(values)
+  return text + (reached === undefined ? '' : `, at ${numberText(reached)}/s`) + (note && `; ${note}`)
 }

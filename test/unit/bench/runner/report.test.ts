@@ -116,6 +116,11 @@ describe('the table of a benchmark', () => {
     ]
     expect(figuresTable(rows, resultsOf(samples)).match(/\*\*.*?\*\*/g)).to.deep.equal(['**3**', '**11**'])
   })
+
+  it('says beside a latency that the rate was not kept', () => {
+    const samples = rounds('rate-10k-p1', 'nats', { p99Ms: 3, wantedRate: 10_000, recordsPerSecond: 1500 })
+    expect(figuresTable(rows, resultsOf(samples))).to.contain('| P99, ms | 3, at 1,500/s |')
+  })
 })
 
 describe('the pages with results', () => {
