@@ -21,6 +21,9 @@ import {
 
 const clusterId = 'StreamBusBenchmarkPeeA'
 const warmUpRecords = 2_000_000
+/** The driver has 90 s for each command, which cold JVMs on a busy machine can exceed with all records at once. */
+const sliceRecords = 250_000
+const warmUpLimitMs = 45_000
 
 export class KafkaCluster implements ClusterSubject {
   private readonly places: Places
@@ -41,7 +44,12 @@ export class KafkaCluster implements ClusterSubject {
     this.driver = new Kafka({ ...this.places, address: this.nodes.map(({ address }) => address).join() })
     await this.driver.startCold()
     // Every node leads a partition, so that all JVMs compile a leader's code.
-    await this.inTopic(3, (topic) => this.driver!.produceInto(topic, 100, 16_384, 0, warmUpRecords, 0))
+    await this.inTopic(3, async (topic) => {
+      const endMs = performance.now() + warmUpLimitMs
+      for (let sent = 0; sent < warmUpRecords && performance.now() < endMs; sent += sliceRecords) {
+        await this.driver!.produceInto(topic, 100, 16_384, 0, sliceRecords, 0)
+      }
+    })
   }
 
   private async startNode(id: number, ports: readonly number[], classpath: string): Promise<ServerProcess> {
