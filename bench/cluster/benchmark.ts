@@ -2,9 +2,9 @@
  * `npm run bench -- cluster`: three brokers beside three nodes of Kafka and of NATS.
  * Runs on: main. Touches: the three clusters.
  */
-import { titled } from '../compare/figures.js'
-import { kafkaNames } from '../compare/kafka.js'
-import { version as natsVersion } from '../compare/nats.js'
+import { titled } from '../single/figures.js'
+import { kafkaNames } from '../single/kafka.js'
+import { version as natsVersion } from '../single/nats.js'
 import { defineBenchmark, definePart, type Row } from '../runner/benchmark.js'
 import { count, type OptionValues } from '../runner/options.js'
 import { KafkaCluster } from './kafka.js'

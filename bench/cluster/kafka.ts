@@ -4,9 +4,9 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { collector, fetchJars, Kafka, probe } from '../compare/kafka.js'
-import { runTool } from '../compare/processes.js'
-import { ServerProcess } from '../compare/server-process.js'
+import { collector, fetchJars, Kafka, probe } from '../single/kafka.js'
+import { runTool } from '../support/processes.js'
+import { ServerProcess } from '../support/server-process.js'
 import type { Figures, Places } from '../runner/benchmark.js'
 import {
   type ClusterSubject,

@@ -6,9 +6,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
-import { fetchNats, type NatsPrograms, rateIn } from '../compare/nats.js'
-import { pause, runTool } from '../compare/processes.js'
-import { type Probe, ServerProcess } from '../compare/server-process.js'
+import { fetchNats, type NatsPrograms, rateIn } from '../single/nats.js'
+import { pause, runTool } from '../support/processes.js'
+import { type Probe, ServerProcess } from '../support/server-process.js'
 import type { Figures, Places } from '../runner/benchmark.js'
 import {
   type ClusterSubject,

@@ -4,7 +4,7 @@
  */
 import { freePort } from '#src/tools/bench/free-port.js'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
-import type { ServerProcess } from '../compare/server-process.js'
+import type { ServerProcess } from '../support/server-process.js'
 import type { Figures } from '../runner/benchmark.js'
 
 export type Fault = 'killed' | 'frozen' | 'cut-off'

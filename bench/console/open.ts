@@ -3,7 +3,7 @@
  * Runs on: main, on Linux. Touches: a broker process, a browser.
  */
 import type { Client } from '#src/client/index.js'
-import { pause } from '../compare/processes.js'
+import { pause } from '../support/processes.js'
 import { defineBenchmark } from '../runner/benchmark.js'
 import { count } from '../runner/options.js'
 import { orderOf, planOf, type Stage, whenShown } from './stage.js'

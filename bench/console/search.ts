@@ -5,7 +5,7 @@
 import type { Page } from 'playwright-core'
 import { type Client, connect } from '#src/client/index.js'
 import { latencyOf } from '#src/tools/bench/statistics.js'
-import { pause } from '../compare/processes.js'
+import { pause } from '../support/processes.js'
 import { defineBenchmark, type Figures } from '../runner/benchmark.js'
 import { count, UsageError } from '../runner/options.js'
 import { followedBy } from '../support/followed-by.js'

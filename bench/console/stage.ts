@@ -4,8 +4,8 @@
  */
 import type { Browser, Page } from 'playwright-core'
 import { type Client, connect } from '#src/client/index.js'
-import type { ServerProcess } from '../compare/server-process.js'
-import { startBrokerOf } from '../compare/streambus.js'
+import type { ServerProcess } from '../support/server-process.js'
+import { startBrokerOf } from '../single/streambus.js'
 import { definePart, type Plan, type Row } from '../runner/benchmark.js'
 import { followedBy } from '../support/followed-by.js'
 

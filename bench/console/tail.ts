@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs'
 import type { Browser, Page } from 'playwright-core'
 import type { Producer } from '#src/client/index.js'
-import { pause } from '../compare/processes.js'
+import { pause } from '../support/processes.js'
 import { defineBenchmark, type Figures } from '../runner/benchmark.js'
 import { orderOf, planOf, type Stage } from './stage.js'
 

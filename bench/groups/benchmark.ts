@@ -2,7 +2,7 @@
  * `npm run bench -- groups`: consumer groups beside Kafka.
  * Runs on: main. Touches: both brokers.
  */
-import { Kafka, kafkaNames } from '../compare/kafka.js'
+import { Kafka, kafkaNames } from '../single/kafka.js'
 import { defineBenchmark, definePart, type Part, type Row } from '../runner/benchmark.js'
 import { commits } from './commits.js'
 import { joining } from './joining.js'

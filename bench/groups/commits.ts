@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the stage.
  */
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
-import { pause } from '../compare/processes.js'
+import { pause } from '../support/processes.js'
 import { latencyOf } from '#src/tools/bench/statistics.js'
 import { BareMember } from './bare-member.js'
 import type { Figures } from '../runner/benchmark.js'

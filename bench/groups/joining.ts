@@ -2,7 +2,7 @@
  * Connects, joins an empty group, and waits for the first record.
  * Runs on: main. Touches: the stage, a process.
  */
-import { runTool } from '../compare/processes.js'
+import { runTool } from '../support/processes.js'
 import { firstRecordProgram, timeFirstRecord } from './first-record.js'
 import type { Prepare } from './stage.js'
 

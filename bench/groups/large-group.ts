@@ -4,7 +4,7 @@
  */
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import type { Producer } from '#src/client/index.js'
-import { pause } from '../compare/processes.js'
+import { pause } from '../support/processes.js'
 import { latencyOf } from '#src/tools/bench/statistics.js'
 import { BareMember } from './bare-member.js'
 import type { Prepare } from './stage.js'

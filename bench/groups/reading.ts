@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the stage.
  */
 import type { Client } from '#src/client/index.js'
-import type { Kafka } from '../compare/kafka.js'
+import type { Kafka } from '../single/kafka.js'
 import type { Prepare } from './stage.js'
 
 const topic = 'read'

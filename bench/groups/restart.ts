@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the stage.
  */
 import { commitOffsets, fetchOffsets } from '#src/client/processing/group-calls.js'
-import type { Kafka } from '../compare/kafka.js'
+import type { Kafka } from '../single/kafka.js'
 import type { Figures } from '../runner/benchmark.js'
 import type { Prepare, Stage } from './stage.js'
 

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { Connection } from '#src/client/connection.js'
 import { type Client, connect } from '#src/client/index.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
-import type { Kafka } from '../compare/kafka.js'
-import type { ServerProcess } from '../compare/server-process.js'
-import { startBrokerOf } from '../compare/streambus.js'
+import type { Kafka } from '../single/kafka.js'
+import type { ServerProcess } from '../support/server-process.js'
+import { startBrokerOf } from '../single/streambus.js'
 import type { Figures, Turn } from '../runner/benchmark.js'
 
 /** Prepares the brokers, and resolves with the function that measures one run. */

@@ -2,7 +2,7 @@
  * `npm run bench -- kafka`: Kafka's own performance tools against StreamBus and against Kafka, synced and not.
  * Runs on: main. Touches: both brokers, and the JVM that drives them.
  */
-import { type Kafka, kafkaNames } from '../compare/kafka.js'
+import { type Kafka, kafkaNames } from '../single/kafka.js'
 import { defineBenchmark, definePart, type Row } from '../runner/benchmark.js'
 import { startBothBrokers } from './both-brokers.js'
 import { type Load, loads, type Subject, Trial } from './loads.js'

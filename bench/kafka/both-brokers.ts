@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { Kafka } from '../compare/kafka.js'
-import { startBrokerOf } from '../compare/streambus.js'
+import { Kafka } from '../single/kafka.js'
+import { startBrokerOf } from '../single/streambus.js'
 import type { Places } from '../runner/benchmark.js'
 
 export async function startBothBrokers(places: Places) {

@@ -2,8 +2,8 @@
  * The loads that Kafka's own performance tools put on a broker.
  * Runs on: main. Touches: the JVM that runs the tools.
  */
-import type { Kafka } from '../compare/kafka.js'
-import type { ServerProcess } from '../compare/server-process.js'
+import type { Kafka } from '../single/kafka.js'
+import type { ServerProcess } from '../support/server-process.js'
 import type { Figures } from '../runner/benchmark.js'
 
 export interface Load {

@@ -4,7 +4,7 @@
  * FOLDER is on the disk to be measured. `npm run bench -- single` runs it for the subject `machine`.
  * Runs on: a process of its own, with workers and a sink beside it.
  */
-import type { Limit } from '../compare/rows.js'
+import type { Limit } from '../single/rows.js'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
 import { measureMemoryCopy } from './memory-copy.js'
 import { measureJournal, measurePacedJournal, measureSyncedWrite } from './raw-journal.js'

@@ -11,7 +11,7 @@ import { WebSocket } from 'ws'
 import { Api, writeProduceRequest } from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { cpuSecondsOf } from '../compare/processes.js'
+import { cpuSecondsOf } from '../support/processes.js'
 import type { LimitAnswer } from './main.js'
 
 const maxInFlight = 5

@@ -10,7 +10,7 @@ import { count, parseOptions } from './options.js'
 type Entry = readonly [about: string, load: () => Promise<{ readonly benchmark: Benchmark }>]
 
 export const catalog: Readonly<Record<string, Entry>> = {
-  single: ["one broker beside Kafka, NATS and the machine's limits", () => import('../compare/benchmark.js')],
+  single: ["one broker beside Kafka, NATS and the machine's limits", () => import('../single/benchmark.js')],
   cluster: [
     'three copies beside Kafka and NATS: rates, failover, catching up',
     () => import('../cluster/benchmark.js'),
@@ -27,7 +27,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
   tail: ["a browser tab's memory under 20,000 records/s", () => import('../console/tail.js')],
   migrate: ["copying a topic from Kafka, beside the disk's rate", () => import('../migrate/benchmark.js')],
   planner: ['the planner and metadata of a modelled large cluster', () => import('../partitions/planner.js')],
-  against: ['this broker beside those of other checkouts', () => import('../compare/against.js')],
+  against: ['this broker beside those of other checkouts', () => import('../single/against.js')],
 }
 
 /** These options don't change what is measured, so the results leave them out of their command. */

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { abortOnSignals, endAll, start } from '../compare/processes.js'
+import { abortOnSignals, endAll, start } from '../support/processes.js'
 import { writePages } from '../report/pages.js'
 import { namesIn, parseOptions, usageOf } from './options.js'
 import { savedPath } from './results.js'

@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { releaseVersion } from '#core/version.js'
-import { abortOnSignals, endAll, runTool } from '../compare/processes.js'
+import { abortOnSignals, endAll, runTool } from '../support/processes.js'
 import { aimsTable } from '../report/aims.js'
 import { writePages } from '../report/pages.js'
 import { captionOf, figuresTable, numberText } from '../report/tables.js'

@@ -3,8 +3,8 @@
  * Runs on: main. Touches: connections to the server.
  */
 import { latencyOf } from '#src/tools/bench/statistics.js'
-import { pause } from '../compare/processes.js'
-import type { ServerProcess } from '../compare/server-process.js'
+import { pause } from '../support/processes.js'
+import type { ServerProcess } from '../support/server-process.js'
 import type { Figures } from '../runner/benchmark.js'
 import { Line, spread } from './line.js'
 

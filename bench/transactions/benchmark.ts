@@ -2,8 +2,8 @@
  * `npm run bench -- transactions`: small transactions and an exactly-once copy, on StreamBus and on Kafka.
  * Runs on: main. Touches: both brokers, and the JVM that drives Kafka's client.
  */
-import { kafkaNames } from '../compare/kafka.js'
-import { runTool } from '../compare/processes.js'
+import { kafkaNames } from '../single/kafka.js'
+import { runTool } from '../support/processes.js'
 import { startBothBrokers } from '../kafka/both-brokers.js'
 import { defineBenchmark, definePart, type Row } from '../runner/benchmark.js'
 import { count } from '../runner/options.js'

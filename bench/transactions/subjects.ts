@@ -4,7 +4,7 @@
  */
 import { latencyOf } from '#src/tools/bench/statistics.js'
 import { connect } from '#src/client/index.js'
-import type { Kafka } from '../compare/kafka.js'
+import type { Kafka } from '../single/kafka.js'
 
 export interface Subject {
   create(topic: string): Promise<unknown>

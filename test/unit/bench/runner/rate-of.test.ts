@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { rateOf } from '../../../../bench/compare/rate-of.js'
+import { rateOf } from '../../../../bench/single/rate-of.js'
 import type { Sample } from '../../../../bench/runner/benchmark.js'
-import { maximumRowOf, rowOf, rows, type SubjectId } from '../../../../bench/compare/rows.js'
+import { maximumRowOf, rowOf, rows, type SubjectId } from '../../../../bench/single/rows.js'
 import { planOf } from '../../../../bench/runner/catalog.js'
 import { chosenRows } from '../../../../bench/runner/run-benchmark.js'
 

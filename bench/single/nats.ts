@@ -9,8 +9,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 
 import { join } from 'node:path'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { runTool } from './processes.js'
-import { type Probe, ServerProcess } from './server-process.js'
+import { runTool } from '../support/processes.js'
+import { type Probe, ServerProcess } from '../support/server-process.js'
 import { type Driven, ServerSubject } from './server-subject.js'
 import { cannotMeasure, type Request } from './subject.js'
 
@@ -173,7 +173,7 @@ export async function fetchNats({ root, cache }: Pick<NatsOptions, 'root' | 'cac
     const env = { ...process.env, GOBIN: tools }
     await runTool('go', ['install', source], { env, timeoutMs: fetchLimitMs })
   }
-  const folder = join(root, 'bench/compare/nats-driver')
+  const folder = join(root, 'bench/single/nats-driver')
   const sources = ['main.go', 'go.mod', 'go.sum'].map((name) => readFileSync(join(folder, name)))
   const hash = createHash('sha256').update(Buffer.concat(sources)).digest('hex').slice(0, 12)
   const driver = join(tools, `nats-driver-${hash}`)

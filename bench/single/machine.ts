@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { releaseVersion } from '#core/version.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import type { LimitAnswer } from '../limits/main.js'
-import { runTool } from './processes.js'
+import { runTool } from '../support/processes.js'
 import { cannotMeasure, type Request, runResultOf, type Subject } from './subject.js'
 
 const besidesSeconds = 30

@@ -10,9 +10,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { cpuSecondsOf, end, isRunning, runTool, Said, start } from './processes.js'
+import { cpuSecondsOf, end, isRunning, runTool, Said, start } from '../support/processes.js'
 import type { ProduceLoad } from './rows.js'
-import { type Probe, ServerProcess } from './server-process.js'
+import { type Probe, ServerProcess } from '../support/server-process.js'
 import { type Driven, ServerSubject } from './server-subject.js'
 import { cannotMeasure, type Request } from './subject.js'
 
@@ -96,7 +96,7 @@ export class Kafka {
       this.server = await this.startServer(mkdtempSync(join(folder, 'kafka-')))
     }
     const bootstrap = address ?? this.server!.address
-    const source = join(root, 'bench/compare/KafkaDriver.java')
+    const source = join(root, 'bench/single/KafkaDriver.java')
     const args = [...collector, '-Xmx1G', '-cp', `${this.jars}/*`, source, bootstrap]
     this.driver = start('java', args, { cwd: folder, stdio: ['pipe', 'pipe', 'pipe'] })
     this.driver.stdin!.on('error', () => undefined)

@@ -6,8 +6,8 @@ import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, readdirSync, statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '#src/client/index.js'
-import { end, pause, runTool, start } from './processes.js'
-import type { ServerProcess } from './server-process.js'
+import { end, pause, runTool, start } from '../support/processes.js'
+import type { ServerProcess } from '../support/server-process.js'
 
 export interface CrashedPlace {
   readonly folder: string

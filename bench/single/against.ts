@@ -12,8 +12,8 @@ import { defineBenchmark, definePart, type Figures, type Row } from '../runner/b
 import { UsageError } from '../runner/options.js'
 import { root } from '../runner/results.js'
 import { figuresOf, titled } from './figures.js'
-import { pause } from './processes.js'
-import type { ServerProcess } from './server-process.js'
+import { pause } from '../support/processes.js'
+import type { ServerProcess } from '../support/server-process.js'
 import { idleMs } from './server-subject.js'
 import { startBrokerOf } from './streambus.js'
 

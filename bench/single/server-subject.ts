@@ -6,8 +6,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
-import { forgetLargest, pause } from './processes.js'
-import type { ServerProcess } from './server-process.js'
+import { forgetLargest, pause } from '../support/processes.js'
+import type { ServerProcess } from '../support/server-process.js'
 import { type Request, runResultOf, type Subject } from './subject.js'
 
 /** Before the memory of an idle server is read. */

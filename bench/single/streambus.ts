@@ -9,10 +9,10 @@ import { brokerConfigOf, memoryBoundBytes } from '#core/base/config/broker-confi
 import { type Admin, type Client, connect } from '#src/client/index.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { runTool } from './processes.js'
+import { runTool } from '../support/processes.js'
 import { CrashedFolder } from './crashed-folder.js'
 import type { ProduceLoad } from './rows.js'
-import { type Probe, ServerProcess } from './server-process.js'
+import { type Probe, ServerProcess } from '../support/server-process.js'
 import { ServerSubject } from './server-subject.js'
 import { cannotMeasure, type Request } from './subject.js'
 
