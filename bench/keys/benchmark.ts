@@ -80,7 +80,9 @@ async function fill(client: Client, keyCount: number, keyOf: (index: number) => 
   const value = JSON.stringify('x'.repeat(98))
   for (let first = 0; first < keyCount; first += 1000) {
     const length = Math.min(1000, keyCount - first)
-    await producer.sendBatch(Array.from({ length }, (_, index) => ({ topic: 'users', key: keyOf(first + index), value })))
+    await producer.sendBatch(
+      Array.from({ length }, (_, index) => ({ topic: 'users', key: keyOf(first + index), value })),
+    )
   }
   await producer.close()
 }

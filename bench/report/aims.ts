@@ -3,7 +3,6 @@
  * Runs on: main, and tests. Touches: nothing.
  */
 import type { Bound } from '#src/tools/bench/bound.js'
-import { median } from '#src/tools/bench/statistics.js'
 import { checkValues } from '#src/tools/bench/verdicts.js'
 import type { Aim, Row, Sample } from '../runner/benchmark.js'
 import type { Results } from '../runner/results.js'
