@@ -16,14 +16,14 @@ interface Koffi {
 
 export interface LibcFunction {
   call(...args: readonly (number | Uint8Array)[]): number
-  /** Of the last call. */
+  /** The errno of the last call. */
   errno(): number
 }
 
 /** Tests also run this file on the main thread, which has no worker data. */
 const lock = new TerminationLock((workerData as { terminationLock?: SharedArrayBuffer } | null)?.terminationLock)
 
-/** Undefined without Linux, glibc or koffi, and in a worker that is about to be terminated. */
+/** Returns undefined without Linux, glibc or koffi, and in a worker that is about to be terminated. */
 export function libcFunction(signature: string): LibcFunction | undefined {
   if (process.platform !== 'linux') return undefined
   try {

@@ -8,7 +8,9 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Disk, systemErrorCode } from './disk.js'
 import { parseHolder, sharesProcessTable } from './lock-holder.js'
 
-/** A check costs one stat. Another broker needs far longer than this from taking the lock to reading a journal. */
+/**
+ * A check costs one stat. After taking the lock, another broker needs far longer than this before it reads a journal.
+ */
 const checkIntervalMs = 1
 
 const goneCodes: readonly (string | undefined)[] = ['ENOENT', 'ENOTDIR', 'ESTALE']
@@ -24,7 +26,7 @@ export function fenceDisk(disk: Disk, folder: string): void {
 class LockFence {
   private readonly path: string
   private readonly text: string
-  /** Of the file when it last held `text`. */
+  /** The file's inode and change time when it last held `text`. */
   private inode = -1
   private changedMs = -1
   private nextCheckMs = 0
@@ -38,7 +40,7 @@ class LockFence {
     if (holder.pid !== process.pid || !sharesProcessTable(holder)) this.loss = lossOf(path)
   }
 
-  /** Once it has thrown it always throws: another broker may have written meanwhile. */
+  /** Once it has thrown it always throws, because another broker may have written meanwhile. */
   check(): void {
     const nowMs = performance.now()
     if (this.loss === undefined && nowMs >= this.nextCheckMs) {
@@ -57,7 +59,7 @@ class LockFence {
       this.changedMs = ctimeMs
       return false
     } catch (error) {
-      // A lack of descriptors, for example, says nothing about the lock.
+      // Other errors, such as running out of descriptors, don't mean that the lock is lost.
       return goneCodes.includes(systemErrorCode(error))
     }
   }

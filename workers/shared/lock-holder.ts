@@ -4,8 +4,9 @@
  *
  *   PID START-TICKS BOOT-ID TOKEN,PID-NAMESPACE,flock|none FOLDER-INODE FOLDER-PATH
  *
- * Releases up to 0.9 write the token alone, and read all of the fourth word as one. The start time tells the holder
- * from a later process with its pid. The folder is named because a copy of a running broker's folder has the lock too.
+ * Releases up to 0.9 write only the token, and read the whole fourth word as the token. The start time distinguishes
+ * the holder from a later process with the same pid. The folder is named because a copy of a running broker's folder
+ * contains the lock too.
  */
 import { readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs'
 
@@ -13,7 +14,7 @@ export interface LockHolder {
   readonly pid: number
   readonly startTicks: string
   readonly bootId: string
-  /** Tells two openings by one process apart. */
+  /** Distinguishes two openings by the same process. */
   readonly token: string
   /** Undefined for a release up to 0.9, which neither takes the system's lock nor renews broker.lock. */
   readonly pidNamespace: string | undefined
@@ -57,7 +58,7 @@ export function sharesProcessTable(holder: LockHolder): boolean {
   return isOfThisBoot(holder) && holder.pidNamespace === ownPidNamespace()
 }
 
-/** maybe: a process has the pid, but without /proc it may be a later one. */
+/** Returns 'maybe' if a process has the pid but, without /proc, could be a later one. */
 export function isInProcessTable(holder: LockHolder): 'yes' | 'maybe' | 'no' {
   const { pid, startTicks } = holder
   if (!Number.isInteger(pid) || pid <= 0 || !isOfThisBoot(holder)) return 'no'
@@ -71,7 +72,7 @@ export function isInProcessTable(holder: LockHolder): 'yes' | 'maybe' | 'no' {
 }
 
 /**
- * Whether the lock was made in another folder than this. Both inode and path must differ: a folder may have been
+ * Whether the lock was created in a different folder. Both inode and path must differ, because a folder may have been
  * renamed, and some network file systems change inodes.
  */
 export function isOfAnotherFolder({ folderInode, folderPath }: LockHolder, folder: string): boolean {
@@ -79,7 +80,7 @@ export function isOfAnotherFolder({ folderInode, folderPath }: LockHolder, folde
   return folderPath !== '' && folderInode !== inode && folderPath !== path
 }
 
-/** Empty for a folder that only a test's disk knows. */
+/** Empty for a folder that exists only on a test's disk. */
 function folderIdentity(folder: string): [inode: string, path: string] | [] {
   try {
     return [String(statSync(folder, { bigint: true }).ino), realpathSync(folder)]
@@ -99,7 +100,7 @@ function isZombie(pid: number): boolean {
   return state === 'Z' && Number(threadCount) <= 1
 }
 
-/** The fields after the name, which stands in parentheses and may hold anything. Empty without /proc. */
+/** Returns the fields after the name, which is in parentheses and may contain anything. Empty without /proc. */
 function statFieldsOf(pid: number): string[] {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')

@@ -5,15 +5,15 @@
 import { readlinkSync } from 'node:fs'
 import { setPriority } from 'node:os'
 
-/** Of 19. Where processors are scarce, a thread with 0 gets nine times as much. */
+/** Out of 19. When processors are scarce, a thread with niceness 0 gets nine times as much time. */
 const niceness = 10
 
-/** Producers and consumers go first. Linux knows threads by numbers of their own. */
+/** Lets producers and consumers go first. On Linux each thread has its own id, and so its own priority. */
 export function lowerThreadPriority(): void {
   try {
     const thread = Number(readlinkSync('/proc/thread-self').split('/').at(-1))
     if (thread > 0 && thread !== process.pid) setPriority(thread, niceness)
   } catch {
-    // Other systems share the processors as they do.
+    // On other systems the priority stays unchanged.
   }
 }

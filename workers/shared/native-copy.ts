@@ -1,5 +1,5 @@
 /**
- * Gives the core a plain memcpy. Buffer's `fill` is one, on every release of Node.js.
+ * Gives the core a plain memcpy. Buffer's `fill` is a memcpy on every release of Node.js.
  * Runs on: shards, once at their start. Touches: the core's choice of how to copy.
  */
 import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'

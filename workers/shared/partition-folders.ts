@@ -22,7 +22,7 @@ export class PartitionFolders {
   readonly deleted: DeletedFolders
   private readonly files: OpenFiles
 
-  /** `files`: those that the logs share. */
+  /** `files` is the pool of open files that the logs share. */
   constructor(disk: Disk, root: string, files = new OpenFiles()) {
     this.disk = disk
     this.files = files
@@ -42,8 +42,8 @@ export class PartitionFolders {
   }
 
   /**
-   * Opens a partition's log, creating it where there is none. Throws SEGMENT_DAMAGED when the recovery point says
-   * that there was something and it is gone: an empty log in its place would hide a loss.
+   * Opens a partition's log, creating it if there is none. Throws SEGMENT_DAMAGED if the recovery point lists records
+   * but the log is gone, because an empty log in its place would hide the loss.
    */
   openOrCreate(
     topicId: Uuid,
@@ -78,7 +78,7 @@ export class PartitionFolders {
     const isRelied = point !== undefined && point.endOffset > point.logStartOffset
     if (isRelied && !this.disk.exists(path)) return
     const owner = isRelied ? this.ownerOf(path) : this.ownerIfKnown(path)
-    // Made just before a crash and never synced: whatever it holds is in the journal.
+    // The folder was created just before a crash and never synced, so whatever it holds is in the journal.
     if (owner === undefined) return this.disk.removeFolder(folder)
     if (owner !== topicId) this.deleted.add(folder, owner)
   }
@@ -88,7 +88,7 @@ export class PartitionFolders {
     try {
       return this.ownerOf(path)
     } catch (error) {
-      // A file that is damaged or gone tells nothing; a disk that does not answer is another matter.
+      // A damaged or missing file only means that the owner is unknown. A disk error is rethrown.
       const code = systemErrorCode(error)
       if (!StreamBusError.is(error) || (code !== undefined && code !== 'ENOENT')) throw error
       return undefined
@@ -112,8 +112,8 @@ export class PartitionFolders {
   }
 
   /**
-   * Deletes folders of deleted topics once more, where a crash undid it. Topics that the image never knew are left
-   * alone: they may be newer.
+   * Deletes the folders of deleted topics again, where a crash undid the deletion. Topics that the image never knew are
+   * left alone, because they may be newer.
    */
   deleteAgain(image: MetadataImage): void {
     for (const [folder, owner] of this.unknownTo(image)) {
@@ -130,7 +130,7 @@ export class PartitionFolders {
     if (disk.list(folder).every(isBlank)) disk.removeFolder(folder)
   }
 
-  /** Folders under names that the image has not, and whose they are if that is known. */
+  /** Returns the folders whose names aren't in the image, each with its owner if that is known. */
   private unknownTo(image: MetadataImage): [folder: string, owner: Uuid | undefined][] {
     const known = new Set(
       image.topics.flatMap(({ name, partitions }) => partitions.map(({ partition }) => `${name}-${partition}`)),

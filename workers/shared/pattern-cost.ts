@@ -4,11 +4,14 @@
  * Runs on: filter worker, Kafka worker. Touches: nothing.
  */
 
-/** Before the package has simplified them: the exact limit is checked afterwards. */
+/** The limit before the package has simplified the expression. The exact limit is checked afterwards. */
 const maxInstructions = 50_000
 /** Each of them is a table of up to 700 ranges. */
 const maxUnicodeClasses = 20
-/** The package looks up the other case of every character in a range. This is enough for all usual Chinese ones. */
+/**
+ * The package looks up the other case of every character in a range. This limit is enough for all common Chinese
+ * characters.
+ */
 const maxFoldedCharacters = 50_000
 
 /** Adds up the expressions of one filter. */
@@ -26,7 +29,7 @@ export class PatternCost {
   }
 }
 
-/** As if each repeated group held the whole expression. RE2 allows nested repeats up to 1,000 in all. */
+/** Assumes that each repeated group holds the whole expression. RE2 allows nested repeats up to 1,000 in total. */
 function instructionsOf(pattern: string): number {
   let size = pattern.length
   let factor = 1

@@ -1,5 +1,5 @@
 /**
- * Ties the calling thread to one core, where the system and the optional package koffi allow it.
+ * Pins the calling thread to one core, if the system and the optional package koffi allow it.
  * Runs on: shard worker. Touches: the thread's affinity. Never: other threads.
  * Loading koffi takes 8-10 ms the first time (measured): call it when the shard is ready, not before.
  */
@@ -7,7 +7,9 @@ import { libcFunction } from './libc.js'
 
 const maskBytes = 128
 
-/** Whether the thread is pinned now. False is no error: the thread then runs where the system puts it. */
+/**
+ * Returns whether the thread is pinned. False isn't an error: the thread then runs wherever the system schedules it.
+ */
 export function pinThread(core: number): boolean {
   if (core < 0 || core >= maskBytes * 8) return false
   const mask = new Uint8Array(maskBytes)

@@ -5,7 +5,7 @@
 import type { Disk } from './disk.js'
 import { folderOf } from './journal-file.js'
 
-/** Puts `path`.new in the place of `path` so that after any crash one of the two is there whole. */
+/** Replaces `path` with `path`.new, so that after any crash one of the two versions is there intact. */
 export function publishFile(disk: Disk, path: string): void {
   const file = disk.open(`${path}.new`, 'read-write')
   try {

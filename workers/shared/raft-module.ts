@@ -19,14 +19,15 @@ export function loadRaftModule(base = import.meta.url): WebAssembly.Module {
       remedy: 'Build again: npm run build.',
     })
   }
-  // Not imports: the shards of a broker on its own have this file too, and would load both for nothing.
+  // These aren't static imports, because a standalone broker's shards include this file too, and would load both for
+  // nothing.
   const load = createRequire(import.meta.url)
   const { setFlagsFromString } = load('node:v8') as typeof V8
   const zlib = () => load('node:zlib') as typeof Zlib
-  // Optimising again what runs a few hundred times a second costs 6 MB and gains nothing (measured).
+  // Re-optimising code that runs a few hundred times a second costs 6 MB and gains nothing (measured).
   setFlagsFromString('--no-wasm-tier-up')
   setFlagsFromString('--no-wasm-dynamic-tiering')
-  // Each function is checked when it is first called: halves the time to load (measured: 16 to 8 ms).
+  // Validating each function on its first call halves the load time (measured: from 16 to 8 ms).
   setFlagsFromString('--wasm-lazy-validation')
   const bytes = readFileSync(url)
   const unpacked = url.pathname.endsWith('.br') ? zlib().brotliDecompressSync(bytes) : bytes
@@ -36,8 +37,8 @@ export function loadRaftModule(base = import.meta.url): WebAssembly.Module {
 }
 
 /**
- * Frees memory that nobody needs any more at once: a thread that allocates so little collects its garbage hours later.
- * What was given to a closed port is gone.
+ * Frees the memory at once, by transferring it to a port and closing that. A thread that allocates so little would
+ * collect it only hours later.
  */
 function release(memory: ArrayBuffer): void {
   const { port1, port2 } = new MessageChannel()

@@ -1,5 +1,5 @@
 /**
- * The recovery point of a shard: up to where each partition's segments are known to be on disk and right.
+ * A shard's recovery point: how far each partition's segments are known to be on disk and correct.
  * Runs on: shards (write), recovery (read, write). Touches: data/journals/shard-N.recovery-point.
  * It is synced and renamed before the journal's head advances, and bounds what the next start has to scan.
  *
@@ -32,7 +32,7 @@ export interface RecoveryPoint extends DurablePoint {
 export interface RecoveryPoints {
   readonly partitions: readonly RecoveryPoint[]
   readonly sets: readonly SetPoint[]
-  /** Partitions whose copies here were deleted during the run: their rows in the file of the last recovery are void. */
+  /** Partitions whose copies here were deleted during the run. Their rows in the last recovery's file are void. */
   readonly givenUp?: readonly number[]
 }
 
@@ -56,7 +56,7 @@ export function encodeRecoveryPoints(
   let at = headerBytes
   let topicId: Uuid | undefined
   for (const point of points) {
-    // Most rows follow one of their own topic, and copying is much faster than parsing.
+    // Most rows follow a row of the same topic, and copying its id is much faster than parsing it.
     if (point.topicId === topicId) bytes.copyWithin(at, at - rowBytes, at - rowBytes + 16)
     else uuidToBytes(point.topicId, bytes, at)
     topicId = point.topicId

@@ -30,7 +30,7 @@ import type { SegmentedLog } from './segmented-log/segmented-log.js'
 import { SetRecovery } from './set-recovery.js'
 
 export const recoveryPointFile = 'recovery-point'
-/** How many journals there are, where they are more than one: the last of them would not be missed otherwise. */
+/** Holds the number of journals, if there are several. Without it, a missing last journal would go unnoticed. */
 const journalCountFile = 'journal-count'
 
 interface Replayed {
@@ -40,7 +40,7 @@ interface Replayed {
   readonly folder: string
 }
 
-/** Throws JOURNAL_DAMAGED, SEGMENT_DAMAGED or DATA_FORMAT_TOO_NEW: then no shard may start. */
+/** Throws JOURNAL_DAMAGED, SEGMENT_DAMAGED or DATA_FORMAT_TOO_NEW, in which case no shard may start. */
 export function recoverDataFolder(
   disk: Disk,
   settings: WorkerSettings,
@@ -52,8 +52,8 @@ export function recoverDataFolder(
 }
 
 /**
- * Whether every journal was closed cleanly, so that recovery is short and needs no thread of its own. Says no where a
- * journal can't be read: what is wrong is for recovery to say.
+ * Whether every journal was closed cleanly, so that recovery is short and needs no thread of its own. Returns false if
+ * a journal can't be read, and leaves it to recovery to report the error.
  */
 export function isClosedCleanly(disk: Disk, settings: WorkerSettings, crc: Crc32c): boolean {
   const journals = `${settings.dataFolder}/journals`
@@ -73,7 +73,7 @@ export function isClosedCleanly(disk: Disk, settings: WorkerSettings, crc: Crc32
   }
 }
 
-/** Of a journal that no run has used. */
+/** The run id of a journal that no run has used. */
 const noRunYet: RunId = '0'.repeat(16)
 
 function journalNames(disk: Disk, journals: string): string[] {
@@ -151,9 +151,10 @@ class Recovery {
   }
 
   /**
-   * A journal that is gone would look like an empty one, and what was acknowledged and lay in it would be lost without
-   * a word. One is missing below the count that the last start wrote, where partitions are and no journal at all, or
-   * below one that was not closed cleanly: those of shards that there are no more are removed empty, from the first on.
+   * A missing journal would look like an empty one, and its acknowledged records would be lost silently. A journal
+   * counts as missing if it is below the count that the last start wrote, if there are partitions but no journal at
+   * all, or if it is below one that wasn't closed cleanly. The journals of removed shards are deleted only when empty,
+   * starting with the first.
    */
   private refuseMissingJournals(names: readonly string[]): void {
     const present = new Set(names.map(shardOfName))
@@ -163,11 +164,11 @@ class Recovery {
     for (let shard = 0; shard <= Math.max(first, last, ...used); shard++) {
       const path = `${this.journals}/shard-${shard}.journal`
       if (present.has(shard)) continue
-      // A copy that has forgotten what it confirmed must not vote again.
+      // A replica that has lost what it acknowledged must not vote again.
       if (this.image.cluster !== undefined) throw new StreamBusError('JOURNAL_DAMAGED', `${path} is missing`)
       const lost = `${path}.lost`
       if (!this.disk.exists(lost)) {
-        // In the message, not as a remedy: those do not pass from thread to thread.
+        // This goes into the message, because remedies aren't passed between threads.
         const how = `restore it from a copy or, accepting that loss, make an empty file ${lost}`
         const what = `${path} is missing, and with it what it held and no segment yet`
         throw new StreamBusError('JOURNAL_DAMAGED', `${what}: ${how}`)
@@ -177,7 +178,7 @@ class Recovery {
     }
   }
 
-  /** 0: it is not known. */
+  /** Returns 0 if the count is unknown. */
   private readJournalCount(): number {
     const path = `${this.journals}/${journalCountFile}`
     if (!this.disk.exists(path)) return 0
@@ -218,7 +219,10 @@ class Recovery {
     }
   }
 
-  /** Other brokers hold it. What is left of one that counts as lost may be all there is, and stays. */
+  /**
+   * True if other brokers hold the partition. The remains of a partition that counts as lost are kept, because they may
+   * be all there is.
+   */
   private isElsewhere(topic: TopicImage, number: number): boolean {
     const partition = topic.partitions[number]
     if (partition === undefined || (partition.isLost === true && partition.leader === this.holder.brokerId))
@@ -238,7 +242,7 @@ class Recovery {
     this.disk.syncFolder(this.folders.root)
   }
 
-  /** A partition that changed shards has points in two files: the further one is the later. */
+  /** A partition that changed shards has points in two files. The one that is further ahead is the later one. */
   private mergePoint(point: RecoveryPoint): void {
     const key = partitionKey(point.topicId, point.partition)
     const known = this.points.get(key)
@@ -275,9 +279,9 @@ class Recovery {
   }
 
   /**
-   * Replays one journal; returns what marks it empty, to be called when everything is synced. The journal itself is not
-   * written before that: the page cache may hold a last commit that never reached the disk, but its records do, in
-   * segments, before anybody sees them; and a write in its place could tear what was acknowledged.
+   * Replays one journal. Returns a function that marks it empty, to be called once everything is synced. The journal
+   * isn't written before then, because a write could tear acknowledged data. The page cache may hold a last commit that
+   * never reached the disk, but its records are synced in segments before anybody sees them.
    */
   private replayJournal(path: string): () => void {
     const file = this.disk.open(path, 'read')
@@ -311,7 +315,7 @@ class Recovery {
         return this.sets.replay(entry.payload)
       case EntryType.create:
       case EntryType.delete:
-        // The image decides what exists; it is at least as new as any entry, because main waits for it.
+        // The image decides what exists. It is at least as new as any entry, because main waits for it.
         return
       default:
         throw new StreamBusError(
@@ -361,8 +365,8 @@ class Recovery {
     const target = this.logOf(entry.topicId, entry.partition)
     const offset = readUint64LE(new DataView(payload.buffer, payload.byteOffset, payload.byteLength), 0)
     if (target === undefined || offset <= target.log.logStartOffset) return
-    // Records of a topic without synced writes may be gone although the entry that deletes them is here. Their files go
-    // at the next open, when the recovery point says that they are not needed.
+    // Records of a topic without synced writes may be gone even though the entry that deletes them is here. Their files
+    // are deleted at the next open, once the recovery point shows that they aren't needed.
     target.log.moveStartTo(Math.min(offset, target.log.endOffset))
   }
 
@@ -371,7 +375,10 @@ class Recovery {
     return place && this.logOf(place.topic.topicId, place.partition.partition)?.log
   }
 
-  /** The log of a partition, opened once; undefined when the image says that it was deleted, or is elsewhere. */
+  /**
+   * Returns the partition's log, opening it only once. Returns undefined if the image says that it was deleted or is
+   * elsewhere.
+   */
   private logOf(topicId: Uuid, partition: number): Replayed | undefined {
     const key = partitionKey(topicId, partition)
     const known = this.open.get(key)
@@ -396,9 +403,9 @@ class Recovery {
     return replayed
   }
 
-  /** Recovery does not believe the page cache: every segment in which it accepted bytes is synced. */
+  /** Recovery doesn't trust the page cache, so it syncs every segment in which it accepted bytes. */
   private settle(): void {
-    // Below the journal's entries there may be records of a time when the topic asked for no synced writes.
+    // Below the journal's entries there may be records from a time when the topic didn't ask for synced writes.
     for (const { log } of this.open.values()) log.writeAgain()
     this.syncLogs()
     for (const { log, topicId, partition } of this.open.values()) {
@@ -414,14 +421,17 @@ class Recovery {
   }
 
   /**
-   * Also what a run before renamed and did not sync: once a deleted topic is forgotten, nobody could tell whose a
-   * folder is that comes back under its name.
+   * Also syncs renames that an earlier run left unsynced. Once a deleted topic is forgotten, a folder that reappeared
+   * under its name would have no known owner.
    */
   private syncNames(): void {
     if (this.open.size > 0 || this.image.deletedTopics.length > 0) this.disk.syncFolder(this.folders.root)
   }
 
-  /** A thousand files one after the other take longer than all else here. The end of a sync may make new work. */
+  /**
+   * Syncs in bulk, because a thousand files in a row take longer than everything else here. Finishing a sync may create
+   * new work.
+   */
   private syncLogs(): void {
     const take = () => [...this.open.values()].flatMap(({ log }) => log.takeSyncWork().map((work) => ({ log, work })))
     for (let taken = take(); taken.length > 0; taken = take()) {
@@ -433,12 +443,12 @@ class Recovery {
     }
   }
 
-  /** One file for all shards; theirs are superseded. */
+  /** Writes one file for all shards, which supersedes their own files. */
   private writePoints(sets: readonly SetPoint[]): void {
     const known = [...this.points.values()].filter((point) => this.image.topicById(point.topicId) !== undefined)
     const path = `${this.journals}/${recoveryPointFile}`
     const superseded = this.disk.list(this.journals).filter((name) => /^shard-\d+\.recovery-point/.test(name))
-    // A new folder: no file says the same as one without points.
+    // A new folder needs no file, because a missing file means the same as one without points.
     if (known.length + sets.length === 0 && superseded.length === 0 && !this.disk.exists(path)) return
     const file = this.disk.open(`${path}.new`, 'create')
     try {
@@ -453,8 +463,8 @@ class Recovery {
   }
 
   /**
-   * One after the other, each on disk before the next, and before any shard makes a partition: so a start that was cut
-   * short leaves nothing that looks like a journal that is gone.
+   * Creates the journals in order, each synced before the next, and before any shard creates a partition. So an
+   * interrupted start leaves nothing that looks like a missing journal.
    */
   private createJournals(names: readonly string[]): void {
     const { shards } = this.settings.config
@@ -467,7 +477,7 @@ class Recovery {
     }
   }
 
-  /** After those that are new were made, and before those are removed that there shall be no more. */
+  /** Call it after the new journals are created, and before the surplus ones are removed. */
   private writeJournalCount(): void {
     const { shards } = this.settings.config
     const path = `${this.journals}/${journalCountFile}`
@@ -483,7 +493,7 @@ class Recovery {
     publishFile(this.disk, path)
   }
 
-  /** Journals of shards that there are no more: empty by now. */
+  /** Removes the journals of shards that don't exist any more. They are empty at this point. */
   private removeForeignJournals(names: readonly string[]): void {
     const { shards } = this.settings.config
     for (const name of names) {

@@ -53,7 +53,7 @@ export class RunWriter {
     this.mark = mark
   }
 
-  /** `note`: a few bytes that the run's owner wants back with it. */
+  /** `note` is a few bytes that the run's owner stores with it and reads back later. */
   finish(note: Uint8Array = new Uint8Array(0)): void {
     if (this.entryCount > 0) this.endBlock()
     this.block.writeUInt16BE(runFormat, BlockLayout.formatAt)

@@ -24,7 +24,7 @@ export class Run implements SortedEntries {
   readonly sizeBytes: number
   readonly note: Uint8Array
   private readonly cache: RunCache
-  /** Without the last one. */
+  /** Excludes the last block. */
   private readonly blockCount: number
   private readonly salt: number
   private readonly firstId: number
@@ -61,7 +61,7 @@ export class Run implements SortedEntries {
     return below?.name === name ? below.mark : undefined
   }
 
-  /** Reads past the cache of blocks. */
+  /** Bypasses the block cache. */
   cursor(): EntryCursor {
     let block: RunBlock = { names: [], marks: [], sizeBytes: 0 }
     let number = 0
@@ -84,7 +84,7 @@ export class Run implements SortedEntries {
     this.cache.close(this.path)
   }
 
-  /** The last entry below the given one, and the one after that. */
+  /** Returns the last entry below the given one, and the entry after that. */
   private around(name: string, mark: number): { below: Entry | undefined; from: Entry | undefined } {
     const isBelow = ({ names, marks }: RunBlock, index: number): boolean =>
       names[index]! < name || (names[index] === name && marks[index]! < mark)
@@ -110,7 +110,7 @@ export class Run implements SortedEntries {
     }
   }
 
-  /** A lack of descriptors says nothing about the file. */
+  /** Running out of descriptors doesn't mean that the file is damaged. */
   private failure(error: unknown): unknown {
     this.close()
     const code = systemErrorCode(error)

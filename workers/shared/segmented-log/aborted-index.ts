@@ -5,8 +5,8 @@
  *
  *   entry: producer id i64 | first offset i64 | marker's offset i64 | last stable offset i64 | CRC-32C u32
  *
- * Entries are numbered, and a file is named after its first. The producer snapshot says how many there are, and appears
- * only once they are synced. Those after it are written again when the log's headers are replayed.
+ * Entries are numbered, and a file is named after its first entry. The producer snapshot holds their count, and appears
+ * only once they are synced. Later entries are written again when the log's headers are replayed.
  */
 import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -34,7 +34,7 @@ export class AbortedIndex {
     this.folder = folder
   }
 
-  /** Takes stock of the folder. */
+  /** Finds the index's files among the folder's names. */
   find(names: readonly string[]): this {
     const starts = names.flatMap((name) => namePattern.exec(name)?.[1] ?? []).map(Number)
     // Deleted files may come back after a power cut, with gaps between them.
@@ -67,7 +67,7 @@ export class AbortedIndex {
     return path
   }
 
-  /** Of the first `count`, those whose markers lie at or after `offset`. Throws SEGMENT_DAMAGED. */
+  /** Yields those of the first `count` entries whose markers are at or after `offset`. Throws SEGMENT_DAMAGED. */
   *from(offset: number, count: number): Generator<AbortedTransaction> {
     const first = Math.min(this.first, Math.max(0, count - 1))
     const at = (index: number): AbortedTransaction => this.read(first + index, 1)[0]!
@@ -78,7 +78,7 @@ export class AbortedIndex {
     }
   }
 
-  /** Deletes the files, but never the newest of `count` entries, in which all markers lie below `offset`. */
+  /** Deletes the files whose markers are all below `offset`, except the file with the newest of the `count` entries. */
   trim(offset: number, count: number): void {
     while (this.first + entriesPerFile < count && this.endsBelow(this.first + entriesPerFile - 1, offset)) {
       this.disk.remove(this.pathOf(this.first))
@@ -90,7 +90,7 @@ export class AbortedIndex {
     try {
       return this.read(number, 1)[0]!.markerOffset < offset
     } catch (error) {
-      // Readers report it. It must not stop the shard's writes.
+      // Readers report the damage. It must not stop the shard's writes.
       if (StreamBusError.is(error) && error.name === 'SEGMENT_DAMAGED') return false
       throw error
     }

@@ -8,13 +8,13 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** Where to look, and for what. */
 export interface WantedBatch {
-  /** A batch starts here at or before the wanted one: what the offset index says, or 0. */
+  /** The start of a batch at or before the wanted one: a position from the offset index, or 0. */
   readonly fromPosition: number
   /** How far the file is written. */
   readonly endPosition: number
-  /** The batch that holds this offset is wanted, or the next one where compaction took that. */
+  /** The wanted batch holds this offset, or is the next one if compaction removed that. */
   readonly offset: number
-  /** It must lie below. */
+  /** The batch must be below this offset. */
   readonly highWatermark: number
 }
 
@@ -40,11 +40,11 @@ export function findBatch(path: string, read: ReadAt, wanted: WantedBatch): Foun
 
 export interface WholeBatches {
   readonly lengthBytes: number
-  /** The offset after their last one. */
+  /** The offset after their last record. */
   readonly endOffset: number
 }
 
-/** The whole, sound batches below the high watermark with which `lengthBytes` bytes begin. */
+/** Measures the whole, valid batches below the high watermark at the start of the `lengthBytes` bytes. */
 export function wholeBatches(view: DataView, start: number, lengthBytes: number, highWatermark: number): WholeBatches {
   const end = start + lengthBytes
   let at = start
@@ -58,7 +58,7 @@ export function wholeBatches(view: DataView, start: number, lengthBytes: number,
   return { lengthBytes: at - start, endOffset }
 }
 
-/** A header in the middle of a segment can't be read. */
+/** The error for an unreadable header in the middle of a segment. */
 export function damagedSegment(path: string, position: number): StreamBusError {
   return new StreamBusError(
     'SEGMENT_DAMAGED',

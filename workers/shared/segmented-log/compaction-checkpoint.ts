@@ -1,5 +1,6 @@
 /**
- * How far a log is compacted, and since when. If it is damaged, another pass runs and tombstones stay longer.
+ * Records how far a log is compacted, and since when. If the checkpoint is damaged, another pass runs and tombstones
+ * stay longer.
  * Runs on: shards. Touches: the bytes it is given. Big-endian.
  *
  *   crc u32 | format u8 | clean i64 | wanted i64 | unique i64 | tombstone i64 | count u32 | (offset i64, time i64)...
@@ -9,7 +10,7 @@ import { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 
-/** Since that time the log has held no record that a tombstone below that offset deletes. */
+/** Since `timeMs`, the log has held no record that a tombstone below `offset` deletes. */
 interface Milestone {
   readonly offset: number
   readonly timeMs: number
@@ -18,7 +19,7 @@ interface Milestone {
 export interface CompactionCheckpoint {
   /** Where the last complete pass ended. */
   readonly cleanOffset: number
-  /** Where the last pass that began was to end. */
+  /** The end offset that the most recently started pass aimed for. */
   readonly wantedOffset: number
   /** See CompactionResult for these two. */
   readonly uniqueOffset: number
@@ -44,7 +45,9 @@ export function expiredOffset({ milestones }: CompactionCheckpoint, retentionMs:
   return Math.max(0, ...milestones.filter(({ timeMs }) => timeMs + retentionMs <= nowMs).map(({ offset }) => offset))
 }
 
-/** Adds a milestone if one is due. They keep a distance, so that they stay few however often the log is compacted. */
+/**
+ * Adds a milestone if one is due. Milestones are spaced out, so that they stay few however often the log is compacted.
+ */
 export function withMilestone(old: CompactionCheckpoint, retentionMs: number, nowMs: number): CompactionCheckpoint {
   const last = old.milestones.at(-1)
   if (!Number.isFinite(nowMs) || old.uniqueOffset <= (last?.offset ?? 0)) return old
@@ -69,7 +72,7 @@ export function encodeCheckpoint(checkpoint: CompactionCheckpoint): Uint8Array {
   return bytes
 }
 
-/** One that is damaged, or of another format, says nothing. */
+/** Returns `neverCompacted` for a checkpoint that is damaged or has another format. */
 export function decodeCheckpoint(bytes: Uint8Array): CompactionCheckpoint {
   try {
     const reader = new ByteReader(bytes)

@@ -4,13 +4,13 @@
  */
 
 /**
- * Everything below `endOffset` is on disk: it ends at `position` of the segment that was active then. The recovery
- * point of a partition is such a point, stored; lower that one before the log is cut below it.
+ * Everything below `endOffset` is on disk, and ends at `position` in the segment that was active then. A partition's
+ * recovery point is a stored durable point; lower it before truncating the log below it.
  */
 export interface DurablePoint {
   readonly endOffset: number
   readonly position: number
-  /** As last recorded; the first segment's base offset if that is higher. */
+  /** The last recorded log start. The first segment's base offset applies if it is higher. */
   readonly logStartOffset?: number
 }
 

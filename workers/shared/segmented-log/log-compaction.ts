@@ -19,12 +19,12 @@ const checkpointName = 'compaction-checkpoint'
 
 export class LogCompaction {
   checkpoint = neverCompacted
-  /** A checkpoint is in the folder, as it is before the first record is removed. */
+  /** True if the folder has a checkpoint, which is written before the first record is removed. */
   hasBegun: boolean
-  /** A job reads the segments, so none is deleted. */
+  /** True while a job reads the segments, so that none is deleted. */
   isRunning = false
   isSwapping = false
-  /** False: the last swap was given up, and the old segments are still in place. */
+  /** False if the last swap was abandoned and the old segments are still in place. */
   hasSwapped = false
   private readonly list: SegmentList
   private readonly producers: LogProducers

@@ -1,5 +1,5 @@
 /**
- * Who wrote the records of a log: its producers, their aborted transactions, and its leader epochs.
+ * Tracks who wrote a log's records: its producers, their aborted transactions, and its leader epochs.
  * Runs on: the partition's shard; recovery. Touches: snapshots, .aborted files, the leader-epoch-checkpoint.
  */
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -21,17 +21,17 @@ import { sharedScanner } from './segment-recovery.js'
 import type { SyncWork } from './sync-list.js'
 
 /**
- * After so many bytes a snapshot of the producers is due, so that an open replays no more headers than these hold. What
- * many partitions add up to is the settler's to bound.
+ * A producer snapshot is due after this many bytes, which bounds the headers that an open replays. The settler bounds
+ * the total across partitions.
  */
 const snapshotIntervalBytes = 32 * 1024 * 1024
-/** At a clean stop fewer bytes than these are not worth a synced file for each partition. */
+/** At a clean stop, fewer bytes than this aren't worth a synced file for each partition. */
 const stopSnapshotBytes = 1024 * 1024
 
 export class LogProducers {
-  /** The most producers that are read from disk; to be set before `state` is used. */
+  /** The maximum number of producers read from disk. Set it before using `state`. */
   most = 16_384
-  /** The next open replays the headers of so many bytes, once the snapshots that were asked for are there. */
+  /** The bytes whose headers the next open replays, once the requested snapshots exist. */
   bytesSinceSnapshot = 0
   private readonly segments: SegmentList
   private readonly files: ReplacedFiles
@@ -52,12 +52,15 @@ export class LogProducers {
     )
   }
 
-  /** Of a log without records. */
+  /** Initializes the state for a log without records. */
   beginEmpty(): void {
     this.known = new ProducerState()
   }
 
-  /** After an open that left files of these names. Snapshots above the end describe records that are gone. */
+  /**
+   * Call it after an open, with the names of the files that remain. Snapshots above the end describe records that are
+   * gone.
+   */
   open(names: readonly string[]): void {
     const { disk, endOffset, folder } = this.segments
     this.snapshots.find(names)
@@ -70,7 +73,7 @@ export class LogProducers {
     }
   }
 
-  /** As of the log's end; read from disk at the first use. */
+  /** The state at the log's end, read from disk on first use. */
   get state(): ProducerState {
     if (this.known === undefined) {
       this.known = new ProducerState()
@@ -79,7 +82,7 @@ export class LogProducers {
     return this.known
   }
 
-  /** From the newest snapshot and the headers after it. */
+  /** Rebuilds the state from the newest snapshot and the headers after it. */
   private reload(producers: ProducerState): void {
     const { baseOffset, endOffset, all } = this.segments
     const snapshot = this.snapshots.loadNewest(endOffset, this.most)
@@ -110,9 +113,9 @@ export class LogProducers {
     }
   }
 
-  /** Takes in a batch that was appended; returns whether its leader epoch is a new one. */
+  /** Records an appended batch. Returns whether its leader epoch is new. */
   note(batch: RecordBatchView): boolean {
-    // Those not read from disk yet will be read with this batch.
+    // If the state isn't loaded yet, loading it later will include this batch.
     return this.known !== undefined && this.noteIn(this.known, batch)
   }
 
@@ -126,7 +129,7 @@ export class LogProducers {
         batch.producerId,
         batch.producerEpoch,
         batch.baseSequence,
-        // Not the record count: compaction lowers that.
+        // Don't use the record count, because compaction lowers it.
         batch.lastOffsetDelta + 1,
         batch.baseOffset,
         batch.maxTimestamp,
@@ -141,13 +144,13 @@ export class LogProducers {
     this.changedFiles.set(this.aborted.write(count - 1, aborted), aborted.markerOffset)
   }
 
-  /** Those whose markers lie at or after `offset`. Throws SEGMENT_DAMAGED. */
+  /** Returns the aborted transactions whose markers are at or after `offset`. Throws SEGMENT_DAMAGED. */
   abortedFrom(offset: number): Iterable<AbortedTransaction> {
     const { abortedCount, lastAbortedOffset } = this.state
     return offset > lastAbortedOffset ? [] : this.aborted.from(offset, abortedCount)
   }
 
-  /** The log holds no aborted record below `offset` any more. */
+  /** Call it once the log holds no aborted records below `offset`. */
   trimAborted(offset: number): void {
     const { snapshots, known } = this
     // A replay from an older snapshot would write into the deleted files.
@@ -166,7 +169,9 @@ export class LogProducers {
     this.files.replace(leaderEpochFileName, encodeUtf8(formatLeaderEpochs(this.epochs.all)))
   }
 
-  /** So that the next open replays no headers below the log's end. The log does it now and then. */
+  /**
+   * Writes a snapshot, so that the next open replays no headers below the log's end. The log calls this periodically.
+   */
   snapshot(): void {
     if (this.known === undefined) return
     this.writeSnapshot(this.known)
@@ -177,14 +182,14 @@ export class LogProducers {
     if (this.bytesSinceSnapshot >= snapshotIntervalBytes) this.snapshot()
   }
 
-  /** Before a clean stop: the next open then replays next to nothing. */
+  /** Call it before a clean stop, so that the next open replays almost nothing. */
   snapshotForStop(): void {
     if (this.bytesSinceSnapshot >= stopSnapshotBytes) this.snapshot()
   }
 
   /**
-   * Returns up to where a synced snapshot knows the producers: only segments below that may go. If that is short of
-   * `offset`, this adds the sync work after which it is not.
+   * Returns the offset up to which a synced snapshot covers the producers. Only segments below it may be deleted. If it
+   * is short of `offset`, this adds the sync work that closes the gap.
    */
   cover(offset: number): number {
     const { snapshots, state } = this
@@ -196,12 +201,14 @@ export class LogProducers {
     return snapshots.syncedOffset
   }
 
-  /** Like `cover`, at once: for an open, which then deletes the segments below the one that begins at `offset`. */
+  /**
+   * Like `cover`, but synchronous. For an open, which then deletes the segments below the one that begins at `offset`.
+   */
   coverAtOpen(offset: number, recoveryOffset: number, makeRoom: () => void): void {
     const { disk, folder } = this.segments
     const { snapshots } = this
     snapshots.find(disk.list(folder))
-    // Recovery may cut the log at its point, and the snapshots above it go then.
+    // Recovery may truncate the log at its point, which deletes the snapshots above it.
     const newest = Math.max(-1, ...snapshots.offsets.filter((at) => at <= recoveryOffset))
     if (newest < offset) {
       const bytes = this.stateBelow(offset, newest).encodeSnapshot()
@@ -216,7 +223,7 @@ export class LogProducers {
     disk.syncFolder(folder)
   }
 
-  /** As far as the segments can be read: their records are deleted, so damage in them must not stop a start. */
+  /** Reads the segments as far as possible. Their records are deleted, so damage in them must not stop a start. */
   private stateBelow(offset: number, snapshotOffset: number): ProducerState {
     const { all } = this.segments
     const snapshot = snapshotOffset < 0 ? undefined : this.snapshots.parse(snapshotOffset, this.most)
@@ -233,7 +240,7 @@ export class LogProducers {
         if (systemErrorCode(error) !== 'EIO') throw error
       }
     }
-    // Nobody reads what was aborted down there, so the index gets no entries for it.
+    // Nobody reads the aborted records in that range, so the index gets no entries for them.
     producers.abortedCount = abortedCount
     return producers
   }
@@ -243,13 +250,13 @@ export class LogProducers {
     this.snapshots.unlist(baseOffset)
   }
 
-  /** The log begins further up. */
+  /** Call it when the log start has moved up. */
   truncateFrom(logStartOffset: number): void {
     this.known?.trimTransactions(logStartOffset)
     if (this.epochs.truncateFrom(logStartOffset)) this.writeEpochs()
   }
 
-  /** The log was cut. */
+  /** Call it when the log was truncated. */
   truncateTo(endOffset: number): void {
     if (this.epochs.truncateTo(endOffset)) this.writeEpochs()
     this.snapshots.truncateTo(endOffset)
