@@ -12,7 +12,7 @@ import { readSetRecord } from '#core/cluster/replica-set/set-record.js'
 import { SetReplay } from '#core/cluster/replica-set/set-replay.js'
 import type { SegmentedLog } from './segmented-log/segmented-log.js'
 
-/** Recovery syncs every log that this opens. Undefined: the image has no such partition. */
+/** Returns undefined if the image has no such partition. Recovery syncs every log that this opens. */
 type OpenLog = (partitionId: number) => SegmentedLog | undefined
 
 export class SetRecovery {
@@ -21,7 +21,9 @@ export class SetRecovery {
   private readonly holder: Holder
   private readonly points = new Map<number, SetPoint>()
   private readonly replays = new Map<number, SetReplay>()
-  /** By partition: the end of what was replayed. A batch comes twice when it was pulled and is in an entry, too. */
+  /**
+   * The end offset of what was replayed, by partition. A batch appears twice if it was pulled and is also in an entry.
+   */
   private readonly ends = new Map<number, number>()
 
   constructor(openLog: OpenLog, image: MetadataImage, holder: Holder) {
@@ -30,7 +32,10 @@ export class SetRecovery {
     this.holder = holder
   }
 
-  /** False: the copy was deleted. One that the metadata never knew holds promises that this broker would break. */
+  /**
+   * Returns false if the copy was deleted. Throws for a set that the metadata never knew, because this broker would
+   * break that copy's promises.
+   */
   private isHeld({ setId, raftId }: Pick<SetPoint, 'setId' | 'raftId'>): boolean {
     const set = this.image.cluster?.sets[setId]
     if (set !== undefined) return memberOf(set, this.holder)?.raftId === raftId
@@ -80,7 +85,7 @@ export class SetRecovery {
     this.ends.set(partitionId, lastOffset + 1)
   }
 
-  /** Undefined: the partition was deleted since, or has moved. */
+  /** Returns undefined if the partition has since been deleted or moved. */
   private appliedLog(setId: number, partitionId: number): SegmentedLog | undefined {
     if (this.image.partitionById(partitionId)?.partition.setId === setId) return this.openLog(partitionId)
     if (partitionId < this.image.nextPartitionId) return undefined
@@ -88,7 +93,7 @@ export class SetRecovery {
     throw new StreamBusError('JOURNAL_DAMAGED', what)
   }
 
-  /** Returns the sets' next points, which are true once the logs are synced. */
+  /** Returns the sets' next points, which are valid once the logs are synced. */
   finish(): SetPoint[] {
     for (const { setId, raftId } of this.points.values()) this.replayOf(setId, raftId)
     const points = Array.from(this.replays.values(), (replay) => replay.finish())

@@ -18,7 +18,10 @@ export interface SystemLock {
   release(): void
 }
 
-/** busy: another holds the lock. unavailable: this installation or file system can't lock files. */
+/**
+ * `busy` means that someone else holds the lock. `unavailable` means that this installation or file system can't lock
+ * files.
+ */
 type Refusal = 'busy' | 'unavailable'
 
 const LOCK_EX = 2
@@ -62,7 +65,7 @@ function flockByCall(file: number): 'locked' | Refusal {
   return flock.errno() === system.errno.EAGAIN ? 'busy' : 'unavailable'
 }
 
-/** The programs of util-linux and BusyBox both exit with 1, and print nothing, when another holds the lock. */
+/** The util-linux and BusyBox programs both exit with 1, and print nothing, when someone else holds the lock. */
 function flockByProgram(file: number): 'locked' | 'busy' | undefined {
   const env = { PATH: ['/usr/bin', '/bin', process.env['PATH']].filter(Boolean).join(':') }
   const { status, stderr } = spawnSync('flock', ['-x', '-n', '3'], { env, stdio: ['ignore', 'ignore', 'pipe', file] })
@@ -70,19 +73,21 @@ function flockByProgram(file: number): 'locked' | 'busy' | undefined {
   return status === 1 && stderr.length === 0 ? 'busy' : undefined
 }
 
-/** Windows deletes no file that is locked. */
+/** On Windows a locked file can't be deleted. */
 function isAt(path: string, file: number): boolean {
   return process.platform === 'win32' || statSync(path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino
 }
 
-/** The name goes first where the system allows it: once the lock is free, the file may be another's. */
+/**
+ * Removes the name first if the system allows that, because once the lock is free the file may belong to someone else.
+ */
 function release(path: string, file: number): void {
   const isWindows = process.platform === 'win32'
   if (isWindows) closeSync(file)
   try {
     if (isAt(path, file)) rmSync(path)
   } catch {
-    // A file that stays behind locks nothing.
+    // A leftover file locks nothing.
   }
   if (!isWindows) closeSync(file)
 }

@@ -1,11 +1,14 @@
 /**
- * What a worker's work needs of its thread's port, so that a test can drive it without a thread.
+ * The part of its thread's port that a worker needs, so that a test can drive the worker without a thread.
  * Runs on: every worker without an event loop. Touches: its port.
  */
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 
 export interface ThreadPort<In, Out> {
-  /** The next message, if there is one. Look after parking the doorbell: whoever posts rings it after that. */
+  /**
+   * Returns the next message, if there is one. Call it after parking the doorbell, because a sender rings it after
+   * posting.
+   */
   receive(): In | undefined
   say(message: Out): void
 }
@@ -18,5 +21,5 @@ export function threadPortOf<In, Out>(port: MessagePort): ThreadPort<In, Out> {
   }
 }
 
-/** What a step of a worker returns instead of how long it may sleep: nothing is left to do, ever. */
+/** What a worker's step returns instead of a sleep time when the worker has finished for good. */
 export const ended = -1

@@ -1,6 +1,6 @@
 /**
- * Lets a running worker wait for a free file descriptor: connections take them too, and give them back. A start waits
- * for none, because then nobody would free one.
+ * Lets a running worker wait for a free file descriptor, since connections also take and release them. Startup doesn't
+ * wait, because nothing would free one then.
  * Runs on: the shard, sync and metadata workers. Touches: the worker's disk.
  */
 import type { Disk } from './disk.js'

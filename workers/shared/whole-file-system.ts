@@ -1,11 +1,10 @@
 /**
- * One sync for everything on a file system, where Linux tells reliably whether it worked.
+ * Syncs everything on a file system at once, where Linux reliably reports whether that worked.
  * Runs on: sync worker. Touches: a descriptor of the folder, libc through the optional package koffi.
  *
- * What may be relied upon (docs/internals/decisions/0012): the manual promises the same as fsync on every file, and
- * since Linux
- * 5.8 an error if anything was not written since the descriptor was opened or since it was last asked. Older kernels
- * report nothing, and other file systems promise less: there, files are synced one by one.
+ * The manual promises the same as an fsync of every file (docs/internals/decisions/0012). Since Linux 5.8 it also
+ * promises an error if any write failed since the descriptor was opened or last synced. Older kernels report nothing,
+ * and other file systems promise less, so there files are synced one by one.
  */
 import { closeSync, constants, fsyncSync, openSync, statfsSync, statSync } from 'node:fs'
 import { release } from 'node:os'
@@ -13,12 +12,12 @@ import { libcFunction } from './libc.js'
 
 /** A file system that can be synced as a whole. */
 export interface WholeFileSystem {
-  /** Whether `path` lies on it; false too for what is not there. */
+  /** Whether `path` is on this file system. False for a path that doesn't exist. */
   holds(path: string): boolean
   /**
-   * Everything written to it before, data and names, is on the medium when this returns. Throws when something was not
-   * written, perhaps another program's. Never call it again then: the error is told once, and a file that it was about
-   * may be one that nobody has asked to be synced yet.
+   * When this returns, all data and names written before are on the medium. Throws if something wasn't written, even
+   * another program's data. Never call it again after that: the error is reported only once, and may concern a file
+   * whose sync nobody has requested yet.
    */
   sync(): void
 }
@@ -52,11 +51,12 @@ class LinuxFileSystem implements WholeFileSystem {
 
   constructor(folder: string, syncfs: (file: number) => number) {
     this.folder = folder
-    // It stays open as long as the process: errors are told to the descriptor that was open when they happened.
+    // The descriptor stays open for the life of the process, because errors are reported to descriptors that were open
+    // when they happened.
     this.file = openSync(folder, constants.O_RDONLY)
     this.device = statSync(folder).dev
     this.syncfs = syncfs
-    // Where there is no such call, or it is forbidden (seccomp), that shows now.
+    // Find out now if the call is missing or forbidden (seccomp).
     const errno = this.syncfs(this.file)
     if (errno === 0) return
     closeSync(this.file)

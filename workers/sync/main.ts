@@ -1,5 +1,5 @@
 /**
- * Entry of the sync worker: steps of its thread's work, and sleep on its doorbell in between.
+ * The sync worker's entry point: steps its thread, and sleeps on the doorbell between steps.
  * Runs on: sync worker. Touches: its port (read without an event loop).
  */
 import { parentPort, workerData } from 'node:worker_threads'

@@ -1,22 +1,22 @@
 /**
- * Decides when many files are synced by one sync of their file system, and does that.
+ * Decides when to sync many files with one sync of their file system, and performs it.
  * Runs on: sync worker. Touches: the data folder's file system.
  *
- * One sync of a file costs a flush of the drive and, for a file that grew, writes of its inode, one after another; for
- * 64 files they cost more than what was written. A whole sync also writes what other programs left unwritten there: one
- * that took long is not repeated for a while. One that failed is never repeated: its error may be about any file, and
- * is told once. Each file then has to say for itself.
+ * Syncing one file costs a drive flush and, if the file grew, inode writes, one after another. For 64 files that costs
+ * more than writing the data. A whole sync also writes other programs' pending data, so a slow one isn't repeated for a
+ * while. A failed one is never repeated, because its error may concern any file and is reported only once; each file is
+ * then synced separately.
  */
 import type { Disk } from '../shared/disk.js'
 import type { WholeFileSystem } from '../shared/whole-file-system.js'
 
-/** From so many files on. */
+/** The smallest number of files that gets a whole sync. */
 export const defaultManyFiles = 12
-/** Somebody else's writes were in it: files of a settling round are written in less. */
+/** A longer sync included another program's writes, because the files of a settling round take less. */
 const longMs = 1000
-/** Thousands of files would take longer than that one by one. */
+/** The estimated cost per file. Thousands of files would take longer than `longMs` if synced one by one. */
 const singleSyncMs = 1
-/** Then files are synced one by one for so long. */
+/** After a slow whole sync, files are synced one by one for this long. */
 const pauseMs = 60_000
 
 export interface ManyFilesOptions {
@@ -40,7 +40,10 @@ export class ManyFiles {
     this.isSpent = !options.isAllowed
   }
 
-  /** True: all of it is on the medium. False: each has to be synced by itself. A path that is gone needs no sync. */
+  /**
+   * Returns true if all paths are on the medium, or false if each must be synced separately. A path that is gone needs
+   * no sync.
+   */
   sync(paths: readonly string[]): boolean {
     const { disk, clock, fromCount } = this.options
     const startedMs = clock()

@@ -1,6 +1,6 @@
 /**
- * Does what may wait for the disk on behalf of the shards: syncs, renames, zeros ahead of the journals. Many syncs that
- * wait together become one of the file system (many-files), where that is certain.
+ * Does the shards' work that may block on the disk: syncs, renames, and zero-filling ahead of the journals. Many
+ * pending syncs become one sync of the file system (many-files), where that is reliable.
  * Runs on: sync worker. Touches: files through Disk, the shards' mailboxes.
  * Only this thread syncs segments: Linux reports a write-back error once per open file, so one thread must see it.
  */
@@ -28,7 +28,7 @@ interface SyncTask {
   readonly path: string
 }
 
-/** So many are taken out of a mailbox at a time. */
+/** How many tasks are taken from a mailbox at a time. */
 const maxSyncTasks = 4096
 
 export class SyncLoop {
@@ -42,7 +42,7 @@ export class SyncLoop {
     this.ports = mailboxes.map((mailbox) => new SyncPortAdapter(mailbox))
   }
 
-  /** True: all of it is on the medium. */
+  /** Returns true if all paths are on the medium. */
   syncMany(paths: readonly string[]): boolean {
     return this.manyFiles.sync(paths)
   }
@@ -51,7 +51,7 @@ export class SyncLoop {
     return this.ports.some((port) => port.hasWork())
   }
 
-  /** One request of each shard in turn, or many at once. Returns how many were done. */
+  /** Serves one request of each shard in turn, or many at once. Returns how many it served. */
   step(): number {
     let count = 0
     for (const port of this.ports) count += this.stepPort(port)
@@ -73,7 +73,7 @@ export class SyncLoop {
       )
       return 1
     }
-    // What has come since is not looked at: it may be an errand.
+    // Ignore anything that has arrived since, because it may be a sync task.
     if (!isOtherNext) return 0
     requests.next()
     const token = port.token
@@ -97,7 +97,10 @@ export class SyncLoop {
     this.disk.sync(file)
   }
 
-  /** Retention or a deleted topic may have been faster, or be so just now: what is gone needs no sync. */
+  /**
+   * Retention or a topic deletion may have removed the path, or be removing it right now. A path that is gone needs no
+   * sync.
+   */
   private syncIfThere(task: SyncTask): void {
     if (!this.disk.exists(task.path)) return
     try {
@@ -119,7 +122,7 @@ export class SyncLoop {
 }
 
 interface Outcome {
-  /** 0: done. */
+  /** 0 for success. */
   readonly code: number
   readonly errno: number
 }
@@ -142,7 +145,7 @@ function pathIn({ view, bytes, bodyPosition: at }: RingConsumer): string {
 
 class SyncPortAdapter {
   readonly requests: RingConsumer
-  /** Taken out of the ring, not done yet; older than anything in the ring. */
+  /** Tasks that are taken from the ring but not done yet. They are older than anything in the ring. */
   readonly syncTasks: SyncTask[] = []
   private readonly replies: RingProducer
   private readonly doorbell: Doorbell
@@ -157,12 +160,15 @@ class SyncPortAdapter {
     return this.syncTasks.length > 0 || !this.requests.isEmpty()
   }
 
-  /** Of the request that the ring stands on. */
+  /** The token of the ring's current request. */
   get token(): number {
     return this.requests.view.getUint32(this.requests.bodyPosition + SyncRequest.tokenAt, true)
   }
 
-  /** Takes syncs of files and folders out of the ring, up to a request of another kind; true: one is next in it. */
+  /**
+   * Takes file and folder syncs from the ring, up to the first request of another kind. Returns true if such a request
+   * is next.
+   */
   takeSyncTasks(): boolean {
     const { requests, syncTasks } = this
     while (syncTasks.length < maxSyncTasks && requests.next()) {
@@ -178,8 +184,8 @@ class SyncPortAdapter {
   }
 
   /**
-   * Replies are smaller than requests, the rings are of one size, and a shard takes its replies before it asks for
-   * more: there is always room.
+   * The reply always fits: replies are smaller than requests, both rings have the same size, and a shard takes its
+   * replies before it sends more.
    */
   answer(token: number, { code, errno }: Outcome): void {
     const at = this.replies.claim(1, SyncReply.sizeBytes)

@@ -1,6 +1,6 @@
 /**
- * What the sync worker's thread does, a step at a time: recovers the data folder when it is told to, then syncs for
- * the shards. Only the sleep between steps is not in here.
+ * Runs the sync worker's thread a step at a time: recovers the data folder on request, then syncs for the shards. The
+ * caller sleeps between steps.
  * Runs on: sync worker. Touches: journals and segments at recovery; later what the shards ask it to sync.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -36,7 +36,7 @@ export class SyncThread {
     })
   }
 
-  /** As of ShardThread. */
+  /** See ShardThread.step. */
   step(): number {
     this.doorbell.park()
     const message = this.port.receive()

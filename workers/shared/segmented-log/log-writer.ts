@@ -1,5 +1,5 @@
 /**
- * Appends to a log: cuts what comes into runs, one for each segment, and begins new segments.
+ * Appends to a log: splits incoming batches into runs, one per segment, and starts new segments.
  * Runs on: the shard that owns the partition; recovery. Touches: the active segment's files.
  */
 import { assert } from '#core/base/errors/assert.js'
@@ -14,9 +14,9 @@ export class LogWriter {
   private readonly segments: SegmentList
   private readonly producers: LogProducers
   private readonly cursor = new RecordBatchView()
-  /** A run is written while `cursor` stands on the batch behind it. */
+  /** A second cursor, because a run is written while `cursor` is on the batch after it. */
   private readonly runCursor = new RecordBatchView()
-  /** All of the memory in which the last view lay. */
+  /** The whole buffer that held the last view. */
   private memory: Uint8Array = new Uint8Array(0)
 
   constructor(segments: SegmentList, producers: LogProducers, config: SegmentedLogConfig) {
@@ -49,7 +49,7 @@ export class LogWriter {
 
   private nextBatch(view: Uint8Array, at: number, run: Run): RecordBatchView {
     const batch = this.moveTo(this.cursor, view, at)
-    // The shard validated it before it went into the journal: anything else is a mistake of ours.
+    // The shard validated the batch before it went into the journal, so a problem here is a bug.
     const problem = checkBatchHeader(batch.view, batch.position, view.length - at)
     assert(problem === 'ok', 'what is appended is no record batch')
     // Producers' batches follow each other; a copy of a compacted log has gaps.
@@ -58,8 +58,8 @@ export class LogWriter {
   }
 
   /**
-   * Moves `cursor` to the batch at view[at]. The views of a settling slice lie in the same memory, of which a cursor
-   * has one DataView: one for each view would be a fifth of what a batch leaves to be collected.
+   * Moves `cursor` to the batch at view[at]. The views of a settling slice share one buffer, so a cursor keeps one
+   * DataView of it. A DataView per view would make up a fifth of a batch's garbage.
    */
   private moveTo(cursor: RecordBatchView, view: Uint8Array, at: number): RecordBatchView {
     if (this.memory.buffer !== view.buffer) this.memory = new Uint8Array(view.buffer)
@@ -74,7 +74,7 @@ export class LogWriter {
     if (size + batch.sizeBytes > config.segmentBytes || !active.canHold(batch.lastOffset)) return true
     if (active.indexes().isFull(config.segmentIndexBytes)) return true
     const first = active.sizeBytes === 0 ? run.firstTimestamp : active.firstTimestamp
-    // As Kafka does: a segment's age is told by its records' times, so that a replay makes the same segments.
+    // As in Kafka, a segment's age comes from its records' timestamps, so that a replay produces the same segments.
     // Untimed records need a segment that takes its age from its file; see Segment.
     if (first >= 0)
       return batch.maxTimestamp < 0 ? batch.recordCount > 0 : batch.maxTimestamp - first > config.segmentMs
@@ -101,7 +101,7 @@ export class LogWriter {
     if (isNewEpoch) this.producers.writeEpochs()
   }
 
-  /** Seals the active segment and begins the next; without records in it nothing happens. */
+  /** Seals the active segment and starts the next. Does nothing if the active segment is empty. */
   roll(nowMs: number): void {
     const sealed = this.segments.active
     if (sealed.sizeBytes === 0) return

@@ -1,6 +1,6 @@
 /**
- * About when the record with an offset was produced, from the time index of its segment: a few small reads, however
- * large the segment is.
+ * Estimates when the record at an offset was produced, from its segment's time index. It takes a few small reads,
+ * however large the segment is.
  * Runs on: shards. Touches: the segment's time index, reading.
  */
 import { timeEntryBytes, timeRelativeOffsetAt, timestampAt } from '#core/storage/log/index-format.js'
@@ -8,8 +8,8 @@ import type { Disk } from '../disk.js'
 import type { Segment } from './segment.js'
 
 /**
- * The largest time of the records up to the first index entry at or behind `offset`, which is in the segment: right to
- * within a few KiB of records. -1: the records have no time.
+ * Returns the largest timestamp up to the first index entry at or after `offset`, which must be in the segment. It is
+ * accurate to within a few KiB of records. Returns -1 if the records have no timestamps.
  */
 export function timeAtOffset(disk: Disk, segment: Segment, offset: number): number {
   const { timeIndexPath, baseOffset, maxTimestamp } = segment

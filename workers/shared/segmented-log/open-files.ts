@@ -3,20 +3,20 @@
  * Runs on: the thread that owns the logs: a shard, or recovery. Touches: their files.
  */
 
-/** The files of one log. Those that it needs again it opens again. */
+/** The files of one log. The log reopens them when it needs them. */
 export interface LogFiles {
   /** How many it keeps open now. */
   readonly openFileCount: number
   /** Closes as many as it can do without. */
   closeFiles(): void
-  /** Of the file that it keeps open while that has unsynced records. */
+  /** The path of the file that the log keeps open while it has unsynced records. */
   readonly activePath: string
   syncActiveFile(): void
   /** Call it only right after that file was synced. */
   closeAllFiles(): void
 }
 
-/** Syncs all of these paths at once; false: it can't, and each has to be synced by itself. */
+/** Syncs all of these paths at once. Returns false if it can't, in which case each must be synced separately. */
 export type SyncMany = (paths: readonly string[]) => boolean
 
 interface Use {
@@ -24,9 +24,12 @@ interface Use {
   round: number
 }
 
-/** Logs that give up files when another one is used. They may have to keep some, so one would not be enough. */
+/**
+ * How many logs are asked to close files when another one is used. They may have to keep some open, so one wouldn't be
+ * enough.
+ */
 const closedPerUse = 4
-/** Logs in one call of `closeIdle`, because nobody is answered meanwhile: a millisecond. */
+/** The limit on logs per call of `closeIdle`, because no request is answered meanwhile. They take a millisecond. */
 const closedPerCall = 100
 
 export class OpenFiles {
@@ -38,15 +41,15 @@ export class OpenFiles {
   private round = 0
 
   /**
-   * More than `most` are open only if no log can do without. At twice as many, files are synced here so that they can
-   * be closed: one at a time, or all together where `syncMany` is given.
+   * More than `most` files are open only if no log can close any. At twice as many, files are synced here so that they
+   * can be closed: one at a time, or all together if `syncMany` is given.
    */
   constructor(most = Number.POSITIVE_INFINITY, syncMany?: SyncMany) {
     this.most = most
     this.syncMany = syncMany
   }
 
-  /** Whoever has the logs synced before more than these are unsynced never waits for a sync in `used`. */
+  /** A caller that keeps the number of unsynced logs within this limit never waits for a sync in `used`. */
   get maxUnsyncedLogs(): number {
     return Math.ceil(0.75 * this.most)
   }
@@ -62,7 +65,7 @@ export class OpenFiles {
     while (this.fileCount > 2 * this.most) this.syncAndClose()
   }
 
-  /** Their sync work stays listed: this only makes sure that closing a file hides no failed write-back. */
+  /** The logs' sync work stays listed. This sync only ensures that closing a file doesn't hide a failed write-back. */
   private syncAndClose(): void {
     const logs = this.syncMany === undefined ? [this.oldest!] : [...this.uses.keys()]
     const areSynced = this.syncMany?.(logs.map(({ activePath }) => activePath)) === true
@@ -73,15 +76,15 @@ export class OpenFiles {
     }
   }
 
-  /** The log has closed all its files, and opens none any more. */
+  /** Call it when the log has closed all its files for good. */
   ended(log: LogFiles): void {
     this.fileCount -= this.uses.get(log)?.fileCount ?? 0
     this.uses.delete(log)
   }
 
   /**
-   * Call it at regular intervals: closes files of logs that were not used for at least one. False when there are more
-   * of them: call it again soon.
+   * Call it at regular intervals. Closes the files of logs that were unused for at least one interval. Returns false if
+   * more remain; call it again soon.
    */
   closeIdle(): boolean {
     for (let left = closedPerCall; left > 0; left--) {
@@ -99,7 +102,7 @@ export class OpenFiles {
     return this.uses.keys().next().value
   }
 
-  /** One that keeps files open has its next turn after all others. */
+  /** A log that keeps files open moves to the back of the queue. */
   private close(log: LogFiles): void {
     log.closeFiles()
     this.note(log)

@@ -1,6 +1,6 @@
 /**
- * Opens the segments of a log after a restart: trusts what lies below the recovery point, verifies every byte above it,
- * and cuts the log behind the last sound batch.
+ * Opens a log's segments after a restart: trusts what is below the recovery point, verifies every byte above it, and
+ * truncates the log after the last valid batch.
  * Runs on: recovery and shards, when a log is opened. Touches: the files of the partition's folder.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -19,7 +19,7 @@ import { rewriteRange, UnprovenBytes } from './unproven-bytes.js'
 export interface OpenReport {
   readonly verifiedBytes: number
   readonly tornBytes: number
-  /** Segments behind the tear, removed. */
+  /** How many segments after the tear were removed. */
   readonly removedSegments: number
   /** What was wrong where the log was cut, if it was. */
   readonly reason: string | undefined
@@ -28,7 +28,7 @@ export interface OpenReport {
 export const nothingFound: OpenReport = { verifiedBytes: 0, tornBytes: 0, removedSegments: 0, reason: undefined }
 
 interface OpenedLog {
-  /** Of the files that are left in the folder. */
+  /** The names of the files that remain in the folder. */
   readonly names: readonly string[]
   readonly report: OpenReport
   readonly unproven: UnprovenBytes
@@ -47,7 +47,7 @@ export function openSegments(
   let names = deleteLeftovers(segments)
   const found = names.map(parseSegmentFileName).filter((name) => name?.kind === 'log')
   segments.all = found.map((name) => new Segment(disk, folder, name!.baseOffset, 0))
-  // Segments below the recorded start are on their way out; a crash may have brought some back, and not others.
+  // Segments below the recorded start were being deleted. A crash may have brought back some of them but not others.
   if (segments.all.length > 1 && segments.all[1]!.baseOffset <= logStartOffset) {
     const { baseOffset } = segments.holding(logStartOffset)
     const deleteThem = (): void => {
@@ -83,18 +83,21 @@ function deleteLeftovers({ disk, folder }: SegmentList): string[] {
   })
 }
 
-/** No recovery point relies on anything in the folder: its names may be in the page cache only. */
+/**
+ * Marks the folder's names for syncing. No recovery point relies on anything in it, so they may exist only in the page
+ * cache.
+ */
 function proveNames(segments: SegmentList): void {
   const { disk, folder, syncs } = segments
   const path = `${folder}/${partitionMetadataFileName}`
-  // Written again, too: after a sync that failed no later one brings what the cache holds to the disk.
+  // Rewrite the file too, because after a failed sync no later sync writes the cached data to disk.
   if (disk.exists(path)) rewriteRange(disk, path, 0, disk.sizeOf(path))
   syncs.mark(path, 'file')
   segments.markFirstName()
   syncs.mark(folder.slice(0, Math.max(folder.lastIndexOf('/'), 1)), 'folder')
 }
 
-/** Of a segment that was not sealed when the point was taken. */
+/** For a segment that wasn't sealed when the point was taken. */
 function trustedPartOf(segment: Segment, point: DurablePoint | undefined): TrustedPart {
   if (point === undefined) return { sizeBytes: 0, endOffset: undefined }
   const { endOffset, position: sizeBytes } = point
@@ -132,7 +135,7 @@ class Opening {
     const trusted = trustedPartOf(segment, this.point)
     const found = recoverSegment(segment, trusted, this.indexIntervalBytes)
     if (segment.sizeBytes > trusted.sizeBytes || next !== undefined) this.unproven.add(segment, trusted.sizeBytes)
-    // The page cache may say what the medium does not: what was accepted here is synced before it is relied on.
+    // The page cache may hold data that the medium doesn't, so what was accepted here is synced before it is relied on.
     segments.syncs.mark(segment.path, 'file')
     if (found.indexesChanged) segments.markIndexes(segment)
     const isWhole = found.reason === undefined && (next === undefined || next.baseOffset === segment.endOffset)
@@ -151,7 +154,7 @@ class Opening {
       segment.endOffset = endOffset
       return
     }
-    // Indexes are derived: where they are missing or cut short, they are made from the segment itself.
+    // Indexes are derived data, so missing or truncated ones are rebuilt from the segment.
     segment.unloadIndexes()
     recoverSegment(segment, { sizeBytes: segment.fileBytes(), endOffset }, this.indexIntervalBytes)
     this.finishSealed(segment)

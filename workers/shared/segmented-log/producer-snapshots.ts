@@ -14,14 +14,14 @@ export class ProducerSnapshots {
   private readonly folder: string
   private readonly files: ReplacedFiles
   private readonly isSegmentStart: (offset: number) => boolean
-  /** Of those in the folder, ascending. */
+  /** The offsets of the snapshots in the folder, ascending. */
   offsets: number[] = []
-  /** The newest that was asked for, whether it is there yet or not. */
+  /** The offset of the newest requested snapshot, whether or not it exists yet. */
   private newestOffset = -1
   /** The newest that is known to survive a power cut. */
   syncedOffset = -1
 
-  /** A snapshot at a segment's start stays as long as the segment; any other until a newer one is there. */
+  /** A snapshot at a segment's start is kept as long as the segment. Any other is kept until a newer one exists. */
   constructor(disk: Disk, folder: string, files: ReplacedFiles, isSegmentStart: (offset: number) => boolean) {
     this.disk = disk
     this.folder = folder
@@ -29,15 +29,15 @@ export class ProducerSnapshots {
     this.isSegmentStart = isSegmentStart
   }
 
-  /** Takes stock of the folder. */
+  /** Finds the snapshots among the folder's names. */
   find(names: readonly string[]): void {
     const found = names.map(parseSegmentFileName).filter((name) => name?.kind === 'snapshot')
     this.offsets = found.map((name) => name!.baseOffset).sort((a, b) => a - b)
   }
 
   /**
-   * The newest that can be read and is not above `endOffset`, with its offset and up to `most` producers. Those above
-   * it are removed: they describe records that are gone.
+   * Loads the newest readable snapshot at or below `endOffset`, with its offset and up to `most` producers. Snapshots
+   * above it are removed, because they describe records that are gone.
    */
   loadNewest(endOffset: number, most: number): { state: ProducerState; offset: number } | undefined {
     for (let offset = this.offsets.at(-1); offset !== undefined; offset = this.offsets.at(-1)) {
@@ -52,18 +52,21 @@ export class ProducerSnapshots {
     return undefined
   }
 
-  /** Undefined: it is damaged. */
+  /** Returns undefined if the snapshot is damaged. */
   parse(offset: number, most: number): ProducerState | undefined {
     try {
       return ProducerState.parseSnapshot(readWhole(this.disk, this.pathOf(offset)), most)
     } catch (error) {
-      // An older one and the log say the same; only a disk that can't be read is a reason to stop.
+      // An older snapshot plus the log gives the same state, so only a disk error is a reason to stop.
       if (StreamBusError.is(error) && error.name === 'CORRUPT_MESSAGE') return undefined
       throw error
     }
   }
 
-  /** Writes one at `offset`, unless the newest says as much. It appears once all that it `needs` is synced. */
+  /**
+   * Writes a snapshot at `offset`, unless the newest one already covers it. It appears once everything in `needs` is
+   * synced.
+   */
   write(state: ProducerState, offset: number, needs: readonly SyncWork[] = []): void {
     if (offset <= this.newestOffset) return
     this.newestOffset = offset
@@ -74,7 +77,7 @@ export class ProducerSnapshots {
     this.files.replace(segmentFileName(offset, 'snapshot'), state.encodeSnapshot(), whenThere, needs)
   }
 
-  /** The newest that is in the folder; -1: there is none. */
+  /** The offset of the newest snapshot in the folder, or -1 if there is none. */
   get lastOffset(): number {
     return Math.max(-1, ...this.offsets)
   }
@@ -84,7 +87,7 @@ export class ProducerSnapshots {
     this.removeStrays()
   }
 
-  /** Removes all that lie above `endOffset`, also those still to appear. */
+  /** Removes all snapshots above `endOffset`, including pending ones. */
   truncateTo(endOffset: number): void {
     for (const offset of this.offsets.filter((at) => at > endOffset)) this.remove(offset)
     if (this.syncedOffset > endOffset) this.syncedOffset = -1
@@ -94,7 +97,7 @@ export class ProducerSnapshots {
     }
   }
 
-  /** Removes those that belong to no segment any more, but for the newest. */
+  /** Removes the snapshots that don't belong to a segment, except the newest. */
   private removeStrays(): void {
     const newest = this.lastOffset
     for (const offset of this.offsets) if (offset !== newest && !this.isSegmentStart(offset)) this.remove(offset)

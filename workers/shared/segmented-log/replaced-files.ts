@@ -2,7 +2,7 @@
  * Small files that are replaced as a whole: written under a temporary name, synced, then renamed.
  * Runs on: the shard that owns the partition. Touches: the partition's small files; the sync thread does the sync.
  *
- * The rename happens when the sync is reported, so that a name never stands for bytes that may be lost.
+ * The rename happens when the sync is reported, so that a name never refers to bytes that may be lost.
  */
 import type { Disk } from '../disk.js'
 import type { SyncList, SyncWork } from './sync-list.js'
@@ -13,7 +13,7 @@ export class ReplacedFiles {
   private readonly disk: Disk
   private readonly folder: string
   private readonly syncs: SyncList
-  /** Of those that are not there yet. */
+  /** The latest version of each file whose replacement is pending. */
   private readonly latest = new Map<string, number>()
   private counter = 0
 
@@ -24,7 +24,7 @@ export class ReplacedFiles {
   }
 
   /**
-   * Replaces `name`; the new content appears once it is synced, and all that it `needs` too. `whenThere` runs then.
+   * Replaces `name`. The new content appears once it and everything in `needs` are synced, and then `whenThere` runs.
    */
   replace(name: string, bytes: Uint8Array, whenThere?: () => void, needs: readonly SyncWork[] = []): void {
     const version = ++this.counter
@@ -51,7 +51,7 @@ export class ReplacedFiles {
     this.syncs.mark(temporary, 'file', renameIfReady)
   }
 
-  /** What was to replace `name` is not to appear any more. */
+  /** Cancels the pending replacement of `name`. */
   cancel(name: string): void {
     this.latest.delete(name)
   }
@@ -69,8 +69,9 @@ export function readWhole(disk: Disk, path: string): Uint8Array {
 }
 
 /**
- * A small file made at once and synced by the sync thread later; for names that nothing relied on before. An empty file
- * is not emptied: ext4 writes a truncated file to the disk when it is closed, which blocks for a millisecond or two.
+ * Writes a small file at once, for the sync thread to sync later. Use it only for names that nothing relied on before.
+ * An empty file isn't truncated, because ext4 writes a truncated file to disk on close, which blocks for a millisecond
+ * or two.
  */
 export function writeWhole(disk: Disk, path: string, bytes: Uint8Array): void {
   const file = disk.open(path, 'create')

@@ -11,7 +11,7 @@ import { type DurablePoint, isSealedAt } from './durable-point.js'
 import type { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'
 
-/** Of files that an open deletes, should a crash leave them. */
+/** The suffix of files that the next open deletes if a crash leaves them behind. */
 export const deletedSuffix = '.deleted'
 
 export function isExpired(segment: Segment, { retentionMs }: Pick<TopicConfig, 'retentionMs'>, nowMs: number): boolean {
@@ -28,8 +28,8 @@ export interface RetentionLimits {
 }
 
 /**
- * Where retention has the log begin: behind what is older than retention.ms, or above retention.bytes, oldest first,
- * in whole segments that may be deleted.
+ * Returns the log start that retention calls for. It skips whole, deletable segments, oldest first, that are older than
+ * retention.ms or exceed retention.bytes.
  */
 export function retentionStart(segments: SegmentList, limits: RetentionLimits): number {
   const { config, durable, highWatermark, nowMs } = limits
@@ -50,8 +50,9 @@ export function hasSegmentBelow(segments: SegmentList, offset: number, durable: 
 }
 
 /**
- * Only what is sealed and synced: the journal still holds the rest, and recovery would look for it in this segment. The
- * next segment must survive a power cut that brings this one back, because its name says where this one ends.
+ * Only a sealed and synced segment may be deleted, because the journal still holds the rest, and recovery would look
+ * for it in this segment. The next segment must survive a power cut that brings this one back, because its name marks
+ * where this one ends.
  */
 function isDeletable(segments: SegmentList, index: number, durable: DurablePoint): boolean {
   const next = segments.all[index + 1]

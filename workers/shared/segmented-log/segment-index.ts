@@ -2,8 +2,8 @@
  * The two sparse indexes of one segment in memory, and their files, which only ever grow by whole entries.
  * Runs on: shards, recovery, jobs. Touches: the segment's .index and .timeindex.
  *
- * The files are written with each append but synced only when the segment is sealed: below the recovery point an open
- * checks that entries ascend, and makes anew what is missing (segment-recovery).
+ * The files are written with each append, but synced only when the segment is sealed. Below the recovery point, an open
+ * checks that entries ascend and rebuilds what is missing (segment-recovery).
  */
 import {
   lookUpOffset,
@@ -45,7 +45,7 @@ class EntryFile {
     this.view = noView
   }
 
-  /** Makes room for one entry and returns where it starts. */
+  /** Allocates one entry and returns where it starts. */
   room(): number {
     const at = this.count * this.entryBytes
     if (at + this.entryBytes > this.bytes.length) {
@@ -58,7 +58,7 @@ class EntryFile {
     return at
   }
 
-  /** Takes what the file holds as far as `countSound` trusts it. */
+  /** Loads as many of the file's entries as `countSound` accepts. */
   load(disk: Disk, countSound: (view: DataView) => number): void {
     if (!disk.exists(this.path)) return
     this.bytes = readWhole(disk, this.path)
@@ -69,13 +69,13 @@ class EntryFile {
     this.persistedCount = this.count
   }
 
-  /** Keeps `count` entries in memory; the file follows with `rewrite`. */
+  /** Keeps `count` entries in memory. `rewrite` then updates the file. */
   cutTo(count: number): void {
     this.count = count
     this.persistedCount = Math.min(this.persistedCount, count)
   }
 
-  /** Makes the file equal to the memory from the first difference on; returns whether there was one. */
+  /** Rewrites the file from where it first differs from memory. Returns whether it differed. */
   rewrite(disk: Disk): boolean {
     const wanted = this.bytes.subarray(0, this.count * this.entryBytes)
     let same = 0
@@ -90,7 +90,7 @@ class EntryFile {
     return differs
   }
 
-  /** Writes all entries, also those that the file holds. */
+  /** Writes all entries, including those already in the file. */
   writeAgain(disk: Disk): void {
     if (this.count === 0) return
     disk.write(this.open(disk), this.bytes.subarray(0, this.count * this.entryBytes), 0)
@@ -131,7 +131,7 @@ export class SegmentIndex {
     this.times = new EntryFile(timePath, timeEntryBytes)
   }
 
-  /** From the files, as far as their entries ascend. */
+  /** Loads the entries from the files, as far as they ascend. */
   load(): this {
     this.offsets.load(this.disk, validOffsetEntries)
     this.times.load(this.disk, validTimeEntries)
@@ -157,7 +157,7 @@ export class SegmentIndex {
     this.offsets.view.setInt32(at + 4, position)
   }
 
-  /** Adds the largest timestamp so far, unless the last entry says as much. */
+  /** Adds the largest timestamp so far, unless the last entry already covers it. */
   addTime(timestamp: number, relativeOffset: number): void {
     if (timestamp < 0 || timestamp <= this.lastTimestamp) return
     const at = this.times.room()
@@ -165,7 +165,7 @@ export class SegmentIndex {
     this.times.view.setInt32(at + 8, relativeOffset)
   }
 
-  /** -1: there is none. */
+  /** -1 if there is no time entry. */
   get lastTimestamp(): number {
     return this.times.count === 0 ? -1 : timestampAt(this.times.view, this.times.count - 1)
   }
@@ -189,7 +189,7 @@ export class SegmentIndex {
     return lookUpOffset(this.offsets.view, this.offsets.count, relativeOffset)
   }
 
-  /** The offset from which on records may be as new as `timestamp`. */
+  /** Returns the first offset at which records may be as new as `timestamp`. */
   relativeOffsetForTimestamp(timestamp: number): number {
     const entry = lookUpTimestamp(this.times.view, this.times.count, timestamp)
     return entry < 0 ? 0 : timeRelativeOffsetAt(this.times.view, entry)
@@ -202,13 +202,13 @@ export class SegmentIndex {
     this.times.cutTo(lookUpTimeOffset(this.times.view, this.times.count, lastOffset) + 1)
   }
 
-  /** After `cutTo` and the walk that follows it: makes the files equal; returns whether they had to be changed. */
+  /** Updates the files to match memory, after `cutTo` and the walk that follows it. Returns whether they changed. */
   rewrite(): boolean {
     const offsetsDiffer = this.offsets.rewrite(this.disk)
     return this.times.rewrite(this.disk) || offsetsDiffer
   }
 
-  /** Writes both files as a whole: after a sync that failed no later one brings what the cache holds to the disk. */
+  /** Rewrites both files in full, because after a failed sync no later sync writes the cached data to disk. */
   writeAgain(): void {
     this.offsets.writeAgain(this.disk)
     this.times.writeAgain(this.disk)
@@ -220,7 +220,7 @@ export class SegmentIndex {
     this.times.persist(this.disk)
   }
 
-  /** As persist, and both files exist from then on, also when they are empty. */
+  /** Like `persist`, but also creates both files even if they are empty. */
   persistBoth(): void {
     this.offsets.open(this.disk)
     this.times.open(this.disk)

@@ -1,5 +1,5 @@
 /**
- * The segments of one log, oldest first, and what has to be synced when one comes or goes.
+ * The segments of one log, oldest first, and what must be synced when one is added or removed.
  * Runs on: the shard that owns the partition; recovery. Touches: the segments' files.
  */
 import { assert } from '#core/base/errors/assert.js'
@@ -10,7 +10,7 @@ import { Segment } from './segment.js'
 import type { SegmentIndex } from './segment-index.js'
 import type { SyncList } from './sync-list.js'
 
-/** Indexes of sealed segments that stay in memory after a read. */
+/** How many sealed segments' indexes stay in memory after a read. */
 const loadedSealedIndexCount = 4
 
 export class SegmentList {
@@ -111,8 +111,8 @@ export class SegmentList {
   }
 
   /**
-   * The first segment's name is on the medium before there is a second: should a power cut take the first alone, the
-   * log would seem to begin with the second.
+   * Syncs the first segment's name before a second segment is created. If a power cut lost only the first, the log
+   * would seem to begin with the second.
    */
   syncFirstName(): void {
     if (this.isFirstNameSynced) return
@@ -122,7 +122,7 @@ export class SegmentList {
 
   markIndexes(segment: Segment): void {
     for (const path of segment.indexes().paths) if (this.disk.exists(path)) this.syncs.mark(path, 'file')
-    // They may be new.
+    // The index files may be new.
     this.syncs.mark(this.folder, 'folder')
   }
 
@@ -135,7 +135,7 @@ export class SegmentList {
     return found
   }
 
-  /** One segment has taken the place of these neighbours in the folder. */
+  /** Call it once one segment has replaced these adjacent ones in the folder. */
   replace(old: readonly Segment[], { baseOffset, endOffset, sizeBytes, maxTimestamp }: SealedSegment): void {
     const index = this.all.indexOf(old[0]!)
     assert(index >= 0, 'a segment was deleted while it was being replaced')
@@ -159,12 +159,12 @@ export class SegmentList {
     return segment
   }
 
-  /** Deletes the files of the oldest segment at once: where nobody can be reading them. */
+  /** Deletes the files of the oldest segment at once. Use it only when nobody can be reading them. */
   deleteFirst(): void {
     this.deleteFiles(this.takeFirst())
   }
 
-  /** Deletes the segments behind the one with that index, at once; returns how many. */
+  /** Deletes the segments after the one at `index`, at once. Returns how many. */
   deleteAfter(index: number): number {
     const dropped = this.all.splice(index + 1)
     if (index >= 0) this.unlistIndexes(this.all[index]!)

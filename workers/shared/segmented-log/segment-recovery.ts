@@ -7,11 +7,11 @@
  *  0         last index entry that is sound   recovery point               torn: cut off
  *            |------ headers are walked ------|
  *
- * Compaction leaves gaps between offsets, but only below the recovery point: above it a gap is where the log ends.
+ * Compaction leaves gaps between offsets, but only below the recovery point. Above it, a gap marks the end of the log.
  *
- * Index files are synced only at the seal, so their end may be lost or blank. An entry counts if all before it ascend.
- * The time index gets its entry in the same moment as the offset index, so the walk starts at the last offset entry
- * that the time index keeps up with: figures and entries then come out as if the process had never stopped.
+ * Index files are synced only when the segment is sealed, so their ends may be lost or blank. An entry counts if all
+ * entries before it ascend. Both indexes get their entries at the same moment, so the walk starts at the last offset
+ * entry that the time index has kept up with. Figures and entries then come out as if the process had never stopped.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { BatchScanner } from '#core/storage/log/batch-scanner.js'
@@ -21,18 +21,20 @@ import type { Segment } from './segment.js'
 export interface SegmentRecovery {
   /** Bytes that were read and verified above the trusted ones. */
   readonly verifiedBytes: number
-  /** Bytes behind the last whole batch. */
+  /** Bytes after the last whole batch. */
   readonly tornBytes: number
-  /** The index files are other than they were found: sync them, or old entries may come back after a crash. */
+  /** True if the index files were changed. The caller must sync them, or old entries may come back after a crash. */
   readonly indexesChanged: boolean
-  /** What was wrong with the first batch that was not taken. */
+  /** What was wrong with the first rejected batch. */
   readonly reason: string | undefined
 }
 
 /** What is known of a segment before it is read. */
 export interface TrustedPart {
   readonly sizeBytes: number
-  /** The offset at its end; undefined: it is not known. Then compaction may have been anywhere in the segment. */
+  /**
+   * The offset at its end, or undefined if unknown. In that case compaction may have left gaps anywhere in the segment.
+   */
   readonly endOffset: number | undefined
 }
 
@@ -45,8 +47,8 @@ export function sharedScanner(): BatchScanner {
 }
 
 /**
- * Walks what is above the last sound index entry; cuts the file behind the last sound batch. Throws SEGMENT_DAMAGED
- * for damage in the trusted part.
+ * Walks the batches above the last valid index entry, and truncates the file after the last valid batch. Throws
+ * SEGMENT_DAMAGED for damage in the trusted part.
  */
 export function recoverSegment(segment: Segment, trusted: TrustedPart, indexIntervalBytes: number): SegmentRecovery {
   const { endOffset, sizeBytes: trustedBytes } = trusted

@@ -1,5 +1,5 @@
 /**
- * The files' side of a swap, which replaces neighbouring segments with one that compaction has written.
+ * The file operations of a swap, which replaces adjacent segments with one that compaction has written.
  * Runs on: the shard that owns the partition; recovery. Touches: the partition's folder.
  *
  *   staged files and their names are synced -> marker -> folder synced -> renames and removals -> folder synced
@@ -15,7 +15,7 @@ import { temporarySuffix } from './replaced-files.js'
 
 type Swap = Omit<StagedSegment, 'maxTimestamp'>
 
-/** Follows the ordinary name of a segment's file. */
+/** The suffix that follows the ordinary name of a segment's file while it is staged. */
 export function stagedSuffix(id: string): string {
   return `.${id}${temporarySuffix}`
 }
@@ -36,15 +36,15 @@ export function isSwapping(names: readonly string[]): boolean {
   return swapsAmong(names).length > 0
 }
 
-/** They look like leftovers, so an operator who is short of disk space may have deleted them. */
+/** Staged files look like leftovers, so an operator who is short of disk space may have deleted them. */
 export function hasStagedFiles(disk: Disk, folder: string, { baseOffset, id }: Swap): boolean {
   const kinds = ['log', 'index', 'timeindex'] as const
   return kinds.every((kind) => disk.exists(`${folder}/${segmentFileName(baseOffset, kind)}${stagedSuffix(id)}`))
 }
 
 /**
- * Safe to repeat. `whenReplaced` runs as soon as the name leads to the new records. Should a call fail, no log is left
- * beside the index of another: a shard with a failed disk still serves reads.
+ * Safe to repeat. `whenReplaced` runs as soon as the name refers to the new records. If a call fails, no log is left
+ * next to another log's index, because a shard with a failed disk still serves reads.
  */
 export function replaceFiles(disk: Disk, folder: string, swap: Swap, whenReplaced?: () => void): void {
   const suffix = stagedSuffix(swap.id)
@@ -62,7 +62,7 @@ export function replaceFiles(disk: Disk, folder: string, swap: Swap, whenReplace
   }
 }
 
-/** At an open: completes what a crash interrupted. Returns the names in the folder. */
+/** Completes the swaps that a crash interrupted, when a log is opened. Returns the names in the folder. */
 export function finishSwaps(disk: Disk, folder: string): string[] {
   const names = disk.list(folder)
   if (!isSwapping(names)) return names

@@ -2,8 +2,8 @@
  * One segment of a partition's log: its file, its figures, its indexes.
  * Runs on: shards, recovery, jobs. Touches: the segment's files.
  *
- * Figures change only after the bytes were written, so that a failed write leaves the segment as it was: the next one
- * overwrites what the failed one left behind.
+ * Figures change only after the bytes are written, so that a failed write leaves the segment as it was. The next write
+ * overwrites whatever the failed one left behind.
  *
  * A batch is untimed if its largest timestamp is negative. A segment that begins with such a batch takes its age from
  * its file. LogWriter puts untimed batches into no other segment, so older records never make them expire early.
@@ -27,20 +27,23 @@ export class Segment {
   /** One above the last offset. */
   endOffset: number
   sizeBytes = 0
-  /** Of all its records; -1: none, or none with a time. */
+  /** The largest timestamp of its records, or -1 if it has no record with a timestamp. */
   maxTimestamp = -1
-  /** Last offset of the first batch that holds it. */
+  /** The last offset of the first batch with `maxTimestamp`. */
   maxTimestampOffset: number
-  /** Undefined: it is not read yet. */
+  /** Undefined until it is read. */
   private firstBatchTimestamp: number | undefined
-  /** 0: it is not read yet. */
+  /** 0 until it is read. */
   private createdMs: number
   private readonly disk: Disk
   private index: SegmentIndex | undefined
   private file: FileHandle | undefined
   private bytesSinceIndexEntry = 0
 
-  /** `nowMs` is 0 unless it is being created. `suffix` follows the names of its files, while compaction writes them. */
+  /**
+   * `nowMs` is 0 unless the segment is being created. `suffix` is appended to its file names while compaction writes
+   * them.
+   */
   constructor(disk: Disk, folder: string, baseOffset: number, nowMs: number, suffix = '') {
     this.disk = disk
     this.baseOffset = baseOffset
@@ -76,7 +79,7 @@ export class Segment {
     return firstTimestamp >= 0 ? firstTimestamp : (this.createdMs ||= this.disk.timesOf(this.path).createdMs)
   }
 
-  /** When its file was last written; -1: its age is that of its timestamps. */
+  /** When its file was last written, or -1 if its age comes from its timestamps. */
   get untimedWriteMs(): number {
     return this.firstTimestamp < 0 ? this.disk.timesOf(this.path).modifiedMs : -1
   }
@@ -86,7 +89,7 @@ export class Segment {
     return this.sizeBytes > 0 && this.maxTimestamp < timeMs && this.untimedWriteMs < timeMs
   }
 
-  /** Makes the file; a left-over of the same name is emptied. */
+  /** Creates the file, emptying any leftover with the same name. */
   create(): this {
     this.file = this.disk.open(this.path, 'create')
     if (this.disk.size(this.file) > 0) this.disk.truncate(this.file, 0)
@@ -112,7 +115,7 @@ export class Segment {
     return this.file
   }
 
-  /** A file takes two: much at once is written past the page cache. */
+  /** The log file counts as two, because large writes use a second descriptor for direct I/O. */
   get openFileCount(): number {
     return (this.file === undefined ? 0 : 2) + (this.index?.openFileCount ?? 0)
   }
@@ -130,7 +133,7 @@ export class Segment {
     this.file = undefined
   }
 
-  /** Calls `use` with a reader of the file; one that was not open is closed again. */
+  /** Calls `use` with a reader of the file. If the file wasn't open before, it is closed afterwards. */
   withReader<T>(use: (read: ReadAt) => T): T {
     const { disk } = this
     if (this.file !== undefined) {
@@ -149,17 +152,17 @@ export class Segment {
     return this.file === undefined ? this.disk.sizeOf(this.path) : this.disk.size(this.file)
   }
 
-  /** Cuts off what lies behind the last batch that the figures know. */
+  /** Truncates the file after the last batch that the figures include. */
   cutFile(): void {
     this.disk.truncate(this.openFile(), this.sizeBytes)
   }
 
-  /** Writes batches at the end. The figures follow by `note`, batch by batch. */
+  /** Writes batches at the end. The caller then updates the figures by calling `note` for each batch. */
   write(views: readonly Uint8Array[]): void {
     this.disk.append(this.openFile(), views, this.sizeBytes)
   }
 
-  /** Takes a batch that is in the file at `sizeBytes` into the figures and the indexes. */
+  /** Adds the batch that is in the file at `sizeBytes` to the figures and the indexes. */
   note(lastOffset: number, batchBytes: number, timestamp: number, indexIntervalBytes: number): void {
     if (this.sizeBytes === 0) this.firstBatchTimestamp = timestamp
     if (timestamp > this.maxTimestamp) {
@@ -182,7 +185,7 @@ export class Segment {
     return lastOffset - this.baseOffset <= maxRelativeOffset
   }
 
-  /** The segment takes no more: completes the indexes, as Kafka does, with the largest timestamp. */
+  /** Completes the indexes with the largest timestamp, as Kafka does. The segment takes no more appends. */
   seal(): void {
     const index = this.indexes()
     index.addTime(this.maxTimestamp, this.maxTimestampOffset - this.baseOffset)
@@ -190,8 +193,8 @@ export class Segment {
   }
 
   /**
-   * Sets the figures to those before the batch of index entry `entry` (its position and offset are kept); -1: to those
-   * of an empty segment. Later index entries are dropped from memory.
+   * Resets the figures to just before the batch of index entry `entry`, whose position and offset are kept. With -1,
+   * resets them to those of an empty segment. Later index entries are dropped from memory.
    */
   rewindTo(entry: number): void {
     const index = this.indexes()
@@ -204,7 +207,10 @@ export class Segment {
     this.sizeBytes = entry < 0 ? 0 : index.offsetEntry(entry).position
   }
 
-  /** Figures of a sealed segment from the end of its time index, without reading the rest. False: it has none. */
+  /**
+   * Reads a sealed segment's figures from the end of its time index, without reading the rest. Returns false if it has
+   * no usable index.
+   */
   readSealedFigures(endOffset: number): boolean {
     const { disk } = this
     if (!disk.exists(this.indexPath) || !disk.exists(this.timeIndexPath)) return false

@@ -1,9 +1,9 @@
 /**
- * One partition's log on disk: a row of segments, of which the last takes appends. The work is done in the files beside
- * this one: log-writer, open-log, retention, truncation, batch-finder, open-files.
+ * One partition's log on disk: a sequence of segments, of which the last takes appends. The work is done in the files
+ * beside this one: log-writer, open-log, retention, truncation, batch-finder, open-files.
  * Runs on: the shard that owns the partition; recovery; jobs. Touches: the files of the partition's folder.
- * What must reach the medium is listed by `takeSyncWork`, done by the sync thread, reported by `synced`; nothing is
- * synced here but a first segment's name, if it must be there before the second (`roll`).
+ * `takeSyncWork` lists what must reach the medium, the sync thread syncs it, and the caller reports it with `synced`.
+ * The only sync done here is of the first segment's name, when that must be durable before the second (`roll`).
  *
  *   logStartOffset                                  durablePoint        endOffset
  *        |  sealed  |   sealed    |      sealed    |   active   | written |
@@ -54,7 +54,7 @@ export interface SegmentRange {
 
 export class SegmentedLog {
   readonly folder: string
-  /** Made by `create`: its folder was not there before. */
+  /** True if `create` made the log, in a folder that didn't exist before. */
   isNew = false
   /** What `open` found. */
   recovery = nothingFound
@@ -105,9 +105,9 @@ export class SegmentedLog {
   }
 
   /**
-   * Opens what is in the folder: trusts what lies below the recovery point, verifies every byte above it, cuts the log
-   * behind the last sound batch. Without a recovery point everything is verified. Throws SEGMENT_DAMAGED when bytes
-   * below the recovery point are missing or damaged.
+   * Opens the log in the folder: trusts what is below the recovery point, verifies every byte above it, and truncates
+   * after the last valid batch. Without a recovery point everything is verified. Throws SEGMENT_DAMAGED if bytes below
+   * the recovery point are missing or damaged.
    */
   static open(
     disk: Disk,
@@ -137,7 +137,7 @@ export class SegmentedLog {
     return this.segments.endOffset
   }
 
-  /** Of the first segment. */
+  /** The base offset of the first segment. */
   get baseOffset(): number {
     return this.segments.baseOffset
   }
@@ -147,12 +147,12 @@ export class SegmentedLog {
     return this.startOffset
   }
 
-  /** Of the end in the active segment's file. */
+  /** The position of the log's end in the active segment's file. */
   get endPosition(): number {
     return this.segments.active.sizeBytes
   }
 
-  /** The largest timestamp in the oldest segment, by which retention deletes it. -1: it has none. */
+  /** The largest timestamp in the oldest segment, by which retention deletes it, or -1 if it has none. */
   get oldestTimestamp(): number {
     return this.segments.all[0]!.maxTimestamp
   }
@@ -165,7 +165,7 @@ export class SegmentedLog {
     return this.segments.all.length
   }
 
-  /** Everything below is on the medium, as far as `synced` was told. */
+  /** Everything below this point is on the medium, according to the syncs reported to `synced`. */
   get durablePoint(): DurablePoint {
     return this.durable
   }
@@ -181,13 +181,13 @@ export class SegmentedLog {
 
   // ---- its files
 
-  /** From now on `files` says when to close some. */
+  /** Lets `files` decide when this log closes files. */
   shareFiles(files: OpenFiles): void {
     this.files = files
     files.used(this)
   }
 
-  /** Those of the active segment: a sealed one keeps its file open only until it is synced. */
+  /** Counts only the active segment's files, because a sealed segment keeps its file open only until it is synced. */
   get openFileCount(): number {
     return this.segments.active.openFileCount
   }
@@ -215,7 +215,9 @@ export class SegmentedLog {
     this.segments.active.closeFile()
   }
 
-  /** The partition was deleted, and another one may take the folder's name: nothing is opened there any more. */
+  /**
+   * Call it when the partition is deleted. Another one may take the folder's name, so nothing is opened there any more.
+   */
   movedAway(): void {
     this.isMovedAway = true
   }
@@ -223,9 +225,9 @@ export class SegmentedLog {
   // ---- appending
 
   /**
-   * Writes whole batches, in order, with their final offsets. Begins new segments where the configuration says so. On a
-   * failed write the log ends with the last batch that was written; nothing is synced. `nowMs` tells the age of
-   * segments whose records carry no time.
+   * Writes whole batches, in order, with their final offsets, and starts new segments as configured. Nothing is synced.
+   * After a failed write, the log ends with the last batch that was written. `nowMs` determines the age of segments
+   * whose records have no timestamps.
    */
   append(views: readonly Uint8Array[], nowMs = 0): void {
     assert(!this.isMovedAway, 'a deleted partition is written')
@@ -233,7 +235,7 @@ export class SegmentedLog {
     this.files.used(this)
   }
 
-  /** Seals the active segment and begins the next; without records in it nothing happens. */
+  /** Seals the active segment and starts the next. Does nothing if the active segment is empty. */
   roll(nowMs = 0): void {
     this.writer.roll(nowMs)
     this.files.used(this)
@@ -241,15 +243,15 @@ export class SegmentedLog {
 
   // ---- producers
 
-  /** The most producers that are read from disk; to be set before `producers` is used. */
+  /** The maximum number of producers read from disk. Set it before using `producers`. */
   set maxProducers(most: number) {
     this.logProducers.most = most
   }
 
   /**
-   * The producers as of `endOffset`. The shard's own state, which includes the journal's tail, starts as a copy. Read
-   * from disk at the first use: recovery opens many logs at once, replays what any number of producers sent, and needs
-   * none of them.
+   * The producers as of `endOffset`. The shard's own state, which includes the journal's tail, starts as a copy of
+   * this. It is read from disk on first use, because recovery opens many logs at once, replays batches from any number
+   * of producers, and needs none of their state.
    */
   get producers(): ProducerState {
     return this.logProducers.state
@@ -260,17 +262,19 @@ export class SegmentedLog {
     return this.logProducers.abortedFrom(offset)
   }
 
-  /** The next open replays the headers of so many bytes, once the snapshots that were asked for are there. */
+  /** The bytes whose headers the next open replays, once the requested snapshots exist. */
   get replayBytes(): number {
     return this.logProducers.bytesSinceSnapshot
   }
 
-  /** So that the next open replays no headers below `endOffset`. The log does it now and then. */
+  /**
+   * Writes a snapshot, so that the next open replays no headers below `endOffset`. The log also does this periodically.
+   */
   snapshotProducers(): void {
     this.logProducers.snapshot()
   }
 
-  /** Before a clean stop: the next open then replays next to nothing. */
+  /** Call it before a clean stop, so that the next open replays almost nothing. */
   snapshotForStop(): void {
     this.logProducers.snapshotForStop()
   }
@@ -283,8 +287,8 @@ export class SegmentedLog {
   }
 
   /**
-   * What must be synced for everything written so far to be on the medium. Report each element by `synced` when its
-   * sync has succeeded; that may make new work (a rename needs its folder synced), so take again until none is left.
+   * Returns what must be synced for everything written so far to be durable. Report each element with `synced` once its
+   * sync has succeeded. That may create new work (a rename needs its folder synced), so repeat until none is left.
    */
   takeSyncWork(): SyncWork[] {
     this.logProducers.snapshotIfDue()
@@ -297,7 +301,7 @@ export class SegmentedLog {
     if (!this.syncs.hasOutstanding) this.durable = this.atLastTake
   }
 
-  /** Does one piece of sync work here and now. A path that is gone needs none. */
+  /** Does one piece of sync work on this thread. A path that is gone needs no sync. */
   syncHere(work: SyncWork): void {
     const { disk } = this
     if (disk.exists(work.path)) {
@@ -307,7 +311,7 @@ export class SegmentedLog {
     this.synced(work)
   }
 
-  /** Does all sync work here and now: where nothing else runs. */
+  /** Does all sync work on this thread. Use it only when nothing else is running. */
   syncAll(): void {
     for (let works = this.takeSyncWork(); works.length > 0; works = this.takeSyncWork()) {
       for (const work of works) this.syncHere(work)
@@ -319,7 +323,7 @@ export class SegmentedLog {
     return !this.unproven.isEmpty
   }
 
-  /** Before the first sync after an open: it must not rely on what the page cache takes for written. */
+  /** Call it before the first sync after an open, which must not rely on what the page cache considers written. */
   writeAgain(): void {
     this.unproven.writeAgain(this.disk)
     this.files.used(this)
@@ -335,8 +339,8 @@ export class SegmentedLog {
   }
 
   /**
-   * The `lengthBytes` bytes from the batch on that begins with `offset`, fewer at the segment's end; 'absent' below the
-   * log's first segment, undefined when no batch begins with that offset.
+   * Returns `lengthBytes` bytes from the batch that begins at `offset`, or fewer at the segment's end. Returns 'absent'
+   * below the log's first segment, and undefined if no batch begins at that offset.
    */
   readBatch(offset: number, lengthBytes: number): Uint8Array | 'absent' | undefined {
     if (offset < this.baseOffset) return 'absent'
@@ -361,7 +365,9 @@ export class SegmentedLog {
     return timeAtOffset(this.disk, this.segments.holding(offset), offset)
   }
 
-  /** The first record from `fromOffset` on that is not older than `timestamp`; undefined: there is none. */
+  /**
+   * Returns the first record at or after `fromOffset` that isn't older than `timestamp`, or undefined if there is none.
+   */
   offsetForTimestamp(timestamp: number, fromOffset = this.startOffset): TimestampOffset | undefined {
     for (const segment of this.segments.all) {
       if (segment.maxTimestamp < timestamp || segment.endOffset <= fromOffset) continue
@@ -372,7 +378,9 @@ export class SegmentedLog {
     return undefined
   }
 
-  /** The first record with the largest timestamp from `fromOffset` on; undefined: none has a time. */
+  /**
+   * Returns the first record with the largest timestamp at or after `fromOffset`, or undefined if none has a timestamp.
+   */
   largestTimestamp(fromOffset = this.startOffset): TimestampOffset | undefined {
     const left = this.segments.all.filter(({ endOffset }) => endOffset > fromOffset)
     let best: TimestampOffset | undefined
@@ -388,7 +396,8 @@ export class SegmentedLog {
   // ---- deleting
 
   /**
-   * Where retention has the log begin (see retention.ts). An active segment that has expired as well is sealed first.
+   * Returns the log start that retention calls for (see retention.ts). If the active segment has expired too, it is
+   * sealed first.
    */
   retentionStart(nowMs: number, highWatermark: number): number {
     const { segments } = this
@@ -427,8 +436,9 @@ export class SegmentedLog {
   }
 
   /**
-   * Moves the log's start up to `offset` and deletes sealed, synced segments below it; returns how many. A recovery
-   * point on the medium must say so before: after a power cut some of them may be back, with holes between.
+   * Moves the log start up to `offset`, deletes the sealed and synced segments below it, and returns how many. A
+   * recovery point on the medium must already name that start, because a power cut may bring some of them back, with
+   * gaps in between.
    */
   deleteRecordsUpTo(offset: number): number {
     this.moveStartTo(offset)
@@ -442,8 +452,8 @@ export class SegmentedLog {
   }
 
   /**
-   * Cuts the log at the start of the batch that holds `offset`; returns the new end. The recovery point on disk must be
-   * at or below `offset` before.
+   * Truncates the log at the start of the batch that holds `offset`, and returns the new end. The recovery point on
+   * disk must already be at or below `offset`.
    */
   truncateTo(offset: number, nowMs = 0): number {
     if (offset >= this.endOffset) return this.endOffset

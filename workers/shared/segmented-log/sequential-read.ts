@@ -10,8 +10,8 @@ import type { SegmentList } from './segment-list.js'
 import { sharedScanner } from './segment-recovery.js'
 
 /**
- * Hands over the batch that holds `offset`, and those behind it in the same segment, until `take` returns false. Each
- * is valid during the call only. Throws SEGMENT_DAMAGED.
+ * Passes `take` the batch that holds `offset`, and the later ones in the same segment, until it returns false. Each
+ * batch is valid only during the call. Throws SEGMENT_DAMAGED.
  */
 export function readBatches(segments: SegmentList, offset: number, take: (batch: RecordBatchView) => boolean): void {
   const segment = segments.holding(offset)

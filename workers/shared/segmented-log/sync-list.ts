@@ -37,7 +37,7 @@ export class SyncList {
     this.dirty.delete(path)
   }
 
-  /** It may have changes that are not on the medium yet. */
+  /** True if the path may have changes that aren't on the medium yet. */
   includes(path: string): boolean {
     if (this.dirty.has(path)) return true
     for (const item of this.outstanding) if (item.path === path) return true
@@ -52,7 +52,7 @@ export class SyncList {
     return this.outstanding.size > 0
   }
 
-  /** All that is dirty; each element must come back through `synced`. */
+  /** Returns everything that is dirty. The caller must report each element with `synced`. */
   take(): SyncWork[] {
     const items = [...this.dirty.values()]
     this.dirty = new Map()

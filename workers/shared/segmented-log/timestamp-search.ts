@@ -1,5 +1,5 @@
 /**
- * Finds records by their time in one segment, as Kafka's ListOffsets means it.
+ * Finds records by timestamp in one segment, with the semantics of Kafka's ListOffsets.
  * Runs on: shards, the read thread. Touches: the segment's files, reading.
  */
 import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
@@ -43,7 +43,7 @@ function largestOfRest(segment: Segment, startOffset: number): TimestampOffset |
   })
 }
 
-/** Of two with the same time, the one with the lower offset. */
+/** If both have the same timestamp, returns the one with the lower offset. */
 export function newerOf(
   one: TimestampOffset | undefined,
   other: TimestampOffset | undefined,

@@ -20,7 +20,7 @@ export function truncateSegments(
     segments.disk.truncate(segment.openFile(), keptBytes)
     recoverSegment(segment, { sizeBytes: keptBytes, endOffset: undefined }, indexIntervalBytes)
   }
-  // Old entries must not come back from behind a shorter index: it is synced, unlike after an append.
+  // Sync the index, unlike after an append, so that entries past its new end can't come back.
   segments.markIndexes(segment)
   segments.syncs.mark(segment.path, 'file')
 }

@@ -1,10 +1,10 @@
 /**
- * What an open found above the recovery point: only the page cache vouches for it.
+ * The bytes that an open found above the recovery point, which may exist only in the page cache.
  * Runs on: recovery and the shard that owns the partition, at the open. Touches: the segments' files.
  *
- * After a sync that failed, Linux has the bytes in its cache and takes them for clean: the next sync of the file
- * succeeds and writes nothing. So they are written once more, in place, before a sync is relied on: whoever failed may
- * have been the process before.
+ * After a failed sync, Linux keeps the bytes in its cache and marks them clean, so the next sync succeeds without
+ * writing anything. The failed sync may have been the previous process's. So the bytes are rewritten in place before a
+ * sync is relied on.
  */
 import type { Disk } from '../disk.js'
 import type { Segment } from './segment.js'
@@ -20,7 +20,7 @@ interface Range {
 export class UnprovenBytes {
   private ranges: Range[] = []
 
-  /** From `start` on to the segment's end, and its indexes. */
+  /** Adds the range from `start` to the segment's end, and the segment's indexes. */
   add(segment: Segment, start: number): void {
     this.ranges.push({ segment, start, end: segment.sizeBytes })
   }
@@ -29,7 +29,7 @@ export class UnprovenBytes {
     return this.ranges.length === 0
   }
 
-  /** The log was cut: what follows in its segments is written anew. */
+  /** Call it when the log was truncated. Whatever follows in its segments will be written afresh. */
   cutTo(segments: readonly Segment[]): void {
     this.ranges = this.ranges
       .filter(({ segment }) => segments.includes(segment))

@@ -1,5 +1,5 @@
 /**
- * Reads a segment from its first to its last byte and says what is damaged.
+ * Reads a segment from its first byte to its last, and reports what is damaged.
  * Runs on: jobs (the scrubber), the command line. Touches: the segment's files, reading.
  */
 import { BatchScanner, type ReadAt } from '#core/storage/log/batch-scanner.js'
@@ -27,11 +27,13 @@ export interface SegmentToVerify {
   readonly baseOffset: number
   readonly endOffset: number
   readonly sizeBytes: number
-  /** It takes no more, and its indexes are complete. */
+  /** True if it takes no more appends, and its indexes are complete. */
   readonly isSealed: boolean
 }
 
-/** Returns the first damage of each file. `pause` runs after each read with its bytes, to go easy on the disk. */
+/**
+ * Returns the first damage in each file. `pause` is called with the size of each read, to limit the load on the disk.
+ */
 export function verifySegment(disk: Disk, segment: SegmentToVerify, pause?: (bytes: number) => void): Damage[] {
   const path = `${segment.folder}/${segmentFileName(segment.baseOffset, 'log')}`
   const checks = segment.isSealed ? [offsetIndexCheck(disk, segment), timeIndexCheck(disk, segment)] : []
@@ -71,7 +73,7 @@ function verifyLog(
   return { path, position: scan.soundEnd, what: `ends at offset ${expected}, not ${segment.endOffset}` }
 }
 
-/** Follows the entries of an index while the batches pass by: each must name one of them, in order. */
+/** Walks an index's entries alongside the batches. Each entry must name one of them, in order. */
 class IndexCheck {
   private readonly path: string
   private readonly view: DataView
