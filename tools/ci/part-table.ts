@@ -32,7 +32,7 @@ const build = [...manifests, 'tools/build.mjs', 'tools/prepare.mjs', 'tools/bund
 /** These paths affect every ordinary part. */
 const product = [...build, 'native-free-core/', 'workers/', 'src/', 'bin/', 'config/', 'test/support/', 'tools/runs/']
 /** Test folders borrow helpers from these. A test of this table checks the paths against the imports. */
-const helpers = ['test/chaos/', 'test/fuzz/', 'test/vectors/', 'test/tidy/source-tree.ts']
+const helpers = ['test/chaos/', 'test/fuzz/', 'test/vectors/', 'bench/support/', 'test/tidy/source-tree.ts']
 const mocha = ['tools/test.mjs', 'tools/run-mocha.mjs', 'tools/mocha-', '.mocharc.json']
 
 export const parts: readonly Part[] = [
@@ -186,7 +186,7 @@ export const parts: readonly Part[] = [
     name: 'hosts',
     job: 'cluster',
     when: 'ordinary',
-    paths: [...product, 'test/hosts/', 'test/kafka/'],
+    paths: [...product, ...helpers, 'test/hosts/', 'test/kafka/'],
     steps: { busy: ['npm run test:hosts -- --short'] },
   },
   {
