@@ -6,14 +6,13 @@
 import { expect } from 'chai'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
-import type { Uuid } from '#core/base/bytes/uuid.js'
 import {
   type Answered,
   type Asked,
   type KafkaMessageName,
   kafkaMessageRows,
 } from '#core/coordinators/common/kafka-messages.js'
-import type { MachineEvent, MachineRecord, MachineReply, TopicView } from '#core/coordinators/common/machine.js'
+import type { MachineEvent, MachineRecord, MachineReply } from '#core/coordinators/common/machine.js'
 import { brokerConfigOf } from '#core/base/config/broker-config.js'
 import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -21,71 +20,16 @@ import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
 import { encodeSubscription } from '#core/wire/kafka/consumer-protocol.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
-import type { PartitionImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
-import { Api, codecs, type JoinGroupRequest } from '#core/wire/protocol/codecs.generated.js'
+import { Api, codecs } from '#core/wire/protocol/codecs.generated.js'
 import { Grant } from '#core/coordinators/common/grant.js'
+import { encodeRequest, FakeTopics, type GroupApi, type RequestOf } from '../../bench/support/group-requests.js'
 
-export type GroupApi =
-  | 'JoinGroup'
-  | 'SyncGroup'
-  | 'GroupHeartbeat'
-  | 'LeaveGroup'
-  | 'CommitOffsets'
-  | 'AdvanceOffsets'
-  | 'FetchOffsets'
-  | 'DeleteOffsets'
-  | 'DescribeGroup'
-  | 'ListGroups'
-  | 'DeleteGroup'
+export * from '../../bench/support/group-requests.js'
 
-export type RequestOf<Name extends GroupApi> = ReturnType<(typeof codecs)[Name]['request']['read']>
 export type ResponseOf<Name extends GroupApi> = ReturnType<(typeof codecs)[Name]['response']['read']>
 
 /** What the groups of a fixture may take. */
 export const groupRoomBytes = 64 << 20
-
-export const uuidOf = (number: number): Uuid => number.toString(16).padStart(32, '0')
-
-/** Topics that tests create, grow and delete. */
-export class FakeTopics implements TopicView {
-  private readonly byName = new Map<string, TopicImage>()
-  private readonly byId = new Map<Uuid, TopicImage>()
-  private lastId = 0
-
-  get topics(): readonly TopicImage[] {
-    return [...this.byName.values()]
-  }
-
-  topicByName(name: string): TopicImage | undefined {
-    return this.byName.get(name)
-  }
-
-  topicById(topicId: Uuid): TopicImage | undefined {
-    return this.byId.get(topicId)
-  }
-
-  /** Creates the topic, or gives it more partitions. Returns its id. */
-  set(name: string, partitionCount: number): Uuid {
-    const topicId = this.byName.get(name)?.topicId ?? uuidOf(++this.lastId)
-    const partitions = Array.from({ length: partitionCount }, (_, partition) => ({ partition }) as PartitionImage)
-    const image = { topicId, name, configs: {}, partitions }
-    this.byName.set(name, image)
-    this.byId.set(topicId, image)
-    return topicId
-  }
-
-  delete(name: string): void {
-    this.byId.delete(this.byName.get(name)?.topicId ?? '')
-    this.byName.delete(name)
-  }
-}
-
-export function encodeRequest<Name extends GroupApi>(name: Name, request: RequestOf<Name>): Uint8Array {
-  const writer = new ByteWriter()
-  const write = codecs[name].request.write as (writer: ByteWriter, value: unknown) => void
-  write(writer, request)
-  return writer.copy()
-}
 
 /** Throws the error that the reply holds. */
 export function decodeReply<Name extends GroupApi>(
@@ -98,21 +42,6 @@ export function decodeReply<Name extends GroupApi>(
   reader.expectEnd(`the response to ${name}`)
   return response
 }
-
-export const joinOf = (join: Partial<JoinGroupRequest>): JoinGroupRequest => ({
-  group: 'shop',
-  memberId: 'a',
-  instanceId: '',
-  topics: ['orders'],
-  pattern: '',
-  assignor: 'uniform',
-  sessionTimeoutMs: 10_000,
-  rebalanceTimeoutMs: 60_000,
-  leaseMs: 300_000,
-  clientName: 'test',
-  labels: [],
-  ...join,
-})
 
 export function encodeKafkaRequest<Name extends KafkaMessageName>(name: Name, asked: Asked<Name>) {
   const writer = new ByteWriter()
