@@ -42,7 +42,7 @@ describe('package.json', () => {
   })
 
   it('names only packages that the engine imports', () => {
-    const engine = listFiles(['.ts']).filter((path) => /^(src|workers)\//.test(path))
+    const engine = listFiles(['.ts']).filter((path) => /^(src|workers|native-free-core)\//.test(path))
     const text = engine.map(readText).join('\n')
     const names = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })
     // ws loads bufferutil by itself, to mask frames faster.
