@@ -55,10 +55,10 @@ export function findTests(paths) {
 const filesAtOnce = { docs: 1, slow: 1, scenario: 6, others: 30 }
 
 /**
- * One more than there are cores: a third of the time, tests wait for processes, sockets and timers. More than five
+ * Two more than there are cores: much of the time, tests wait for processes, sockets and timers. More than five
  * would run out of memory before they run out of processors.
  */
-const laneCount = Math.min(availableParallelism() + 1, 5)
+const laneCount = Math.min(availableParallelism() + 2, 5)
 
 /**
  * @typedef {{ file?: string, title: string, error: string }} Failure

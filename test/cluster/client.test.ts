@@ -3,7 +3,6 @@
  * Runs on: the test process. Touches: child processes, a temporary folder.
  */
 import { resolve } from 'node:path'
-import { setTimeout as pass } from 'node:timers/promises'
 import { expect } from 'chai'
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import type { PartitionInfo } from '#core/wire/protocol/codecs.generated.js'

@@ -12,6 +12,7 @@ import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { blocksOf, consoleStepsOf } from '../docs/page-blocks.js'
+import { runCli } from '../support/run-cli.js'
 
 interface Outcome {
   readonly exitCode: number | null
@@ -130,19 +131,22 @@ describe('what the pages print', () => {
 
   it('what was acknowledged is there after kill -9, for each flush; npm start then starts again', async () => {
     const flushes = ['commit', 'interval', 'os']
-    const cli = `"${process.execPath}" bin/streambus.js`
+    const numbers = Array.from({ length: 1000 }, (_, index) => `${index + 1}\n`).join('')
+    const cli = async (args: readonly string[], stdin = ''): Promise<string> => {
+      const env = { STREAMBUS_SERVER: environment['STREAMBUS_SERVER']! }
+      const { exitCode, stdout, stderr } = await runCli(args, { env, stdin })
+      expect(exitCode, stderr).to.equal(0)
+      return stdout
+    }
     for (const flush of flushes) {
-      await succeed(
-        `${cli} topic create ${flush}-topic --config flush=${flush} && seq 1000 | ${cli} produce ${flush}-topic`,
-      )
+      await cli(['topic', 'create', `${flush}-topic`, '--config', `flush=${flush}`])
+      await cli(['produce', `${flush}-topic`], numbers)
     }
     process.kill(pidOn(screen), 'SIGKILL')
     await gone(broker)
     screen = await start()
-    for (const flush of flushes) {
-      const values = await succeed(`${cli} consume ${flush}-topic --until-end`)
-      expect(values.trim().split('\n'), flush).to.deep.equal(Array.from({ length: 1000 }, (_, index) => `${index + 1}`))
-    }
+    for (const flush of flushes)
+      expect(await cli(['consume', `${flush}-topic`, '--until-end']), flush).to.equal(numbers)
   })
 
   it('a signal to npm start reaches the broker, which stops cleanly', async () => {

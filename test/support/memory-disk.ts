@@ -530,7 +530,7 @@ function makeAllDurable(node: FileNode): void {
 }
 
 function grown(bytes: Uint8Array, sizeBytes: number): Uint8Array<ArrayBuffer> {
-  const larger = new Uint8Array(Math.ceil((sizeBytes * 1.5) / blockBytes) * blockBytes)
+  const larger = new Uint8Array(Math.ceil(Math.max(sizeBytes, 2 * bytes.length) / blockBytes) * blockBytes)
   larger.set(bytes)
   return larger
 }

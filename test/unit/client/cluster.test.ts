@@ -5,7 +5,6 @@
 import { expect } from 'chai'
 import { type AddressInfo, connect as connectTcp, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
-import { setTimeout as pass } from 'node:timers/promises'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, type LeadersPush } from '#core/wire/protocol/codecs.generated.js'
 import { advertisedAddress } from '#src/client/cluster/advertised-address.js'
