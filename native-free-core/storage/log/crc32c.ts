@@ -3,7 +3,7 @@
  * Runs on: every thread, and browsers. Touches: the bytes it is given.
  *
  * Slicing by eight: eight tables let one step take eight bytes (Kounavis and Berry, 2005). The native one is several
- * times faster on long batches, but its call costs about 150 ns: `npm run bench:gate -- --only crc`.
+ * times faster on long batches, but its call costs about 150 ns: `npm run bench -- gate --only crc`.
  */
 
 const polynomial = 0x82f63b78
