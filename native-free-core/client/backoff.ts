@@ -12,7 +12,9 @@ export interface BackoffOptions {
 export const reconnectBackoff: BackoffOptions = { firstMs: 100, maxMs: 2000 }
 export const retryBackoff: BackoffOptions = { firstMs: 50, maxMs: 1000 }
 
-/** `attempt` counts from 0; `random` is from [0, 1). The wait lies between half its ceiling and the ceiling. */
+/**
+ * Returns a wait between half the attempt's ceiling and the ceiling. `attempt` counts from 0; `random` is in [0, 1).
+ */
 export function backoffMs(attempt: number, options: BackoffOptions, random: number): number {
   const ceilingMs = Math.min(options.maxMs, options.firstMs * 2 ** Math.min(attempt, 30))
   return Math.round(ceilingMs * (0.5 + random / 2))

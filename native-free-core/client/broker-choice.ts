@@ -1,10 +1,10 @@
 /**
- * Decides which brokers a client believes, and when it moves its home to which other broker.
+ * Decides which brokers a client trusts, and when and where it moves its home (main) connection.
  * Runs on: clients, browsers. Touches: nothing. Never: sockets, clocks.
  */
 import type { LeadersPush } from '#core/wire/protocol/codecs.generated.js'
 
-/** A connected broker, with what it has pushed last. */
+/** A connected broker, with the state that it last pushed. */
 export interface KnownBroker extends Pick<LeadersPush, 'brokers' | 'unreachable' | 'isInSync'> {
   readonly brokerId: number
   /** This client can't reach it, although the connection is open. */
@@ -12,41 +12,41 @@ export interface KnownBroker extends Pick<LeadersPush, 'brokers' | 'unreachable'
 }
 
 /**
- * A broker without a majority lists itself as unreachable. One of 0.9 or 0.10 lists the healthy brokers instead,
- * so its word about them counts for nothing.
+ * A broker without a majority lists itself as unreachable. A 0.9 or 0.10 broker lists the healthy brokers instead, so
+ * its reports about them are ignored.
  */
 export function isCutOff({ brokerId, brokers, unreachable, isInSync }: KnownBroker): boolean {
   return unreachable.includes(brokerId) || (!isInSync && 2 * unreachable.length >= Math.max(1, brokers.length))
 }
 
-/** How many of the brokers that can be believed don't reach this one. */
+/** Counts the trusted brokers that can't reach this one. */
 export function accuserCount(brokerId: number, known: readonly KnownBroker[]): number {
   const accusers = known.filter((one) => one.unreachable.includes(brokerId) && !one.isSilent && !isCutOff(one))
   return new Set(accusers.map((one) => one.brokerId)).size
 }
 
-/** How fit a broker is to be the home. A client only moves upwards, so it can't go round in circles. */
+/** Ranks brokers as candidates for the home. A client only moves to a higher rank, so it can't go round in circles. */
 export const Fitness = { gone: 0, cutOff: 1, accused: 2, behind: 3, fit: 4 } as const
 
 export function fitnessOf(broker: KnownBroker, known: readonly KnownBroker[]): number {
   if (broker.isSilent) return Fitness.gone
   const accusers = accuserCount(broker.brokerId, known)
-  // It may not have noticed yet, or it may still hear the brokers that don't hear it.
+  // The broker may not have noticed yet, or it may still receive from brokers that receive nothing from it.
   if (isCutOff(broker) || 2 * accusers > broker.brokers.length) return Fitness.cutOff
   if (accusers > 0) return Fitness.accused
   return broker.isInSync ? Fitness.fit : Fitness.behind
 }
 
 export interface ChoiceInputs<Broker extends KnownBroker> {
-  /** Undefined: the client is not connected to its home. */
+  /** Undefined if the client is not connected to its home broker. */
   readonly home: Broker | undefined
-  /** The other brokers that it is connected to. */
+  /** The other brokers that the client is connected to. */
   readonly spares: readonly Broker[]
-  /** It has a producer or a consumer. Other calls are served by a broker whose copies are behind, too. */
+  /** Whether the client has a producer or a consumer. A broker with lagging replicas can still serve other calls. */
   readonly needsRecords: boolean
-  /** Batches may be on their way to the home that could be stored twice, or out of order, after a move. */
+  /** Whether batches may be in flight to the home broker that a move could duplicate or reorder. */
   readonly hasUnsafeBatches: boolean
-  /** When the last ping was sent that this spare has answered. */
+  /** Returns the send time of the last ping that this spare answered. */
   readonly aliveAtMs: (spare: Broker) => number
 }
 
@@ -57,18 +57,18 @@ export type Choice<Broker> =
 
 /** Brokers learn of an election at slightly different times. */
 const graceMs = 300
-/** A healthy broker is behind for a moment after each change of leaders, and a move ends the calls in flight. */
+/** A healthy broker lags briefly after each leader change, and a move would end the calls in flight. */
 const catchUpMs = 1000
-/** The same, while a move could store a batch twice. */
+/** Replaces `catchUpMs` while a move could store a batch twice. */
 const unsafeCatchUpMs = 5000
-/** Before it settles for a broker that is cut off, the client looks for a better one. */
+/** How long the client looks for a better broker before it accepts one that is cut off. */
 const searchMs = 1000
 const stay = { kind: 'stay' } as const
 
 export class BrokerChoice {
   /** The broker that the home is connecting to after a move. Clear it when that attempt ends. */
   targetId: number | undefined
-  /** Since when a better broker is known. */
+  /** When a better broker first became known. */
   private sinceMs: number | undefined
 
   /** Call it about ten times a second, and when a ping is answered. */
@@ -85,7 +85,7 @@ export class BrokerChoice {
     const dueMs = this.sinceMs + (best === Fitness.cutOff ? searchMs : patienceMs(own, situation.hasUnsafeBatches))
     if (nowMs < dueMs) return stay
     const candidates = spares.filter((spare) => fitnessOf(spare, known) === best)
-    // The spare may be the one that is frozen, and its last push out of date.
+    // The spare itself may be frozen, in which case its last push is out of date.
     const to = candidates.find((spare) => aliveAtMs(spare) >= dueMs)
     if (to === undefined) return { kind: 'ping', spares: candidates }
     this.sinceMs = undefined
@@ -97,7 +97,7 @@ export class BrokerChoice {
     const { home, spares, needsRecords, hasUnsafeBatches } = situation
     if (home === undefined) {
       const target = spares.find(({ brokerId }) => brokerId === this.targetId)
-      // A handshake may be slow. It gets its time for as long as nothing speaks against that broker.
+      // A handshake may be slow, so keep waiting as long as the target broker looks healthy.
       if (target === undefined) return Fitness.gone
       const fitness = fitnessOf(target, known)
       return fitness >= Fitness.behind ? Fitness.fit : fitness

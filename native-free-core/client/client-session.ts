@@ -1,6 +1,6 @@
 /**
- * The client's end of a connection without the connection: handshake, correlation ids, pending requests, pings, limits
- * and when to connect again. Bytes and time go in, bytes come out.
+ * The client's protocol state machine, without I/O: handshake, correlation ids, pending requests, pings, limits and
+ * reconnect timing. It takes bytes and the time, and returns bytes.
  * Runs on: clients, browsers. Touches: its own buffers. Never: sockets, clocks, randomness.
  *
  *             connecting()          opened()             Hello (and Authenticate) answered
@@ -8,8 +8,8 @@
  *      ^  at connectAtMs        |               |                        |
  *      +------------------------+---------------+---- disconnected() ----+        close() from anywhere: closed
  *
- * A broker that refuses the token, requires one, or refuses the page's origin is not asked again: disconnected() then
- * leads to closed. A token that was good before is replaced, if another can be had.
+ * If the broker refuses the token, requires one, or refuses the page's origin, disconnected() closes the session for
+ * good. A token that worked before is replaced instead, if a new one is available.
  */
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -44,34 +44,34 @@ import { type BackoffOptions, backoffMs, reconnectBackoff } from './backoff.js'
 
 /** Exactly one of the two is called, once. */
 export interface ResponseHandler {
-  /** The reader stands at the body and is valid during the call only. */
+  /** The reader is positioned at the body and is valid only during the call. */
   succeeded(body: ByteReader): void
   failed(error: StreamBusError): void
 }
 
 export interface SessionListener {
-  /** Requests can be sent. `isOtherCluster`: partition ids known so far mean nothing any more. */
+  /** Called when requests can be sent. If `isOtherCluster` is true, all known partition ids are invalid. */
   ready(hello: HelloResponse, isOtherCluster: boolean): void
-  /** Pending requests have failed already. */
+  /** Called after the pending requests have failed. */
   lost(error: StreamBusError): void
-  /** The broker does not want this client: the session is closed and connects no more. Comes after `lost`. */
+  /** Called after `lost` when the broker rejects this client. The session is closed and won't reconnect. */
   refused(error: StreamBusError): void
   delivered(push: DeliveryPush): void
   subscriptionEnded(push: SubscriptionEndPush): void
-  /** Any other push; those of later versions may be ignored. The reader is valid during the call only. */
+  /** Receives any other push. Pushes of later versions may be ignored. The reader is valid only during the call. */
   pushed?(api: number, body: ByteReader): void
 }
 
 export interface SessionOptions {
   readonly clientName: string
-  /** Whether another token than the last can be had: one that is refused after it was good is then replaced. */
+  /** Whether a new token can be obtained. If so, a token that worked and is later refused gets replaced. */
   readonly isTokenRenewable?: boolean
-  /** A request unanswered for longer means that the connection is dead. */
+  /** The connection counts as dead when a request goes unanswered for longer than this. */
   readonly requestTimeoutMs: number
   readonly backoff?: BackoffOptions
-  /** The codecs that the client can unpack; absent: all. The broker unpacks the others. */
+  /** The codecs that the client can decompress; all of them if absent. The broker decompresses the others. */
   readonly codecs?: readonly string[] | undefined
-  /** How many brokers are tried in turn: only a whole round without success is followed by a longer wait. */
+  /** How many brokers are tried in turn. The wait grows only after a whole round has failed. */
   readonly serverCount?: number
 }
 
@@ -94,14 +94,14 @@ const refusals: ReadonlySet<ErrorName> = new Set([
   'UNSUPPORTED_SUBPROTOCOL',
   'UNSUPPORTED_VERSION',
 ])
-/** Whatever ended the connection was not the fault of each request on it: they can be sent again on the next. */
+/** The requests did not cause the disconnect, so they get an error that allows a retry on the next connection. */
 function interruptedBy(cause: StreamBusError): StreamBusError {
   return new StreamBusError('NETWORK_EXCEPTION', `the connection ended before the answer: ${cause.message}`, { cause })
 }
 
-/** Frames are sent once they are this large: more messages in one frame save nothing. */
+/** A frame is sent once it reaches this size, because packing more messages into it saves nothing. */
 const fullFrameBytes = 512 * 1024
-/** partition id, acks and the length of the batch. */
+/** The size of the partition id, acks and batch length fields. */
 const produceFieldBytes = 10
 
 export class ClientSession {
@@ -129,15 +129,16 @@ export class ClientSession {
     this.listener = listener
   }
 
-  /** The caller begins to open a connection. */
+  /** Call this when you start to open a connection. */
   connecting(): void {
     assert(this.state === 'offline', 'a connection is opened while there is one')
     this.state = 'connecting'
   }
 
   /**
-   * The connection is open; Hello, and Authenticate where there is a token, are the first frame to be sent. Call it for
-   * each of several that race: all get the same correlation ids, so the answers of any one of them fit.
+   * Call this when the connection is open. It queues the first frame: Hello, plus Authenticate if there is a token. If
+   * several connections race, call it for each. They all get the same correlation ids, so responses from any of them
+   * match.
    */
   opened(nowMs: number, token?: string): void {
     this.state = 'greeting'
@@ -175,7 +176,7 @@ export class ClientSession {
     this.listener.ready(hello, isOtherCluster)
   }
 
-  /** Before any request that could bring records. */
+  /** Must run before any request that could return records. */
   private nameCodecs(version: number): void {
     const { codecs } = this.options
     if (codecs === undefined || version < 2) return
@@ -184,7 +185,7 @@ export class ClientSession {
     this.end()
   }
 
-  /** Starts a request: write its body to what is returned, then call `end`. */
+  /** Starts a request. Write its body to the returned writer, then call `end`. */
   begin(api: number, handler: ResponseHandler, nowMs: number, produceBytes = 0): ByteWriter {
     const correlationId = this.takeCorrelationId()
     this.pending.add(correlationId, { api, handler, sentAtMs: nowMs, produceBytes })
@@ -193,7 +194,7 @@ export class ClientSession {
     return this.output.begin(api, 0, correlationId)
   }
 
-  /** Starts a message that is not answered. */
+  /** Starts a message that gets no response. */
   beginOneway(api: number, nowMs: number): ByteWriter {
     this.lastSentAtMs = nowMs
     return this.output.begin(api, 0, 0)
@@ -210,12 +211,12 @@ export class ClientSession {
     return this.nextCorrelationId
   }
 
-  /** An answer is due. */
+  /** Whether a response is outstanding. */
   get isWaiting(): boolean {
     return this.pending.count > 0
   }
 
-  /** Whether a batch of this size may be in flight besides those that are. */
+  /** Whether a batch of this size fits alongside the batches already in flight. */
   hasRoomFor(batchBytes: number): boolean {
     if (this.state !== 'ready') return false
     return this.produceBytesInFlight === 0 || this.produceBytesInFlight + batchBytes <= this.hello!.maxInFlightBytes
@@ -228,7 +229,10 @@ export class ClientSession {
     return sizeBytes > Math.min(fullFrameBytes, this.hello!.maxFrameBytes)
   }
 
-  /** The messages since the last call as one frame, valid until the next message; undefined: none. */
+  /**
+   * Returns the messages since the last call as one frame, or undefined if there are none. The frame is valid until the
+   * next message.
+   */
   takeFrame(): Uint8Array | undefined {
     if (this.output.messageCount === 0) return undefined
     const frame = this.output.view()
@@ -236,7 +240,10 @@ export class ClientSession {
     return frame
   }
 
-  /** A frame came. Throws MALFORMED_FRAME or why the handshake failed: the caller then closes the connection. */
+  /**
+   * Handles a received frame. Throws MALFORMED_FRAME or the handshake's error, and the caller must then close the
+   * connection.
+   */
   received(frame: Uint8Array): void {
     this.hasHeard = true
     readFrame(frame, (header, body) => this.message(header, body))
@@ -255,7 +262,7 @@ export class ClientSession {
   }
 
   private response(header: MessageHeader, body: ByteReader): void {
-    // 0: an answer to a message that asked for none.
+    // Correlation id 0 marks a response to a message that didn't ask for one.
     if (header.correlationId === 0) return
     const request = this.pending.get(header.correlationId)
     if (request === undefined || request.api !== header.api) {
@@ -271,7 +278,10 @@ export class ClientSession {
     if (request.api === Api.Hello || request.api === Api.Authenticate) throw error
   }
 
-  /** The connection ended or could not be made. `random` is from [0, 1). Returns the reason that is known best. */
+  /**
+   * Call this when the connection ends or can't be opened. `random` is in [0, 1). Returns the most specific known
+   * reason.
+   */
   disconnected(error: StreamBusError, nowMs: number, random: number): StreamBusError {
     if (this.state === 'closed' || this.state === 'offline') return error
     const wasReady = this.state === 'ready'
@@ -292,7 +302,7 @@ export class ClientSession {
     const { backoff = reconnectBackoff, serverCount = 1 } = this.options
     const attempt = this.attemptCount++
     const isRoundOver = (attempt + 1) % serverCount === 0
-    // The next broker is tried soon, but not by all clients of the lost one at once.
+    // Try the next broker soon, with jitter so that the lost broker's clients don't all arrive at once.
     if (!isRoundOver) return Math.round(random * backoff.firstMs)
     return backoffMs(Math.floor(attempt / serverCount), backoff, random)
   }
@@ -305,8 +315,8 @@ export class ClientSession {
   }
 
   /**
-   * Call several times a second. Sends Ping when nothing was sent, or nothing came, for a while: a connection that is
-   * dead without a word is found by that. An error returned means: close the connection.
+   * Call this several times a second. It sends Ping if nothing was sent or nothing was received for a while, to detect
+   * a connection that died silently. If it returns an error, close the connection.
    */
   tick(nowMs: number): StreamBusError | undefined {
     if (this.state !== 'greeting' && this.state !== 'ready') return undefined
@@ -320,7 +330,10 @@ export class ClientSession {
     return undefined
   }
 
-  /** A third of what the broker allows, so that two may be late; half the time that a request may take. */
+  /**
+   * The interval is a third of the broker's idle timeout, so that two pings may be late, and at most half the request
+   * timeout.
+   */
   private isPingDue(nowMs: number): boolean {
     if (this.isPinging) return false
     const intervalMs = Math.min(this.hello!.idleTimeoutMs / 3, this.options.requestTimeoutMs / 2)

@@ -2,12 +2,15 @@
  * Finds the offsets of a topic's last n records.
  * Runs on: every thread, and browsers. Touches: nothing; asks through the function it is given.
  *
- * The last n records are those of the whole topic, by timestamp: partitions fill at different speeds, and somebody who
- * wants the last ten means ten. One partition needs arithmetic only. For several, the latest time is sought since which
- * n records came, by asking each partition for its first offset at or after a time and halving the span.
+ * The last n records are counted across the whole topic, by timestamp, because partitions fill at different speeds. One
+ * partition needs only arithmetic. With several, a binary search finds the latest time since which n records arrived.
+ * Each step asks every partition for its first offset at or after a time.
  */
 
-/** Asks one partition for the first offset at or after a time; -1, -2, -3: latest, earliest, largest timestamp. */
+/**
+ * Asks one partition for the first offset at or after a time. The times -1, -2 and -3 mean latest, earliest and largest
+ * timestamp.
+ */
 export type OffsetLookUp = (
   partition: number,
   timestampMs: number,
@@ -15,7 +18,7 @@ export type OffsetLookUp = (
 
 export const specialTimestamps = { latest: -1, earliest: -2, 'max-timestamp': -3 } as const
 
-/** One partition's records that may belong to the last n: offsets from `start`, below `end`. */
+/** The records of one partition that may be among the last n: from `start` up to, but excluding, `end`. */
 interface Span {
   readonly partition: number
   readonly start: number
@@ -45,7 +48,7 @@ function sizeOf(spans: readonly Span[], starts: readonly number[]): number {
   return spans.reduce((sum, { end }, index) => sum + end - starts[index]!, 0)
 }
 
-/** Starts so that exactly `count` records remain, the newest; there are more than that in the spans. */
+/** Returns start offsets that leave exactly the newest `count` records. The spans hold more than that. */
 async function newest(count: number, spans: readonly Span[], lookUp: OffsetLookUp): Promise<readonly number[]> {
   if (count === 0) return spans.map(({ end }) => end)
   const since = (timestampMs: number) =>
@@ -56,7 +59,7 @@ async function newest(count: number, spans: readonly Span[], lookUp: OffsetLookU
       }),
     )
   const largest = await Promise.all(spans.map(({ partition }) => lookUp(partition, specialTimestamps['max-timestamp'])))
-  // At least `count` records came since `early`, fewer since `late`.
+  // Invariant: at least `count` records arrived since `early`, and fewer since `late`.
   let late = Math.max(...largest.map(({ timestampMs }) => timestampMs)) + 1
   let lateStarts: readonly number[] = spans.map(({ end }) => end)
   let early = -1
@@ -76,7 +79,7 @@ async function newest(count: number, spans: readonly Span[], lookUp: OffsetLookU
   return without(sizeOf(spans, earlyStarts) - count, earlyStarts, lateStarts)
 }
 
-/** Records of one timestamp have no order over partitions: the surplus is left out in order of partition. */
+/** Records with the same timestamp have no order across partitions, so the surplus is dropped in partition order. */
 function without(surplus: number, earlyStarts: readonly number[], lateStarts: readonly number[]): number[] {
   let left = surplus
   return earlyStarts.map((start, index) => {

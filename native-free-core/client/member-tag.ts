@@ -1,5 +1,5 @@
 /**
- * Enough of a member's id to tell it from the other members of its group.
+ * Shortens a member id to just enough to distinguish it from the other members of its group.
  * Runs on: main, browsers. Touches: nothing.
  */
 

@@ -1,18 +1,18 @@
 /**
- * Producing to one partition: the open batch, those that wait, those in flight, their sequence numbers and retries.
+ * Produces to one partition: tracks the open, queued and in-flight batches, their sequence numbers and their retries.
  * Runs on: clients, browsers. Touches: builders of its batches. Never: sockets, clocks.
  *
  *   append -> open batch -> seal -> queued -> sent -> in flight -> acknowledged -> done
  *                                     ^                  |
  *                                     +---- refused, or the connection was lost
  *
- * Order is kept on retry: at most five batches are in flight, the oldest ones; after a refusal nothing is sent until
- * all in flight are answered, then everything goes again from the oldest on, one by one. The broker knows a batch that
- * it has by its sequence number, which it remembers for five batches. A batch that is refused for its sequence although
- * none is before it is not in the log, and neither is any after it: all take a new producer id and are numbered anew.
+ * Retries preserve order. At most five batches are in flight, always the oldest. After a refusal, nothing is sent until
+ * every batch in flight is answered; then they are resent one by one, oldest first. The broker detects duplicates by
+ * sequence number, and remembers five batches. If the oldest batch is refused for its sequence, neither it nor any
+ * later batch is in the log, so they all take a new producer id and are renumbered.
  *
- * A batch that is larger than the topic accepts is divided in two, with the numbers it had; batches are no larger from
- * then on. What is left in the end are records that are too large themselves: each fails alone.
+ * A batch that is too large for the topic is split in two and keeps its sequence numbers, and later batches are kept as
+ * small. A record that is too large by itself ends up alone in a batch and fails.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -20,10 +20,10 @@ import type { BatchOptions, HeaderBytes } from '#core/storage/log/record-batch-b
 import { type BackoffOptions, backoffMs, retryBackoff } from './backoff.js'
 import { type BuilderPool, ProduceBatch } from './produce-batch.js'
 
-/** The broker remembers as many batches of a producer, so more in flight could not be told from duplicates. */
+/** The broker remembers this many batches per producer. With more in flight, it could not detect duplicates. */
 export const maxBatchesInFlight = 5
 
-/** What lengths, deltas and attributes of one record take at most. */
+/** The maximum size of one record's lengths, deltas and attributes. */
 const recordOverheadBytes = 32
 const maxSequence = 0x7fff_ffff
 
@@ -48,7 +48,7 @@ export interface PartitionProducerOptions {
 export class PartitionProducer {
   readonly topic: string
   readonly partition: number
-  /** Sealed and not done, oldest first; the first `inFlightCount` are in flight unless a refusal came. */
+  /** The sealed, unfinished batches, oldest first. The first `inFlightCount` are in flight, unless one was refused. */
   private readonly batches: ProduceBatch[] = []
   private open: ProduceBatch | undefined
   private inFlightCount = 0
@@ -56,9 +56,12 @@ export class PartitionProducer {
   private nextSequence = 0
   private retryAtMs = 0
   private refusalCount = 0
-  /** Was in flight when the one before it was acknowledged. A broker that forwards may have let it arrive first. */
+  /**
+   * The batch that was in flight when its predecessor was acknowledged. A forwarding broker may have delivered it
+   * first.
+   */
   private mayHaveOvertaken: ProduceBatch | undefined
-  /** A batch is not made larger than this. */
+  /** The maximum size of a new batch. */
   private limitBytes: number
   private lastRefusal: StreamBusError | undefined
   private readonly options: PartitionProducerOptions
@@ -66,8 +69,8 @@ export class PartitionProducer {
   private readonly onDone: (batch: ProduceBatch, from: PartitionProducer) => void
 
   /**
-   * `onDone` is called once for each batch, with its base offset or its error; its memory is reused after that. For one
-   * that was divided it is called for each piece, and for the whole after the last.
+   * `onDone` is called once per batch, with its base offset or its error, and the batch's memory is then reused. For a
+   * split batch, it is called for each piece and then for the whole.
    */
   constructor(
     topic: string,
@@ -101,17 +104,22 @@ export class PartitionProducer {
     return this.open
   }
 
-  /** Nothing that is sealed now could be sent now: as many are in flight as may be, or older ones wait. */
+  /**
+   * Whether a batch sealed now would have to wait, because the in-flight limit is reached or older batches are queued.
+   */
   get isHeldUp(): boolean {
     return this.batches.length > this.inFlightCount || this.inFlightCount >= this.options.maxInFlight
   }
 
-  /** A producer id must be set before anything is sent: at first, and after the broker lost track of the last one. */
+  /**
+   * Whether a producer id must be set before sending. That is so at the start, and after the broker loses track of the
+   * last id.
+   */
   get needsIdentity(): boolean {
     return this.identity === undefined && this.inFlightCount === 0
   }
 
-  /** Whether the record would make the open batch larger than a batch should be: seal it first. */
+  /** Whether the record would push the open batch over the size limit. If so, seal the batch first. */
   isFullFor(key: Uint8Array | null, value: Uint8Array | null, headers: readonly HeaderBytes[]): boolean {
     const { open } = this
     if (open === undefined) return false
@@ -120,7 +128,7 @@ export class PartitionProducer {
     return open.memoryBytes + recordBytes > this.limitBytes
   }
 
-  /** Adds a record to the open batch, which it returns. */
+  /** Adds a record to the open batch and returns that batch. */
   append(
     key: Uint8Array | null,
     value: Uint8Array | null,
@@ -138,7 +146,7 @@ export class PartitionProducer {
     return open
   }
 
-  /** The open batch takes no more records and waits to be sent. */
+  /** Closes the open batch to new records and queues it for sending. */
   seal(): void {
     const { open } = this
     if (open === undefined) return
@@ -147,7 +155,7 @@ export class PartitionProducer {
     this.open = undefined
   }
 
-  /** The topic or the cluster is another one now: what is not done starts there from the beginning. */
+  /** Call this when the topic or the cluster has been replaced. Unfinished batches start over in the new one. */
   restart(): void {
     this.identity = undefined
     this.limitBytes = this.options.batchBytes
@@ -160,7 +168,9 @@ export class PartitionProducer {
     for (const batch of this.batches) forgetNumber(batch)
   }
 
-  /** The batch that may be sent now, with its bytes set; call `sent` when it was, and again for the next. */
+  /**
+   * Returns the batch that may be sent now, with its bytes set. After sending it, call `sent`, then ask for the next.
+   */
   nextToSend(nowMs: number): ProduceBatch | undefined {
     if (this.inFlightCount >= this.options.maxInFlight || this.identity === undefined) return undefined
     if (nowMs < this.retryAtMs) return undefined
@@ -172,9 +182,9 @@ export class PartitionProducer {
   }
 
   /**
-   * What is sent again goes alone. Its first sending may have been accepted: were later batches accepted while it is
-   * refused, the broker would forget its number, and could not tell it from a new batch any more. After a refusal the
-   * batch in question is one that is in flight itself, so nothing is sent until all in flight are answered.
+   * A retried batch is sent alone, because its first attempt may have been accepted. If later batches were accepted
+   * while the retry is refused, the broker would evict its sequence number and take it for a new batch. After a
+   * refusal, `batch` is itself still in flight, so nothing is sent until every batch in flight is answered.
    */
   private mayFollow(batch: ProduceBatch): boolean {
     if (this.inFlightCount === 0) return true
@@ -182,7 +192,7 @@ export class PartitionProducer {
   }
 
   private number(batch: ProduceBatch, identity: ProducerIdentity): void {
-    // A piece of a divided batch has its number already.
+    // A piece of a split batch already has its sequence number.
     if (identity.producerId >= 0 && batch.baseSequence < 0) {
       batch.baseSequence = this.nextSequence
       this.nextSequence = sequenceAfter(this.nextSequence, batch.recordCount)
@@ -190,7 +200,8 @@ export class PartitionProducer {
     const { producerId, producerEpoch, isTransactional = false } = identity
     const { codec = 0, compress } = this.options
     const { baseSequence } = batch
-    // No spread: V8 keeps what it makes until a full collection, and with it what a collection of the young would take.
+    // Avoid a spread here. V8 keeps its result until a full GC, along with objects that a young-generation GC would
+    // free.
     batch.bytes = batch.builder.finish({ producerId, producerEpoch, baseSequence, isTransactional, codec, compress })
   }
 
@@ -202,7 +213,7 @@ export class PartitionProducer {
     this.inFlightCount++
   }
 
-  /** `baseOffset` -1: it is in the log, at an offset that the broker does not know any more. */
+  /** A `baseOffset` of -1 means that the batch is in the log, but the broker no longer knows its offset. */
   acknowledged(batch: ProduceBatch, baseOffset: number): void {
     if (batch.state !== 'in flight') return
     this.inFlightCount--
@@ -213,7 +224,7 @@ export class PartitionProducer {
     this.mayHaveOvertaken = this.batches[0]?.state === 'in flight' ? this.batches[0] : undefined
   }
 
-  /** The broker answered with an error. `random` is from [0, 1). */
+  /** Handles an error response from the broker. `random` is in [0, 1). */
   refused(batch: ProduceBatch, error: StreamBusError, nowMs: number, random: number): void {
     if (batch.state !== 'in flight') return
     if (error.name === 'DUPLICATE_SEQUENCE_NUMBER') return this.acknowledged(batch, -1)
@@ -228,7 +239,7 @@ export class PartitionProducer {
 
   private refusedForSequence(batch: ProduceBatch, nowMs: number, random: number): void {
     if (batch !== this.batches[0] || batch === this.mayHaveOvertaken) return
-    // The first new id is asked for at once; one after the other only slowly.
+    // Ask for the first new id at once, but back off if the refusals repeat.
     if (this.refusalCount++ > 0) this.waitBeforeRetry(nowMs, random)
     this.identity = undefined
   }
@@ -260,7 +271,9 @@ export class PartitionProducer {
     this.retryAtMs = nowMs + backoffMs(this.refusalCount - 1, this.options.backoff ?? retryBackoff, random)
   }
 
-  /** The answers to what is in flight will not come; it will be sent again at once, on another connection. */
+  /**
+   * Requeues the batches in flight, whose responses will never arrive. They are resent at once on the next connection.
+   */
   disconnected(error: StreamBusError): void {
     for (const batch of this.batches) if (batch.state === 'in flight') batch.state = 'queued'
     this.inFlightCount = 0
@@ -269,7 +282,7 @@ export class PartitionProducer {
     this.lastRefusal = error
   }
 
-  /** Ends batches whose time is over. Whether the broker has those that were sent is not known. */
+  /** Fails the batches that are past their deadline. The broker may or may not have stored those that were sent. */
   expire(nowMs: number): void {
     const { open } = this
     if (open !== undefined && open.deadlineMs <= nowMs) this.seal()
@@ -289,7 +302,7 @@ export class PartitionProducer {
     })
   }
 
-  /** Ends every batch: the topic is gone, or the producer is closed. */
+  /** Fails every batch, because the topic is gone or the producer is closed. */
   failAll(error: StreamBusError): void {
     this.seal()
     this.inFlightCount = 0
@@ -319,7 +332,7 @@ function isSequenceError(error: StreamBusError): boolean {
   return error.name === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error.name === 'UNKNOWN_PRODUCER_ID'
 }
 
-/** Sequence numbers go on at 0 after 2^31 - 1. */
+/** Sequence numbers wrap to 0 after 2^31 - 1. */
 export function sequenceAfter(sequence: number, recordCount: number): number {
   const next = sequence + recordCount
   return next > maxSequence ? next - maxSequence - 1 : next

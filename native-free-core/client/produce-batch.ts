@@ -1,6 +1,6 @@
 /**
- * One batch of a producer: its records until the broker answered, and how each of them ended. A batch that the broker
- * finds too large is divided; whoever waits for it asks the whole, which knows its pieces.
+ * One batch of a producer: holds its records until the broker responds, and then the outcome of each. A batch that the
+ * broker finds too large is split. Callers keep waiting on the whole batch, which tracks its pieces.
  * Runs on: clients, browsers. Touches: the builders of its records.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -8,13 +8,15 @@ import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { batchHeaderBytes, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 
-/** Memory for batches that is used again. */
+/** A pool of reusable batch memory. */
 export class BuilderPool {
   private readonly free: RecordBatchBuilder[] = []
   private freeBytes = 0
   private readonly maxFreeBytes: number
 
-  /** By bytes, not by count: a producer to a thousand partitions has thousands of small batches. */
+  /**
+   * The limit is in bytes, not builders, because a producer to a thousand partitions has thousands of small batches.
+   */
   constructor(maxFreeBytes = 16 * 1024 * 1024) {
     this.maxFreeBytes = maxFreeBytes
   }
@@ -40,26 +42,26 @@ export class ProduceBatch {
   readonly builder: RecordBatchBuilder
   readonly createdAtMs: number
   readonly deadlineMs: number
-  /** What it is a piece of. */
+  /** The original batch, if this one is a piece of it. */
   readonly whole: ProduceBatch | undefined
-  /** Of its first record in the whole. */
+  /** The index of this batch's first record within `whole`. */
   readonly firstIndex: number
   state: BatchState = 'open'
   recordCount = 0
-  /** Uncompressed, as counted against the producer's memory. */
+  /** The uncompressed size, which counts against the producer's memory limit. */
   memoryBytes = batchHeaderBytes
-  /** What is sent; a view on the builder. */
+  /** The bytes to send, as a view of the builder's memory. */
   bytes: Uint8Array | undefined
   baseSequence = -1
   attemptCount = 0
-  /** Where it lies in the log; -1: unknown. */
+  /** The batch's offset in the log, or -1 if it is unknown. */
   baseOffset = -1
   error: StreamBusError | undefined
-  /** In order, if it was divided. */
+  /** The pieces in order, if the batch was split. */
   pieces: ProduceBatch[] | undefined
-  /** Whoever waits for this batch; the caller's to use. */
+  /** The callbacks that wait for this batch. The caller manages this field. */
   waiting: ((batch: ProduceBatch) => void)[] | undefined
-  /** How many of its records somebody waits for; the caller's to use. */
+  /** How many of the records are being awaited. The caller manages this field. */
   awaitedCount = 0
 
   constructor(builder: RecordBatchBuilder, nowMs: number, deadlineMs: number, whole?: ProduceBatch, firstIndex = 0) {
@@ -70,19 +72,19 @@ export class ProduceBatch {
     this.firstIndex = firstIndex
   }
 
-  /** The batch, or the piece of it, that record `index` ended with. */
+  /** Returns the piece that holds record `index`, or this batch if it was not split. */
   pieceOf(index: number): ProduceBatch {
     if (this.pieces === undefined) return this
     return this.pieces.find((piece) => index < piece.firstIndex + piece.recordCount)!
   }
 
-  /** The offset of record `index`; -1: unknown. */
+  /** Returns the offset of record `index`, or -1 if it is unknown. */
   offsetOf(index: number): number {
     const { baseOffset, firstIndex } = this.pieceOf(index)
     return baseOffset < 0 ? -1 : baseOffset + index - firstIndex
   }
 
-  /** Two halves in place of this one, which takes part no more. There must be two records or more. */
+  /** Returns two halves that replace this batch. It must have at least two records. */
   divide(pool: BuilderPool): [ProduceBatch, ProduceBatch] {
     const whole = this.whole ?? this
     const halfCount = this.recordCount >> 1

@@ -1,13 +1,14 @@
 /**
- * Resume tokens: a reader's place in a topic as one word, the same for WebSocket and HTTP. A token grants nothing.
+ * Resume tokens encode a reader's position in a topic as one word, the same for WebSocket and HTTP. A token grants no
+ * access.
  * Runs on: every thread, and browsers. Touches: nothing.
  *
- * "t", the next offset of each partition in base 36 with "_" between them, ".", the first 12 digits of the topic id.
- * An offset that isn't known is empty. The id comes last, so a token that was cut short is refused.
+ * The format is "t", each partition's next offset in base 36 joined by "_", then "." and the first 12 digits of the
+ * topic id. An unknown offset is empty. The id comes last, so that a truncated token is refused.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-/** By partition. */
+/** Offsets by partition. */
 export type Offsets = Readonly<Record<number, number>>
 
 export function resumeTokenOf(topicId: string, offsets: Offsets): string {

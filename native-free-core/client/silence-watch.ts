@@ -6,21 +6,21 @@
  *                          ^                            |
  *                          +--------- excused <---------+ the probe gets through
  *
- * Anything that comes from the broker leads back to quiet. Time alone proves nothing: the network may be slow, or the
- * client itself may have been stopped. So each step also takes some round trips to another broker, the witness. A ping
- * waits behind a large frame, so the last test is a new connection, the probe. It is skipped only for a broker that
- * has sent nothing since another broker lost it.
+ * Any data from the broker resets the state to quiet. Time alone proves nothing: the network may be slow, or the client
+ * itself may have been paused. So each step also requires some round trips to another broker, the witness. A ping can
+ * be stuck behind a large frame, so the last test is a new connection, the probe. The probe is skipped only if the
+ * broker has sent nothing since another broker reported it unreachable.
  */
 
-/** What the client waits for. A reader that has got no record for a long time waits for `rare records`. */
+/** What the client is waiting for. A reader that has received no record for a long time expects `rare records`. */
 export type Expectation = 'nothing' | 'an answer' | 'records' | 'rare records'
 
 /** What the client knows about the broker at one step. */
 export interface LivenessSignals {
-  /** Something has come from it since the last step. */
+  /** Whether anything was received from the broker since the last step. */
   readonly hasHeard: boolean
   readonly expects: Expectation
-  /** A broker with a majority can't reach it. */
+  /** Whether a broker with a majority reports that it can't reach this one. */
   readonly isAccused: boolean
 }
 
@@ -34,7 +34,7 @@ const pingAfterMs: Readonly<Record<Expectation, number>> = {
 /** A reader expects `rare records` after this time without one. */
 export const rareAfterMs = 60_000
 
-/** Most pings are answered by then, and cost the witnesses nothing. */
+/** Most pings are answered within this time, so they put no load on the witnesses. */
 const witnessAfterMs = 100
 const beforeProbe = { ms: 300, roundTrips: 2 }
 /** A connection takes up to six round trips: the name, TCP, two for TLS, the upgrade, and Hello. */
@@ -46,11 +46,14 @@ export class SilenceWatch {
   state: 'quiet' | 'pinged' | 'preparing' | 'probing' | 'excused' | 'unreachable' = 'quiet'
   /** When the state began. */
   private sinceMs: number
-  /** In this state, by witness. */
+  /** The round trips completed in the current state, by witness. */
   private readonly roundTrips = new Map<number | string, number>()
   private excuseMs = 0
   private wasAccused = false
-  /** It has answered while accused. So the accusation means a broken link, and doesn't explain a later silence. */
+  /**
+   * Whether the broker responded while accused. The accusation then indicates a broken link, and doesn't explain a
+   * later silence.
+   */
   private isRefuted = false
 
   constructor(nowMs: number) {
@@ -58,8 +61,9 @@ export class SilenceWatch {
   }
 
   /**
-   * Call it about ten times a second. `ping`: send one on the connections that exist. `probe`: open a new one, call
-   * `probeBegan` when it starts and `probeSucceeded` when it is ready, and close it when `isProbing` ends.
+   * Call this about ten times a second. On `ping`, send a ping on the existing connections. On `probe`, open a new
+   * connection, call `probeBegan` when it starts and `probeSucceeded` when it is ready, and close it when `isProbing`
+   * turns false.
    */
   step(nowMs: number, { hasHeard, expects, isAccused }: LivenessSignals): 'ping' | 'probe' | undefined {
     const isNewlyAccused = isAccused && !this.wasAccused
@@ -88,7 +92,7 @@ export class SilenceWatch {
     return this.isProbing || (this.state === 'pinged' && nowMs - this.sinceMs >= witnessAfterMs)
   }
 
-  /** The witnesses should have brought it further by now. They may have failed too. */
+  /** Whether a witness should have responded by now. The witnesses may have failed too. */
   lacksWitness(nowMs: number): boolean {
     return this.needsWitness(nowMs) && this.roundTrips.size === 0 && nowMs - this.sinceMs >= forProbe.ms
   }

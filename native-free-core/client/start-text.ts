@@ -16,7 +16,7 @@ export const startsInWords =
   'earliest, latest, an offset (42), the last records (-10), a time (2026-11-23T10:00), a time ago ' +
   '(-90s, -5m, -2h, -1d, -1h30m), or an offset for each partition (0:42,1:7)'
 
-/** Undefined: the text is none of `startsInWords`. */
+/** Returns undefined if the text matches none of the forms in `startsInWords`. */
 export function startOfText(text: string, nowMs: number): WrittenStart | undefined {
   if (text === 'earliest' || text === 'beginning') return 'earliest'
   if (text === 'latest' || text === 'end') return 'latest'
@@ -30,7 +30,7 @@ export function startOfText(text: string, nowMs: number): WrittenStart | undefin
   return timestampMs === undefined ? undefined : { timestampMs }
 }
 
-/** A time or a time ago; undefined: neither. A time without a zone is in this machine's. */
+/** Parses an absolute or relative time, or returns undefined. A time without a zone is local time. */
 function timeOf(text: string, nowMs: number): number | undefined {
   const agoMs = millisecondsAgo(text)
   if (agoMs !== undefined) return Math.max(0, nowMs - agoMs)
@@ -50,7 +50,7 @@ const unitMs: Readonly<Record<string, number>> = {
 }
 const timeAgoPattern = /^-(?:\d+(?:\.\d+)?(?:ms|[smhdw]))+$/
 
-/** How many milliseconds '-5m' and the like mean; undefined: the text is no time ago. */
+/** Converts a relative time such as '-5m' to milliseconds. Returns undefined for any other text. */
 export function millisecondsAgo(text: string): number | undefined {
   if (!timeAgoPattern.test(text)) return undefined
   let sumMs = 0

@@ -1,12 +1,12 @@
 /**
- * One partition as its subscriber sees it: where to go on after a reconnect, and how much credit the broker has.
+ * A subscriber's state for one partition: where to resume after a reconnect, and how much credit the broker has.
  * Runs on: clients, browsers. Touches: the bytes it is given. Never: sockets, clocks.
  *
- * Credit: the broker may have delivered at most a window of bytes that were not consumed. What is missing of that is
- * granted in steps of half a window. The broker may allow a smaller window than the one wished for.
+ * Credit: the broker may have delivered at most one window of unconsumed bytes. The client tops the credit up in steps
+ * of half a window. The broker may allow a smaller window than the client asked for.
  *
  * Resume: a new subscription starts at the offset after the last record received. Batches that begin below it are
- * trimmed, so nothing comes twice and nothing is left out.
+ * trimmed, so no record is duplicated or skipped.
  */
 import type { DeliveryPush, SubscribeRequest, SubscribeResponse } from '#core/wire/protocol/codecs.generated.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -24,16 +24,16 @@ import {
 export const latestOffset = -1
 export const earliestOffset = -2
 
-/** A record batch that came, or the part of it from `firstOffset` on. */
+/** A received record batch, or the part of it from `firstOffset` on. */
 export interface DeliveredBatch {
   readonly bytes: Uint8Array
-  /** Of the batch in `bytes`. */
+  /** The position of the batch in `bytes`. */
   readonly position: number
   readonly sizeBytes: number
   readonly firstOffset: number
   readonly lastOffset: number
   readonly maxTimestampMs: number
-  /** Why none of its records can be read; undefined: they may be. */
+  /** Set if none of the batch's records can be read. */
   readonly error?: StreamBusError
 }
 
@@ -41,16 +41,16 @@ export class Subscription {
   readonly subscriptionId: number
   private readonly wantedWindowBytes: number
   private windowBytes: number
-  /** The next offset wanted: a real one, or latest or earliest as long as nothing is known. */
+  /** The next offset to read. It is `latestOffset` or `earliestOffset` until the real offset is known. */
   nextOffset: number
   highWatermark = -1
   logStartOffset = -1
   isActive = false
-  /** What the broker took for the earliest offset; -1: it was not asked, or had no record yet. */
+  /** The offset that the broker resolved "earliest" to. -1 if it wasn't asked to, or had no records yet. */
   private earliestStart = -1
   /** Delivered, not yet consumed. */
   private heldBytes = 0
-  /** What the broker may still deliver, as it counts itself; negative after a batch that is larger. */
+  /** How many bytes the broker may still deliver, by its own count. Negative after a batch that exceeded the credit. */
   private creditBytes: number
 
   constructor(subscriptionId: number, startOffset: number, windowBytes: number) {
@@ -61,7 +61,7 @@ export class Subscription {
     this.creditBytes = windowBytes
   }
 
-  /** The request that starts it, or starts it again on a new connection. */
+  /** Returns the request that starts the subscription, or restarts it on a new connection. */
   request(partitionId: number, maxCreditBytes: number): SubscribeRequest {
     this.windowBytes = Math.min(this.wantedWindowBytes, maxCreditBytes)
     this.creditBytes = Math.max(1, this.windowBytes - this.heldBytes)
@@ -71,7 +71,8 @@ export class Subscription {
 
   started(response: SubscribeResponse): void {
     this.isActive = true
-    // Of an empty log the subscriber is owed every record that comes: one that retention takes first was missed.
+    // If the log is empty, the subscriber is owed every future record, so one that retention removes first counts as
+    // missed.
     const begins = this.nextOffset === earliestOffset && response.offset < response.highWatermark
     this.earliestStart = begins ? response.offset : -1
     if (this.nextOffset < 0) this.nextOffset = response.offset
@@ -83,14 +84,17 @@ export class Subscription {
     this.isActive = false
   }
 
-  /** It begins at whatever is the earliest, and nothing came yet: when that is gone meanwhile, nothing was missed. */
+  /**
+   * Whether it started at the earliest offset and has received nothing yet. If that offset expires meanwhile, nothing
+   * counts as missed.
+   */
   get isAtEarliest(): boolean {
     return this.earliestStart >= 0 && this.nextOffset === this.earliestStart
   }
 
   /**
-   * Checks and splits what came; batches or parts of them that came before are left out. A damaged batch whose offsets
-   * are known comes with its error, so that the subscriber can step over it. Throws CORRUPT_MESSAGE.
+   * Validates a push and splits it into batches, dropping records that were already received. A damaged batch with
+   * known offsets is returned with its error, so that the subscriber can skip it. Throws CORRUPT_MESSAGE.
    */
   delivered(push: DeliveryPush): DeliveredBatch[] {
     this.highWatermark = push.highWatermark
@@ -121,7 +125,7 @@ export class Subscription {
     if (lastOffset < firstOffset) return undefined
     this.nextOffset = lastOffset + 1
     const isControl = (batch.attributes & BatchAttribute.control) !== 0
-    // Compaction may have taken all records of a batch.
+    // Compaction may have removed all records of a batch.
     if (isControl || batch.recordCount === 0) return undefined
     this.heldBytes += sizeBytes
     const { bytes, position } = batch
@@ -129,13 +133,13 @@ export class Subscription {
     return { bytes, position, sizeBytes, firstOffset, lastOffset, maxTimestampMs: batch.maxTimestamp }
   }
 
-  /** The subscriber took `sizeBytes`. Returns how much credit to grant now; 0: none yet. */
+  /** Records that the subscriber consumed `sizeBytes`. Returns the credit to grant now, or 0 if none is due yet. */
   consumed(sizeBytes: number): number {
     this.heldBytes -= sizeBytes
     return this.creditDue()
   }
 
-  /** Credit to grant now; 0: none yet. */
+  /** Returns the credit to grant now, or 0 if none is due yet. */
   creditDue(): number {
     const missingBytes = this.windowBytes - this.heldBytes - this.creditBytes
     if (!this.isActive || missingBytes * 2 < this.windowBytes) return 0
@@ -144,12 +148,14 @@ export class Subscription {
   }
 }
 
-/** Without the sentence that the broker has for each problem: pages would load them all. */
+/** Omits the broker's description of each problem, so that web pages don't have to load them all. */
 function damagedBatch(problem: BatchProblem, offset: number): StreamBusError {
   return new StreamBusError('CORRUPT_MESSAGE', `the batch expected at offset ${offset} fails its check: ${problem}`)
 }
 
-/** Whether the header of a damaged batch still says where it ends, and which offsets it has: two fields must agree. */
+/**
+ * Whether a damaged batch's header still gives its size and offsets. The record count and last offset delta must agree.
+ */
 function hasKnownOffsets(view: DataView, position: number, availableBytes: number): boolean {
   if (availableBytes < batchHeaderBytes || view.getInt8(position + BatchLayout.magicAt) !== batchMagic) return false
   const sizeBytes = batchSizeBytes(view, position)
@@ -158,7 +164,7 @@ function hasKnownOffsets(view: DataView, position: number, availableBytes: numbe
   return isWhole && lastDelta >= 0 && view.getInt32(position + BatchLayout.recordCountAt) - 1 === lastDelta
 }
 
-/** The offset is not in the log (any more): what to say when the subscriber did not choose where to go on. */
+/** Returns the error for an offset that is not in the log, used when the subscriber didn't choose where to continue. */
 export function outOfRangeError(topic: string, partition: number, offset: number, text: string): StreamBusError {
   return new StreamBusError('OFFSET_OUT_OF_RANGE', `offset ${offset} of ${topic}-${partition} can't be read: ${text}`)
 }

@@ -1,5 +1,5 @@
 /**
- * The requests behind Admin's calls about topics and the broker. Pages load this file when they use one.
+ * The requests behind Admin's topic and broker calls. Web pages load this file on first use.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -54,7 +54,8 @@ export class AdminRequests {
   async createTopic(topic: NewTopic, options: CallOptions): Promise<{ topicId: string }> {
     this.connection.checkOptions('createTopic()', topic, newTopicNames)
     const { ifNotExists = false } = topic
-    // Asking first: a program that may not create topics can use one that exists, and the broker logs no failure.
+    // Check first, so that a program without permission to create topics can use an existing one, and the broker logs
+    // no failure.
     const existing = ifNotExists ? await this.topicId(topic.name, options) : undefined
     if (existing !== undefined) return existing
     try {
@@ -68,7 +69,7 @@ export class AdminRequests {
     }
   }
 
-  /** Undefined: there is no such topic. */
+  /** Returns undefined if the topic doesn't exist. */
   private async topicId(name: string, options: CallOptions): Promise<{ topicId: string } | undefined> {
     const { topics } = await this.connection.request(metadataCall({ all: false, names: [name] }), options)
     const found = topics.find((topic) => topic.name === name)
@@ -79,7 +80,7 @@ export class AdminRequests {
     const { name, partitions = 1 } = topic
     const configs = configEntriesOf(topic.configs)
     const write: Call<unknown>['write'] = (writer) => {
-      // -1 lets the broker choose. Brokers from before clusters refuse it.
+      // -1 lets the broker choose. Brokers that predate clustering refuse it.
       const { replicationFactor = (this.connection.hello?.protocolVersion ?? 3) < 3 ? 1 : -1 } = topic
       writeCreateTopicRequest(writer, { name, partitions, replicationFactor, configs })
     }
@@ -155,7 +156,8 @@ export class AdminRequests {
       },
       options,
     )
-    // This client's own producers and consumers use them at once. If it fails, they find them later.
+    // Let this client's producers and consumers use the new partitions at once. If the refresh fails, they find them
+    // later.
     const info = await this.topics.refresh(name, options).catch(() => undefined)
     if (info !== undefined) for (const watcher of this.topics.watchers) watcher.topicFound(info)
   }

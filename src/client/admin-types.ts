@@ -11,7 +11,7 @@ export interface NewTopic {
   readonly name: string
   /** The number of partitions. Default 1. */
   readonly partitions?: number | undefined
-  /** The number of copies. Default 3 in a cluster of three or more brokers, else 1. */
+  /** The number of replicas. Default 3 in a cluster of three or more brokers, otherwise 1. */
   readonly replicationFactor?: number | undefined
   /** Entries that differ from the defaults, such as { 'retention.ms': '7d' }. */
   readonly configs?: TopicConfigs | undefined
@@ -23,7 +23,7 @@ export interface NewTopic {
 export interface TopicDescription {
   readonly name: string
   readonly topicId: string
-  /** All configuration entries, with the defaults. */
+  /** All configuration entries, including the defaults. */
   readonly configs: Readonly<Record<string, string>>
   readonly partitions: readonly PartitionDetail[]
 }
@@ -42,7 +42,7 @@ export type OffsetSpec = 'earliest' | 'latest' | 'max-timestamp' | TimeAgo | Dat
 /** The offset that `listOffsets` found in a partition. */
 export interface OffsetAnswer {
   readonly partition: number
-  /** -1: the partition has no record at or after that time. */
+  /** -1 if the partition has no record at or after that time. */
   readonly offset: number
   readonly timestampMs: number
 }

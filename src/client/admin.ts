@@ -50,19 +50,22 @@ export class Admin {
     return await (await this.requests()).createTopic(topic, options)
   }
 
-  /** Returns all topics, sorted by name, or those of `names` that exist. The broker's own topics need their names. */
+  /**
+   * Returns all topics sorted by name, or those in `names` that exist. Internal topics are listed only if you name
+   * them.
+   */
   async listTopics(options: CallOptions & { readonly names?: readonly string[] } = {}): Promise<readonly TopicInfo[]> {
     return await (await this.requests()).listTopics(options)
   }
 
-  /** Returns the transactions that are not finished, with the partitions whose readers wait for them. */
+  /** Returns the unfinished transactions, with the partitions whose readers they block. */
   async listTransactions(
     options: CallOptions & { readonly transactionalId?: string | undefined } = {},
   ): Promise<TransactionList> {
     return await (await loadTransactions()).listTransactions(this.connection, options)
   }
 
-  /** Aborts a transaction of `listTransactions`. Rejects with INVALID_TXN_STATE if it is no longer open. */
+  /** Aborts a transaction returned by `listTransactions`. Rejects with INVALID_TXN_STATE if it is no longer open. */
   async abortTransaction(
     transaction: Pick<UnfinishedTransaction, 'producerId' | 'producerEpoch'>,
     options: CallOptions = {},
@@ -95,7 +98,7 @@ export class Admin {
   }
 
   /**
-   * Adds partitions until the topic has `partitions`. Most keys then map to another partition than before.
+   * Adds partitions until the topic has `partitions`. Most keys then map to a different partition.
    * @example
    * await admin.addPartitions('orders', { partitions: 12 })
    */
@@ -164,13 +167,13 @@ export class Admin {
     return (await this.groups()).list(options)
   }
 
-  /** Returns the members of a group, and how far it has come in each partition. */
+  /** Returns the members of a group and its progress in each partition. */
   async describeGroup(group: string, options: CallOptions = {}): Promise<GroupDescription> {
     return (await this.groups()).describe(group, options)
   }
 
   /**
-   * Returns how far behind a group is, once a second until you leave the loop. The broker answers cheaply.
+   * Yields a group's lag once a second until you leave the loop. The request is cheap for the broker.
    * @example
    * for await (const { lagMs, text } of admin.watchLag('shop')) console.log(lagMs, text)
    */
@@ -179,8 +182,8 @@ export class Admin {
   }
 
   /**
-   * Moves a group to another position, in all topics that it has read or in one. Works while the group has no members:
-   * otherwise it rejects with NON_EMPTY_GROUP. A group that does not exist is created.
+   * Moves a group to another position, in one topic or in all topics that it has read. Rejects with NON_EMPTY_GROUP if
+   * the group has members. A group that does not exist is created.
    * @example
    * await admin.resetOffsets('shop', '-1h', { topic: 'orders' })
    */
@@ -192,7 +195,7 @@ export class Admin {
     return (await this.groups()).reset(group, to, options)
   }
 
-  /** Deletes a group that has no members. Whoever uses its name again begins as a new group does. */
+  /** Deletes a group that has no members. A consumer that reuses the name starts as a new group. */
   async deleteGroup(group: string, options: CallOptions = {}): Promise<void> {
     return (await this.groups()).delete(group, options)
   }

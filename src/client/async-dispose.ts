@@ -1,9 +1,9 @@
 /**
- * `await using` where the runtime has no symbol for it.
+ * Supports `await using` on runtimes that lack `Symbol.asyncDispose`.
  * Runs on: main thread of clients, browsers. Touches: the classes it is given.
  */
 
-/** Older browsers lack the symbol; compilers of `await using` look for the method under this name then. */
+/** Older browsers lack the symbol. Compiled `await using` code then looks for the method under this fallback name. */
 export function addAsyncDispose({ prototype }: { readonly prototype: { close(): Promise<void> } }): void {
   const symbol: symbol =
     (Symbol as { readonly asyncDispose?: symbol }).asyncDispose ?? Symbol.for('Symbol.asyncDispose')
