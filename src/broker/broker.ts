@@ -55,13 +55,15 @@ import { type TestHooks, type StartWorker, workersIn } from './test-hooks.js'
 import { type FleetOptions, type FleetStart, WorkerFleet, type WorkerProbe } from './threads/worker-fleet.js'
 import type { BrokerFacts } from './broker-facts.js'
 
-/** Of brokers of this process all of whose threads have ended: the next may take over what they left locked. */
+/**
+ * The incarnations of this process's brokers whose threads have all ended. The next broker may take over their locks.
+ */
 const endedIncarnations = new Set<string>()
 
-/** For a broker that waits for its cluster. */
+/** Options for a broker that is waiting for its cluster. */
 export interface ClusterWaitOptions {
   readonly signal?: AbortSignal | undefined
-  /** Called at least twice a minute, with what it waits for. */
+  /** Called at least twice a minute, with a description of what the broker is waiting for. */
   readonly onWaiting?: ((text: string) => void) | undefined
 }
 
@@ -81,17 +83,17 @@ export class Broker implements ClusterAccess {
   readonly config: BrokerConfig
   readonly dataFolder: string
   /**
-   * What is done again at SIGHUP, by the process around the broker.
+   * The reload actions that the host process runs on SIGHUP.
    * @internal
    */
   readonly onReload = new ReloadList()
   /**
-   * Undefined: the broker is on its own.
+   * Undefined for a standalone broker.
    * @internal
    */
   member: ClusterMember | undefined
   /**
-   * Only with `chaos: true`.
+   * Set only with `chaos: true`.
    * @internal
    */
   faults: FaultInjector | undefined
@@ -104,7 +106,7 @@ export class Broker implements ClusterAccess {
   private metadata: MetadataProxy | undefined
   private gateway: Gateway | undefined
   private keys: KeysProxy | undefined
-  /** The front ends in workers. */
+  /** The front ends that run in worker threads. */
   private readonly frontEnds: FrontEndProxy[] = []
   private leaderJobs: LeaderJobs | undefined
   private changes: MetadataChanges | undefined
@@ -146,7 +148,7 @@ export class Broker implements ClusterAccess {
   }
 
   /**
-   * The configuration was read again: applies what may change, and logs what waits for a restart.
+   * Applies the settings of a reloaded configuration that can change live, and logs those that need a restart.
    * @internal
    */
   reloadConfig(loaded: LoadedConfig): void {
@@ -155,7 +157,7 @@ export class Broker implements ClusterAccess {
   }
 
   /**
-   * Asks every shard and the metadata worker for a sign of life.
+   * Pings every shard and the metadata worker.
    * @internal
    */
   probe(): WorkerProbe[] {
@@ -190,10 +192,10 @@ export class Broker implements ClusterAccess {
     const cores = this.mayPin ? coresForShards(shardCount) : undefined
     const { log } = this.around
     const metadataStart = Promise.resolve(this.metadata ?? this.startMetadata(thread))
-    // It is awaited below; one that fails before that is no unhandled rejection.
+    // The promise is awaited below. This keeps an earlier failure from becoming an unhandled rejection.
     metadataStart.catch(() => undefined)
-    // The largest part of main's code is loaded while that worker starts. It is on the critical path: the shards, which
-    // have time until it is ready, are spawned after.
+    // Load most of the main thread's code while the metadata worker starts. That worker is on the critical path, so the
+    // shards are spawned afterwards: they aren't needed until it is ready.
     const [{ Gateway }, { LeaderJobs }] = await Promise.all([
       import('./gateway/gateway.js'),
       import('./jobs/leader-jobs.js'),
@@ -273,7 +275,7 @@ export class Broker implements ClusterAccess {
       },
       onCompaction: (shard, message, reply) => this.compactions.receive(shard, message, reply),
       onCleared: (version) => (member ?? this.purger).cleared(version),
-      // Main knows of a deletion before any shard moves the files.
+      // The main thread learns of a deletion before any shard moves the files.
       onReadFailed: (partitionId, message) => {
         if (this.image().partitionById(partitionId) !== undefined) log.error(`a read failed: ${message}`)
       },
@@ -366,7 +368,7 @@ export class Broker implements ClusterAccess {
     this.member.control.describeClocks = (document) => this.clockService.describe(document)
   }
 
-  /** Recovery and the shards begin with the same image, whatever other brokers change meanwhile. */
+  /** Starts recovery and the shards from the same image, even if other brokers change the metadata meanwhile. */
   private async startShards(fleet: WorkerFleet, metadata: MetadataProxy): Promise<FleetStart> {
     const { clusterId, version } = metadata.image
     const started = await fleet.start(clusterId, metadata.shareImage())
@@ -383,7 +385,7 @@ export class Broker implements ClusterAccess {
     return new KeysProxy({ fleet, holder, config, dataFolder, image: () => this.image(), warn })
   }
 
-  /** The brokers of a cluster on one machine would all choose the same cores. */
+  /** False for a cluster on one machine, whose brokers would all pin the same cores. */
   private get mayPin(): boolean {
     return this.config.pinShards && (this.member === undefined || !isLoopbackAddress(this.address().host))
   }
@@ -470,12 +472,12 @@ export class Broker implements ClusterAccess {
     return this.facts.port
   }
 
-  /** For WebSocket clients, such as ws://127.0.0.1:9400. */
+  /** The address for WebSocket clients, such as ws://127.0.0.1:9400. */
   get url(): string {
     return this.facts.url
   }
 
-  /** For Kafka clients, such as 127.0.0.1:9092. Needs the option `kafkaPort`. */
+  /** The address for Kafka clients, such as 127.0.0.1:9092. Needs the option `kafkaPort`. */
   get kafkaAddress(): string {
     const address = this.facts.kafkaAddresses?.[0]
     if (address !== undefined) return address
@@ -488,7 +490,7 @@ export class Broker implements ClusterAccess {
   }
 
   /**
-   * Why a shard takes no writes any more; undefined: all do.
+   * The error that made a shard stop accepting writes, or undefined if all shards accept them.
    * @internal
    */
   get offlineReason(): StreamBusError | undefined {
@@ -526,7 +528,7 @@ export class Broker implements ClusterAccess {
   }
 
   /**
-   * Ends everything without settling: after a failure. The journals keep what was acknowledged.
+   * Stops everything after a failure, without settling. Acknowledged records remain in the journals.
    * @internal
    */
   async abandon(): Promise<void> {
@@ -548,7 +550,7 @@ export class Broker implements ClusterAccess {
 
   // ---- ClusterAccess
 
-  /** The number of this broker in its cluster. */
+  /** The id of this broker in its cluster. */
   get brokerId(): number {
     return this.config.brokerId
   }
@@ -574,7 +576,7 @@ export class Broker implements ClusterAccess {
   }
 
   /**
-   * Resolves when every shard has applied the change, also those of the other brokers that answer in time.
+   * Resolves when every shard has applied the change, including the shards of other brokers that answer in time.
    * @internal
    */
   change(command: MetadataCommand): Promise<CommandValue> {
@@ -619,7 +621,7 @@ export class Broker implements ClusterAccess {
   }
 
   /**
-   * What ClusterStatus answers, besides what the gateway knows of itself.
+   * Returns the ClusterStatus document, except for the part that the gateway adds.
    * @internal
    */
   status(): Readonly<Record<string, unknown>> {

@@ -1,5 +1,5 @@
 /**
- * The questions about figures that a broker answers for the other brokers.
+ * The queries for statistics that a broker answers for other brokers.
  * Runs on: main. Touches: constants only.
  */
 import { connectionsQuery } from '#core/frontend/figures/connection-finder.js'

@@ -23,26 +23,26 @@ export interface ClockExchangeOptions {
   readonly peers: Pick<Peers, 'ask' | 'handle' | 'onLink'>
   readonly log: Pick<Log, 'info' | 'warn'>
   brokerIds(): readonly number[]
-  /** Whether its reports arrive. From then on it answers, unless its release is too old. */
+  /** Whether the broker's reports are arriving. If so, it answers clock requests, unless its release is too old. */
   isUp(brokerId: number): boolean
 }
 
 const subject = 'clock'
-/** How releases before 0.11 refuse the question. */
+/** The error text with which releases before 0.11 refuse the request. */
 const unknownSubject = `does not answer "${subject}"`
 const retryMs = 500
-/** The brokers of a cluster may take this long to start before the wait for a majority is a problem. */
+/** The time that brokers get to start before a missing majority is reported as a problem. */
 const quietWaitMs = 60_000
 
 export class ClockExchange {
   readonly comparison: ClockComparison
   private readonly options: ClockExchangeOptions
   private readonly askedMs = new Map<number, number>()
-  /** The brokers whose clocks the log has named. */
+  /** The brokers whose clocks have been logged as wrong. */
   private readonly named = new Set<number>()
   private hasLoggedNoAgreement = false
   private hasLoggedUnconfirmed = false
-  /** When the time was last confirmed, or the broker started, by the steady clock. */
+  /** The time on the steady clock of the last confirmation, or of the broker's start. */
   private confirmedMs: number
 
   constructor(options: ClockExchangeOptions) {
@@ -110,7 +110,7 @@ export class ClockExchange {
         this.named.add(brokerId)
         warn(wrongClockProblem(brokerId, aheadMs))
       }
-      // Half of the tolerance, so that a clock at the limit doesn't fill the log.
+      // Use half the tolerance, so that a clock at the limit doesn't flood the log.
       if (Math.abs(aheadMs) < toleranceMs / 2 && this.named.delete(brokerId)) {
         log.info(`cluster: the clock of broker ${brokerId} agrees with the majority's again`)
       }
@@ -127,7 +127,7 @@ export class ClockExchange {
     }
     const noAgreement = this.hasLoggedNoAgreement ? undefined : this.noAgreement()
     if (noAgreement === undefined) return
-    // An answer that is on its way may still make a majority.
+    // A pending answer may still complete a majority.
     if (brokerIds().some((id) => id !== own && isUp(id) && !this.comparison.hasHeard(id))) return
     this.hasLoggedNoAgreement = true
     warn(noAgreement)

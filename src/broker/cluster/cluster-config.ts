@@ -1,5 +1,5 @@
 /**
- * What a cluster demands of a broker's configuration, and what follows from it.
+ * Checks a broker's configuration for use in a cluster, and derives values from it.
  * Runs on: main, at the start. Touches: nothing.
  */
 import { type BrokerConfig, journalBytesOf } from '#core/base/config/broker-config.js'
@@ -10,7 +10,7 @@ const MiB = 1 << 20
 const smallestJournalMiB = 16
 const shortestSecret = 16
 
-/** Throws ConfigError with every problem. */
+/** Throws a ConfigError that lists every problem. */
 export function checkClusterConfig({ clusterPeers, clusterSecret, host, advertisedHost }: BrokerConfig): void {
   const found: (readonly [message: string, remedy: string])[] = []
   for (const wrong of clusterPeers.filter((address) => !isPeerAddress(address))) {
@@ -36,7 +36,10 @@ export function checkClusterConfig({ clusterPeers, clusterSecret, host, advertis
   throw new ConfigError(problems, [...new Set(found.map(([, remedy]) => remedy))].join(' '))
 }
 
-/** The smallest divisor of `slotCount` that gives the wanted shards. Throws ConfigError for small journals. */
+/**
+ * Returns the smallest divisor of `slotCount` that gives the wanted shards. Throws ConfigError if the journals would be
+ * too small.
+ */
 export function shardCountFor(slotCount: number, wanted: number, journalMemoryBytes: number): number {
   let count = Math.min(wanted, slotCount)
   while (slotCount % count !== 0) count++
@@ -48,7 +51,7 @@ export function shardCountFor(slotCount: number, wanted: number, journalMemoryBy
   )
 }
 
-/** Where other brokers reach this one, until it finds itself at an address of clusterPeers. */
+/** The address at which other brokers are assumed to reach this one, until it finds itself in clusterPeers. */
 export function presumedPeerAddress({ host, advertisedHost, peerPort }: BrokerConfig): string {
   const name = isWildcard(host) ? advertisedHost : host
   return name.includes(':') ? `[${name}]:${peerPort}` : `${name}:${peerPort}`

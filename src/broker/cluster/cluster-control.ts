@@ -19,7 +19,7 @@ import { ReportExchange } from './report-exchange.js'
 const tickMs = 250
 const unfitAfterMs = 1000
 const storySubject = 'events'
-/** By then the other broker has noted that this one is back. */
+/** After this many ticks, the other broker has recorded that this one is back. */
 const storyAfterTicks = 3
 
 export class ClusterControl {
@@ -31,7 +31,7 @@ export class ClusterControl {
   readonly events: ClusterEvents
   private isStopped = false
   private reviewedVersion = -1
-  /** Since this broker first reached another. */
+  /** The ticks since this broker first reached another. */
   private ticksInCompany = 0
   private readonly options: ControlOptions
   private readonly exchange: ReportExchange
@@ -65,7 +65,9 @@ export class ClusterControl {
     this.exchange.takeReport(report)
   }
 
-  /** Called at once when a leader changes, within 250 ms of other news, and otherwise once a second. */
+  /**
+   * Calls the listener at once when a leader changes, within 250 ms of any other change, and otherwise once a second.
+   */
   onReport(listener: () => void): void {
     this.listeners.push(listener)
   }
@@ -82,7 +84,7 @@ export class ClusterControl {
     return this.exchange.reports.get(brokerId)?.report?.kafka
   }
 
-  /** Undefined: the broker is down. */
+  /** Returns undefined if the broker is down. */
   reportOf(brokerId: number): BrokerReport | undefined {
     return this.exchange.reports.get(brokerId)?.report
   }
@@ -105,7 +107,7 @@ export class ClusterControl {
     })
   }
 
-  /** The brokers that should get no new partitions now. A broker that has just started can't know yet. */
+  /** Returns the brokers that should get no new partitions. A broker that has just started can't know them yet. */
   unfitBrokers(): number[] {
     const state = this.state()
     return state

@@ -1,5 +1,5 @@
 /**
- * All that a broker does only in a cluster, from its start to its stop. A broker on its own never loads this.
+ * Everything that a broker does only in a cluster, from start to stop. A standalone broker never loads this file.
  * Runs on: main. Touches: the metadata worker, the peer worker and the shards, through their proxies.
  *
  *   enter -> the shards start -> attach -> the gateway listens -> serve ... leave -> the shards stop -> stop
@@ -33,7 +33,7 @@ export interface MemberOptions
     Pick<ControlOptions, 'endOf' | 'checkCapacity'> {
   readonly tls: TlsMaterial | undefined
   readonly wantedShards: number
-  /** Ends the wait for other brokers. */
+  /** Aborts the wait for other brokers. */
   readonly signal: AbortSignal | undefined
   readonly onWaiting: ((text: string) => void) | undefined
   startMetadata(): Promise<MetadataProxy>
@@ -41,7 +41,7 @@ export interface MemberOptions
 
 const pollMs = 20
 const maxVersionsAhead = 1000
-/** In election timeouts: how long a change waits for other brokers to apply it, and a stop for new leaders. */
+/** How many election timeouts a change waits for other brokers to apply it, and a shutdown waits for new leaders. */
 const spreadTimeouts = 2
 const handOverTimeouts = 10
 const callTimeoutMs = 5000
@@ -56,7 +56,7 @@ export class ClusterMember {
   private readonly membership: Membership
   private readonly renewal: RegistrationRenewer
   private readonly room: StartupProbeServer
-  /** Brokers that are stopping too, and so take nothing over. */
+  /** Brokers that are stopping too, and so can't take over leadership. */
   private readonly leaving = new Set<number>()
   private metadata: MetadataProxy | undefined
   private startedControl: ClusterControl | undefined
@@ -78,7 +78,7 @@ export class ClusterMember {
     options.signal?.addEventListener('abort', () => this.interrupt?.(cancelled()), { once: true })
   }
 
-  /** These three exist after `enter`. */
+  /** This getter and the next two are valid after `enter`. */
   get peers(): PeerProxy {
     return this.membership.peers!
   }
@@ -103,10 +103,10 @@ export class ClusterMember {
       (metadata) => (this.metadata = metadata),
       (error) => this.fail(error),
     )
-    // A member judges other brokers by its image, so it reads that before it listens.
+    // A member checks other brokers against its image, so it must read the image before it listens.
     while (this.metadata === undefined && (this.quorum.folder?.state ?? 'member') === 'member') await this.pause()
     const slotCount = this.metadata?.image.cluster?.slotCount ?? (config.clusterSlots || wantedShards)
-    // Journals that are too small are refused before the folder becomes a cluster's.
+    // Reject journals that are too small before the data folder is tied to a cluster.
     shardCountFor(slotCount, wantedShards, config.journalMemoryBytes)
     if (this.metadata === undefined) await this.room.open(config, tls)
     await this.membership.connect()
@@ -119,7 +119,7 @@ export class ClusterMember {
     return this.metadata
   }
 
-  /** The shards run. Throws if the cluster has banned this broker meanwhile. */
+  /** Call it once the shards are running. Throws if the cluster has banned this broker meanwhile. */
   async attach(fleet: WorkerFleet): Promise<void> {
     await this.room.close()
     if (this.failure !== undefined) throw this.failure
@@ -127,13 +127,13 @@ export class ClusterMember {
     this.peers.attachShards(fleet.peerRings)
   }
 
-  /** It stops with the guard's router. */
+  /** Forwarding stops when the guard's router does. */
   startForwarding(services: FrontEndServices): void {
     new Forwarding(services, this.control.leaders, this.peers)
     shareFigures(services, this.peers, this.control)
   }
 
-  /** The gateway listens. */
+  /** Call it once the gateway is listening. */
   serve(renewalIntervalMs: number): void {
     void this.renewal.repeat(renewalIntervalMs)
   }
@@ -147,7 +147,7 @@ export class ClusterMember {
     this.membership.refresh()
   }
 
-  /** Nothing here names a topic any more that images up to `version` have deleted. */
+  /** Records that nothing on this broker still refers to a topic deleted in an image up to `version`. */
   cleared(version: number): void {
     this.clearedVersion = version
   }
@@ -167,7 +167,7 @@ export class ClusterMember {
     return clusterSamples(this.control.document(), this.control.ownShards(), this.peers.links())
   }
 
-  /** Resolves when the brokers that are up have applied that version of the metadata, or after a moment. */
+  /** Resolves when the brokers that are up have applied that version of the metadata, or after a short timeout. */
   async spread(version: number): Promise<void> {
     const timeoutMs = spreadTimeouts * this.options.config.electionTimeoutMs
     await Promise.allSettled(this.othersUp.map((brokerId) => this.peers.ask(brokerId, 'applied', version, timeoutMs)))
@@ -190,7 +190,7 @@ export class ClusterMember {
     throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'the metadata has no leader; see `streambus cluster status`')
   }
 
-  /** Hands over all that this broker leads, if others can take it in time. */
+  /** Hands over all of this broker's leaderships, if other brokers can take them in time. */
   async leave(): Promise<void> {
     const { brokerId, electionTimeoutMs, shutdownTimeoutMs } = this.options.config
     const untilMs = performance.now() + Math.min(handOverTimeouts * electionTimeoutMs, shutdownTimeoutMs / 2)
@@ -205,7 +205,7 @@ export class ClusterMember {
     while (!leadsNothing() && hasHeirs() && performance.now() < untilMs) await delay(pollMs)
   }
 
-  /** Also ends the metadata worker, which gives up the data folder: stop the shards first. */
+  /** Also stops the metadata worker, which releases the data folder, so stop the shards first. */
   async stop(): Promise<void> {
     this.renewal.stop()
     this.startedControl?.stop()
@@ -215,7 +215,10 @@ export class ClusterMember {
     await (this.metadata ?? this.quorum).stop()
   }
 
-  /** The remedies for a broker on its own, a backup or giving up a file, would let a copy vote that lacks records. */
+  /**
+   * Replaces the standalone remedies (restoring a backup, giving up a file), which would let a copy vote although it
+   * lacks records.
+   */
   explain(error: StreamBusError): StreamBusError {
     if (error.name !== 'JOURNAL_DAMAGED' && error.name !== 'SEGMENT_DAMAGED') return error
     const remedy =
@@ -254,7 +257,7 @@ export class ClusterMember {
     peers.onLink(({ brokerId }) => this.leaving.delete(brokerId))
   }
 
-  /** Nobody waits for a broker that is far behind. */
+  /** Returns at once if this broker is far behind, so that the caller doesn't wait for it. */
   private whenApplied(version: number): Promise<void> | undefined {
     return version <= this.metadata!.image.version + maxVersionsAhead ? this.fleet?.whenApplied(version) : undefined
   }
@@ -284,7 +287,7 @@ export class ClusterMember {
     if (this.options.signal?.aborted) throw cancelled()
   }
 
-  /** The links close at once: a broker that one member bans must not go on with those that know less. */
+  /** Closes the links at once: a broker that one member has banned must not continue with members that know less. */
   private fail(error: StreamBusError): void {
     if (this.failure !== undefined) return
     this.failure = error

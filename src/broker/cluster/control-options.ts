@@ -1,5 +1,5 @@
 /**
- * What the control of a cluster needs from its broker.
+ * What ClusterControl needs from its broker.
  * Runs on: main. Touches: types only.
  */
 import type { Peers } from '#core/cluster/reports/peers.js'
@@ -15,13 +15,13 @@ export interface ControlOptions {
   readonly peers: Peers
   readonly log: Log
   image(): MetadataImage
-  /** -1: none. */
+  /** Returns -1 if the metadata has no leader. */
   metadataLeader(): number
   propose(command: MetadataCommand): Promise<unknown>
-  /** Gives up a broker's registered data folder for the empty one with which it waits. */
+  /** Replaces a broker's registered data folder with the empty one that it has started with. */
   replaceDisk(brokerId: number): Promise<void>
   /** The high watermark of this broker's copy. */
   endOf(partitionId: number): Promise<number>
-  /** Throws TOO_MANY_PARTITIONS unless the brokers have room for that many copies of the topics. */
+  /** Throws TOO_MANY_PARTITIONS unless the brokers have capacity for that many copies of the topics. */
   checkCapacity(topics: readonly TopicImage[], replicationFactor: number): void
 }

@@ -1,5 +1,5 @@
 /**
- * Feeds the MajorityWatch with this broker's links, and announces its verdict: in the leader table and in the log.
+ * Feeds this broker's links to the MajorityWatch, and publishes its verdict in the leader table and the log.
  * Runs on: main. Touches: the peers, and a timer while a verdict is due.
  */
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
@@ -10,11 +10,14 @@ import type { ControlOptions } from './control-options.js'
 
 export interface MonitorOptions extends Pick<ControlOptions, 'config' | 'log' | 'peers' | 'image'> {
   readonly control: Pick<ClusterControl, 'leaders' | 'onReport'>
-  /** Raft ids. */
+  /** Returns the Raft ids of the voters. */
   voters(): readonly number[]
 }
 
-/** In election timeouts. With the second that a link takes to count as down, that is 1.3 to 1.5 s by default. */
+/**
+ * The grace period, in election timeouts. A link takes a second to count as down, so the total is 1.3 to 1.5 s by
+ * default.
+ */
 const graceTimeouts = 0.75
 
 export class CutOffMonitor {
@@ -30,7 +33,7 @@ export class CutOffMonitor {
     options.control.onReport(() => this.review())
   }
 
-  /** Undefined: the broker is not cut off. */
+  /** Returns undefined unless the broker is cut off. */
   problem(): StreamBusError | undefined {
     const { minority } = this.watch
     if (minority === undefined) return undefined
@@ -63,7 +66,7 @@ export class CutOffMonitor {
     const links = peers.links()
     const linked = new Set(links.flatMap(({ brokerId, isUp }) => (isUp ? [brokerId] : [])))
     const brokers = image.brokers.map(({ brokerId }) => brokerId)
-    // Its reports may pause while its main thread is busy. Raft doesn't need that thread.
+    // A broker's reports may pause while its main thread is busy, but Raft doesn't need that thread.
     this.reporting = brokers.filter((id) => linked.has(id) && (control.leaders.isUp(id) || this.reporting.includes(id)))
     return {
       brokers,

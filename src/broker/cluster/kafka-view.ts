@@ -1,5 +1,5 @@
 /**
- * What the Kafka thread is told about the cluster.
+ * The view of the cluster that the Kafka thread receives.
  * Runs on: main, only with kafkaPort. Touches: the peers.
  */
 import { PlacementIndex } from '#core/cluster/placement/placement-index.js'

@@ -1,5 +1,5 @@
 /**
- * Membership: what this broker states about itself, whom it dials and admits, and its way into a cluster.
+ * Membership: the identity that this broker presents, the peers that it dials and admits, and how it enters a cluster.
  * Runs on: main. Touches: the peer worker and the metadata worker, through their proxies.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -27,7 +27,7 @@ export interface MembershipOptions {
   readonly log: Log
   readonly incarnation: string
   readonly startWorker: StartWorker
-  /** For clients. */
+  /** The address for clients. */
   address(): { readonly host: string; readonly port: number }
   /** Undefined until the broker has the cluster's metadata. */
   metadata(): MetadataProxy | undefined
@@ -35,7 +35,7 @@ export interface MembershipOptions {
   onFatal(error: StreamBusError): void
 }
 
-/** What a member answers a broker that joins. */
+/** A member's response to a joining broker. */
 interface Welcome {
   readonly clusterId: string
   readonly raftId: number
@@ -43,7 +43,7 @@ interface Welcome {
 
 const joinTimeoutMs = 6000
 const joinPauseMs = 100
-/** A refusal explains a wait for this long. */
+/** For this long, a refusal is reported as the reason for waiting. */
 const refusalMs = 5000
 
 export class Membership {
@@ -79,7 +79,7 @@ export class Membership {
     }
   }
 
-  /** Why another broker has just refused this one, as an addition to a sentence; empty: none has. */
+  /** The reason why another broker has just refused this one, as a suffix for a sentence. Empty if none has. */
   get lastRefusal(): string {
     return performance.now() - this.refusal.atMs < refusalMs ? ` (${this.refusal.text})` : ''
   }
@@ -128,7 +128,7 @@ export class Membership {
     peers.readmit()
   }
 
-  /** Takes the next step into a cluster, and returns what the broker then waits for. */
+  /** Takes the next step towards founding or joining a cluster, and returns what the broker is then waiting for. */
   async advance(slotCount: number): Promise<string> {
     const { identity } = this
     const { config, log } = this.options
@@ -144,7 +144,10 @@ export class Membership {
     return 'the metadata'
   }
 
-  /** An operator gives up the broker's registered data folder, whatever it holds, for the empty one that waits. */
+  /**
+   * Gives up the broker's registered data folder, whatever it holds, and registers its empty one. An operator requests
+   * this.
+   */
   async replaceDisk(brokerId: number): Promise<void> {
     const state = this.options.state()!
     const isUp = this.peers!.links().some((link) => link.brokerId === brokerId && link.isUp)
@@ -233,7 +236,10 @@ export class Membership {
     else this.refusal = { text: `refused by ${address}: ${reason}`, atMs: performance.now() }
   }
 
-  /** Another broker's name may lead here for a while after an IP address has changed hands. It stays that broker's. */
+  /**
+   * After an IP address is reassigned, another broker's name may resolve to this broker for a while. The name still
+   * belongs to the other broker.
+   */
   private findOwnAddress(taken: readonly string[]): void {
     const { config } = this.options
     const leadingHere = config.clusterPeers.filter((address) => this.peers!.brokerAt(address) === config.brokerId)

@@ -1,5 +1,5 @@
 /**
- * Messages and questions between the main threads of brokers, as JSON.
+ * One-way messages and calls between the main threads of brokers, as JSON.
  * Runs on: main. Touches: timers.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -7,7 +7,7 @@ import type { Log } from '../process/log-sink.js'
 
 export type PeerHandler = (message: unknown, from: number) => unknown
 
-/** With a subject it is a message, or a question if it has an id too. Without a subject it is an answer. */
+/** An envelope with a subject is a message, or a request if it also has an id. One without a subject is a response. */
 interface Envelope {
   readonly subject?: string
   readonly id?: number
@@ -52,7 +52,7 @@ export class PeerCalls {
     })
   }
 
-  /** Rejects the open questions to a broker. */
+  /** Rejects the pending calls to a broker. */
   lose(brokerId: number): void {
     for (const [id, question] of this.pendingCalls)
       if (question.brokerId === brokerId) this.fail(id, "can't be reached")
