@@ -17,7 +17,7 @@ import type {
 
 export interface ClusterAccess {
   readonly brokerId: number
-  /** Undefined: the broker is on its own. */
+  /** Undefined on a standalone broker. */
   readonly leaders?: Leaders | undefined
   readonly management?: ClusterManagement | undefined
   /**
@@ -34,9 +34,9 @@ export interface ClusterAccess {
   nextProducerId(): Promise<number>
   /** The document of ClusterStatus. */
   status(): Readonly<Record<string, unknown>>
-  /** No keys: all. Throws INVALID_CONFIG. */
+  /** Describes all keys if `keys` is empty. Throws INVALID_CONFIG. */
   describeConfig(keys: readonly string[]): readonly BrokerConfigEntry[]
-  /** `who`: for the log. Throws INVALID_CONFIG, and then nothing has changed. */
+  /** `who` is for the log. If it throws INVALID_CONFIG, nothing has changed. */
   alterConfig(request: AlterBrokerConfigRequest, who: string): AlterBrokerConfigResponse
   /** Where clients reach this broker, before it is in the image. */
   address(): { readonly host: string; readonly port: number }

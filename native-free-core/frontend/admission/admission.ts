@@ -1,6 +1,6 @@
 /**
- * The checks that a request of any protocol passes before it is carried out, in their order: the right, the rules for
- * writes, capacity. The right comes first, so that no error reveals a topic that the caller may not see.
+ * The checks that a request of any protocol passes before it runs, in order: authorization, write rules, capacity.
+ * Authorization comes first, so that no error reveals a topic that the caller may not see.
  * Runs on: front-end threads. Touches: the audit log, counters.
  */
 import { holdsStreams } from '#core/base/config/topic-kind.js'
@@ -37,15 +37,15 @@ export class Admission {
   }
 
   /**
-   * Throws unless the request may go on. Another protocol names the message of ours that does the same. `name` is
-   * that of the topic, group or transactional id.
+   * Throws unless the request may proceed. Other protocols pass the equivalent native message. `name` is the name of
+   * the topic, group or transactional id.
    */
   admit(caller: AdmittedCaller, message: ApiName, name?: string): void {
     this.rights.require(caller, rowOf(message), name)
     this.capacity.require(caller, message)
   }
 
-  /** The same for a request that names a partition by its id. */
+  /** Like `admit`, for a request that names a partition by its id. */
   admitToPartition(caller: AdmittedCaller, message: ApiName, partitionId: number): PartitionPlace {
     const place = this.rights.requireForPartition(caller, rowOf(message), partitionId)
     if (message === 'DeleteRecords') {
@@ -55,7 +55,7 @@ export class Admission {
     return place
   }
 
-  /** The same for a change of a topic's metadata. */
+  /** Like `admit`, for a change to a topic's metadata. */
   admitTopicChange(caller: AdmittedCaller, message: ApiName, topic: string): void {
     this.rights.require(caller, rowOf(message), topic)
     // Unlike SHUTTING_DOWN, this promises that nothing was done: the client may ask the next broker.
@@ -66,7 +66,7 @@ export class Admission {
     this.capacity.require(caller, message)
   }
 
-  /** The same for a stream. Returns its topic, if that exists. */
+  /** Like `admit`, for a stream. Returns the stream's topic if it exists. */
   admitToStream(requester: Requester, name: StreamName, right: StreamRight): TopicImage | undefined {
     this.rights.requireForStream(requester, name, right)
     this.capacity.requireRunning()
@@ -112,7 +112,7 @@ export class Admission {
     if (rule !== undefined) throw rule.error(write)
   }
 
-  /** A topic that is missing or holds no streams gets its error later, and the same for reads and writes. */
+  /** A topic that is missing or holds no streams is rejected later, with the same error for reads and writes. */
   requireStreamWritable(topic: TopicImage | undefined, principal: Principal | undefined): void {
     if (topic !== undefined && holdsStreams(topic.configs)) this.requireWritable({ kind: 'stream', topic, principal })
   }

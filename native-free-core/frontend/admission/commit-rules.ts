@@ -8,7 +8,7 @@ import type { OffsetToCommit } from '#core/wire/protocol/codecs.generated.js'
 import type { BaseServices } from '../requests/front-end-services.js'
 import { nameOf } from '../requests/operation-texts.js'
 
-/** What happens to such an offset, by who commits it. */
+/** How such an offset is treated, for each kind of committer. */
 const pastTheEnd = {
   /** A group with such an offset would miss the records that arrive until then. */
   standalone: 'refuse',

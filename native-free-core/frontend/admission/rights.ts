@@ -61,7 +61,7 @@ export class Rights {
     throw error
   }
 
-  /** Returns the error. A request that goes on without the refused part calls this itself. */
+  /** Logs the refusal and returns its error. A request that continues without the refused part calls this directly. */
   logRefusal(requester: Requester, row: MessageRow, name: string): StreamBusError {
     return this.logged(requester, row, name, refusal(requester.principal, row, name))
   }

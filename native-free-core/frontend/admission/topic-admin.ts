@@ -19,7 +19,7 @@ import { recordOf, shownConfigs } from '../requests/operation-texts.js'
 import type { Admission } from './admission.js'
 import type { AdmittedCaller } from './capacity.js'
 
-/** The ids of each new partition's brokers. Empty: the cluster chooses. */
+/** The broker ids for each new partition. If it is empty, the cluster chooses. */
 export type Assignment = readonly (readonly number[])[]
 type Details = Readonly<Record<string, unknown>>
 
@@ -41,7 +41,7 @@ export interface NewConfigs extends TopicRequest {
 }
 
 export interface NewTopic extends NewPartitions, NewConfigs {
-  /** -1: as many copies as the assignment has, or the cluster's default. */
+  /** -1 means as many copies as the assignment has, or else the cluster's default. */
   readonly replicationFactor: number
 }
 

@@ -1,8 +1,8 @@
 /**
  * The audit log: who changed what, whose requests were refused, and who logged in.
  * Runs on: front-end threads. Touches: the log.
- * Every change is an entry. Of refusals, failures and logins that repeat, the 1st, 2nd, 4th, 8th ... is one, with its
- * count: any token can cause thousands a second.
+ * Every change gets an entry. Repeated refusals, failures and logins are logged only the 1st, 2nd, 4th, 8th ... time,
+ * with a count, because any token can cause thousands a second.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -11,7 +11,7 @@ import type { Principal } from './principal.js'
 
 /** One request, or several equal ones, and its outcome. */
 export interface AuditEntry {
-  /** Empty: unknown, because a login failed. */
+  /** Empty if the principal is unknown because a login failed. */
   readonly principal: string
   /** Where the request came from. */
   readonly address: string
@@ -77,7 +77,7 @@ export async function audited<Result>(
     return result
   } catch (thrown) {
     const { name, message } = StreamBusError.from(thrown)
-    // Services create their topics at every start: that they exist is no failure.
+    // Services create their topics at every start, so an existing topic is not a failure.
     if (!isRefusal(name) && name !== 'TOPIC_ALREADY_EXISTS') {
       sink.audit({ ...entry, outcome: 'failed', error: name, details: { ...entry.details, message: cut(message) } })
     }

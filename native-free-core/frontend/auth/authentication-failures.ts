@@ -11,7 +11,7 @@ import type { FrontEndMetrics } from '../figures/front-end-metrics.js'
 import { networkOf } from '../connections/addresses.js'
 
 export const firstFailureDelayMs = 100
-/** Times the first. */
+/** The longest delay, as a multiple of the first. */
 const longestDelayFactor = 50
 
 export type FailureReason = 'token' | 'missing' | 'mechanism'
@@ -28,7 +28,7 @@ export class AuthenticationFailures {
     this.firstDelayMs = firstDelayMs
   }
 
-  /** How long the answer has to wait. */
+  /** Counts a failure, and returns how many milliseconds to delay the response. */
   add(address: string, reason: FailureReason, nowMs: number): number {
     this.metrics.authenticationFailed(reason)
     const network = networkOf(address)
@@ -41,7 +41,7 @@ export class AuthenticationFailures {
     return this.repeats.keyCount
   }
 
-  /** The 1st, 2nd, 4th, 8th ... of an address: a flood of failures must not become one of lines. */
+  /** Logs only an address's 1st, 2nd, 4th, 8th ... failure, so that a flood of failures doesn't flood the log. */
   private logFailure(address: string, reason: FailureReason, count: number): void {
     if (!isPowerOfTwo(count)) return
     this.audit.audit({

@@ -12,7 +12,10 @@ export class Authenticator {
   private table: TokenTable | undefined
   private readonly nowMs: () => number
   private readonly ticketCrypto: TicketCrypto | undefined
-  /** By ticket. Each HTTP request brings its ticket, and checking a signature costs more than serving the request. */
+  /**
+   * Principals cached by ticket. Each HTTP request carries its ticket, and checking a signature costs more than serving
+   * the request.
+   */
   private readonly holders = new Map<string, Principal>()
 
   /** `nowMs` is the wall clock. Without `ticketCrypto`, tickets are refused. */
@@ -32,7 +35,10 @@ export class Authenticator {
     this.holders.clear()
   }
 
-  /** Before a token came. `certificateName`: the common name of a client certificate that was verified. */
+  /**
+   * Returns a connection's principal before it sends a token. `certificateName` is the common name of a verified client
+   * certificate.
+   */
   atOpening(certificateName: string | undefined): Principal {
     if (this.table === undefined) return anonymous
     const principal = certificateName === undefined ? undefined : this.table.byCertificate(certificateName)
@@ -50,7 +56,9 @@ export class Authenticator {
     return principal
   }
 
-  /** Who a client is under the tokens in force now. Undefined: its credential has expired or was revoked. */
+  /**
+   * Looks the principal up again in the current tokens. Returns undefined if its credential has expired or was revoked.
+   */
   again(principal: Principal): Principal | undefined {
     if (this.table === undefined || principal === nobody) return principal
     const successor = this.table.successorOf(principal)

@@ -1,5 +1,5 @@
 /**
- * The question that is asked for every row of the protocol table: may this principal do that?
+ * Authorization: decides whether a principal may perform the operation in a row of the protocol table.
  * Runs on: front-end threads. Touches: nothing.
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
@@ -11,12 +11,12 @@ import { type Operation, type Principal, rightBits, topicOperationOf } from './p
 export type Resource = MessageRow['resource']
 
 /**
- * `name`: the topic's or the group's. Without one, it asks for the right to any. An empty name does the same, except
- * for groups, because a group can have that name.
+ * `name` is the topic or group. Without it, the check is for the right to any of them. An empty name means the same,
+ * except for groups, because a group can have that name.
  */
 export type Authorize = (principal: Principal, operation: Operation, resource: Resource, name?: string) => boolean
 
-/** docs/operating/security.md has it as a table, and a test asks for every message, role and prefix. */
+/** docs/operating/security.md shows these rules as a table, and a test checks every message, role and prefix. */
 export const authorizeByRole: Authorize = (principal, operation, resource, name) => {
   if (principal.isAdmin || operation === 'none') return true
   return (rightsTo(principal, resource, name) & rightBits[operation]) !== 0

@@ -11,7 +11,7 @@
  * The holder of a ticket has no roles, so it can use nothing but streams. It has its signer's name, and shares its
  * signer's limits.
  *
- * Rights are bits, found once for a topic's name and kept: a produced batch costs one look-up in a map.
+ * Rights are bits, computed once per topic name and cached, so a produced batch costs one map look-up.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { anybody, nobodyKnown } from '#core/coordinators/common/shared-budget.js'
@@ -25,7 +25,7 @@ export type Operation = MessageRow['operation']
 export const roleNames = ['admin', 'produce', 'consume', 'metrics'] as const
 export type Role = (typeof roleNames)[number]
 
-/** Stands for every topic of users; no topic can be called so. The broker's own need a prefix that names them. */
+/** Matches every user topic, and is not a valid topic name. Internal topics need a prefix that names them. */
 export const everyTopic = wildcard
 
 export interface PrincipalFacts {
@@ -33,9 +33,9 @@ export interface PrincipalFacts {
   readonly roles: readonly Role[]
   /** Prefixes of topic names, or everyTopic; admin needs none. */
   readonly topics: readonly string[]
-  /** The same for names of consumer groups. Absent: the prefixes of topics count. */
+  /** Prefixes of consumer group names. If absent, the topic prefixes apply. */
   readonly groups?: readonly string[] | undefined
-  /** By the wall clock. Absent: never. */
+  /** Wall-clock time. Absent if the principal never expires. */
   readonly expiresAtMs?: number | undefined
 }
 
@@ -75,12 +75,12 @@ class RightsByName {
     this.mayUse = mayUse
   }
 
-  /** An empty name is nothing's: it asks for rights to any. */
+  /** An empty name asks for the rights to any name. */
   of(name: string): number {
     const known = this.known.get(name)
     if (known !== undefined) return known
     const rights = name === '' || this.mayUse(name) ? this.rights : 0
-    // Hardly anything has such a name, and a request may hold megabytes of it.
+    // Don't cache long names: they are rare, and one in a request may be megabytes long.
     if (name.length > 255) return rights
     if (this.known.size >= fixedLimits.rememberedTopicNames) this.known.clear()
     this.known.set(name, rights)
@@ -96,13 +96,15 @@ export class Principal {
   readonly name: string
   readonly roles: readonly Role[]
   readonly topics: readonly string[]
-  /** What it authenticated with, to find it again when the tokens were changed; empty: nobody is asked. */
+  /**
+   * What it authenticated with, used to find it again after the tokens change. Empty if no authentication is required.
+   */
   readonly credential: string
   readonly isAdmin: boolean
   readonly clusterRights: number
-  /** Absent: those of topics count. */
+  /** If absent, the topic prefixes apply. */
   readonly groups: readonly string[] | undefined
-  /** By the wall clock. Undefined: never. */
+  /** Wall-clock time. Undefined if the principal never expires. */
   readonly expiresAtMs: number | undefined
   readonly ticket: HeldTicket | undefined
   /** The topics that its roles apply to. An admin also has rights to the broker's own, whatever this says. */
@@ -132,7 +134,7 @@ export class Principal {
     this.clusterRights = roles.reduce((bits, role) => bits | clusterRightsOfRole[role], 0)
   }
 
-  /** Bits of rightBits. An empty name is no topic's: it asks for rights to any. */
+  /** Returns a mask of `rightBits`. No topic has the empty name, so that asks for the rights to any topic. */
   topicRights(name: string): number {
     return this.ofTopics.of(name)
   }
@@ -158,7 +160,7 @@ export class Principal {
   }
 }
 
-/** The right to a stream's topic that a use of the stream takes. */
+/** Returns the right on the stream's topic that this use of the stream requires. */
 export function topicOperationOf(right: StreamRight): Operation {
   return right === 'read' ? 'read' : 'write'
 }
@@ -170,14 +172,17 @@ function describeTicket({ sub, may, prefix, stream, topic, signer }: HeldTicket)
   return `the ticket of ${sub} (${may.join(', ')} ${scope} in topic ${topic}; signed by ${signer.name}${caveat})`
 }
 
-/** Everybody, where the broker asks for no token. */
+/** The principal of every client on a broker that requires no token. */
 export const anonymous = new Principal({ name: anybody, roles: ['admin'], topics: [] }, '')
-/** The broker itself, when it looks at its groups. Tokens have names. */
+/** The broker itself, when it inspects its groups. Tokens always have names, so none matches this one. */
 export const theBroker = new Principal({ name: nobodyKnown, roles: ['admin'], topics: [] }, '')
-/** Whoever has not authenticated yet: asked for nothing but a token. */
+/** A client that has not authenticated yet. It may only send a token. */
 export const nobody = new Principal({ name: 'nobody', roles: [], topics: [] }, '')
 
-/** Who waits for its own work: a principal, or the user of a ticket. Without tokens, each connection. */
+/**
+ * Returns the key that work is queued under: the principal, or a ticket's user. Without tokens, each connection is its
+ * own sender.
+ */
 export function senderOf(connection: { readonly principal: Principal }): unknown {
   const { principal } = connection
   if (principal === anonymous) return connection

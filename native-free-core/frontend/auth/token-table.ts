@@ -2,13 +2,13 @@
  * The tokens and client certificates that a broker knows, and who they stand for.
  * Runs on: front-end threads. Touches: nothing.
  *
- * Why SHA-256 without salt or stretching is enough: a token is 32 bytes from the system's generator, in the one form
- * that is accepted. Nobody can guess 2^256 of them, however fast the hash; a password that a person chose has not this
- * form and is refused, whatever the file says.
+ * SHA-256 without salt or stretching is enough: a token is 32 bytes from the system's random generator, and only that
+ * form is accepted. Nobody can try 2^256 values, however fast the hash. A password chosen by a person lacks this form
+ * and is refused, whatever the file says.
  *
- * Why a look-up takes the same time whoever asks: tokens are found by HMAC of their hash under a key that is new in
- * every process, so that nobody can choose where in the map a guess lands; then exactly one comparison in constant time
- * is made, against a hash of the table or against one that fits nothing.
+ * A look-up takes the same time for every caller. Tokens are indexed by an HMAC of their hash under a key that is new
+ * in every process, so nobody can choose where in the map a guess lands. Then exactly one constant-time comparison is
+ * made, against a hash from the table or one that matches nothing.
  */
 import type { EventLoop } from '../event-loop.js'
 import { Principal, type PrincipalFacts } from './principal.js'
@@ -24,7 +24,7 @@ export interface TokenHashing {
 }
 
 export interface TokenEntry extends PrincipalFacts {
-  /** SHA-256 of the token, 64 hexadecimal digits; undefined: by certificate only. */
+  /** SHA-256 of the token, as 64 hexadecimal digits. Undefined if the entry authenticates by certificate only. */
   readonly tokenHash: string | undefined
   /** The common name in the subject of a client certificate. */
   readonly certificateName: string | undefined
@@ -43,7 +43,7 @@ interface Known {
   readonly principal: Principal
 }
 
-/** Fits no token: nobody knows what it is the hash of. */
+/** Matches no token, because no input with this hash is known. */
 const noHash = new Uint8Array(32)
 
 export class TokenTable {
@@ -58,7 +58,7 @@ export class TokenTable {
     for (const entry of entries) this.add(entry)
   }
 
-  /** Of many entries, with the event loop's turn in between. */
+  /** Builds a table of many entries, and yields to the event loop in between. */
   static async inTurns(
     entries: readonly TokenEntry[],
     hashing: TokenHashing,
@@ -92,7 +92,7 @@ export class TokenTable {
     }
   }
 
-  /** Undefined: no token of the table. Of any text the work is the same, but for one that has not a token's form. */
+  /** Returns undefined if the token is not in the table. Every well-formed token takes the same amount of work. */
   byToken(token: string): Principal | undefined {
     if (!tokenForm.test(token)) return undefined
     const hash = this.hashing.hashOf(token)
@@ -114,7 +114,7 @@ export class TokenTable {
     return this.signers.get(key)
   }
 
-  /** Who the credential of `principal` stands for in this table; undefined: it was revoked. */
+  /** Returns the principal that the same credential maps to in this table, or undefined if it was revoked. */
   successorOf(principal: Principal): Principal | undefined {
     const { credential, ticket } = principal
     if (ticket === undefined) return this.byCredential.get(credential)

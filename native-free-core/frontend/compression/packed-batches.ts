@@ -1,9 +1,9 @@
 /**
- * Compressed batches on their way to a shard: unpacked, and their records checked, before they enter its ring.
+ * Decompresses batches on their way to a shard, and checks their records before they enter its ring.
  * Runs on: front-end threads; codecs on threads of their own. Touches: the shards' proxies.
  *
- * A shard can't do it: its event loop never turns, and native codecs free their memory only when it does. The batches
- * of one connection keep their order, so what follows a compressed batch waits for it.
+ * A shard can't do this: its event loop never turns, and native codecs free their memory only when it does. A
+ * connection's batches keep their order, so those behind a compressed batch wait for it.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import type { EventLoop } from '../event-loop.js'
@@ -36,11 +36,11 @@ import { UnpackingBudget } from './unpacking-budget.js'
 /** Rejects for bytes that can't be unpacked, or that unpack to more than `maxBytes` where the codec has a limit. */
 export type Unpack = (bytes: Uint8Array, maxBytes: number) => Promise<Uint8Array>
 
-/** What the thread has for compressed batches. */
+/** This thread's support for compressed batches. */
 export interface Codecs {
-  /** Called before each batch: loads what makes checksums fast, once. */
+  /** Called before each batch. The first call loads the fast checksum code. */
   prepare(): void
-  /** Undefined: the package of this codec is not installed. */
+  /** Returns undefined if the codec's package is not installed. */
   unpackerOf(codec: number): Unpack | undefined
 }
 
@@ -50,7 +50,7 @@ interface BatchOwner extends ProduceOwner {
 
 interface WaitingBatch {
   readonly proxy: ProduceTarget
-  /** With bytes of its own. */
+  /** Holds its own copy of the bytes. */
   readonly produced: ProducedBatch
   readonly needsKeys: boolean
   /** Undefined while it is being checked. */
@@ -74,7 +74,7 @@ export class PackedBatches {
   private readonly flushShards: () => void
   private readonly codecs: Codecs
   private readonly needsKeys: (partitionId: number) => boolean
-  /** Shared by all who unpack on this thread. */
+  /** Shared by everything that unpacks on this thread. */
   readonly unpackingBudget = new UnpackingBudget()
 
   /** `flushShards` wakes the shards that got batches. */
@@ -92,14 +92,14 @@ export class PackedBatches {
     this.codecs = codecs
   }
 
-  /** Whether the batch has to come here: it is compressed, or follows one that is. */
+  /** Returns whether the batch must go through this class, because it is compressed or follows one that is. */
   concerns(owner: BatchOwner, { bytes, start, length }: ProducedBatch): boolean {
     const isCompressed =
       length > batchHeaderBytes && (bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask) !== 0
     return isCompressed || (this.queues.size > 0 && this.queues.has(owner))
   }
 
-  /** As `ShardProxy.produce`. The owner hears of a refusal later, never during the call. */
+  /** Like `ShardProxy.produce`. The owner is notified of a refusal later, never during the call. */
   produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch): number {
     const { bytes, start, length } = produced
     if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
@@ -126,7 +126,7 @@ export class PackedBatches {
     return 0
   }
 
-  /** Hands over what is checked, up to the first that is not. */
+  /** Passes the checked batches to their shards, and stops at the first unchecked one. */
   private release(owner: BatchOwner, queue: SenderQueue): void {
     while (queue.batches[0]?.verdict !== undefined) {
       const batch = queue.batches.shift()!
@@ -147,7 +147,7 @@ export class PackedBatches {
     owner.produced({ token, code, baseOffset: record, logStartOffset: -1, partitionId, batchBytes, startedMs })
   }
 
-  /** What the shard refuses by itself passes here, so that it says why. */
+  /** Lets through batches that the shard will refuse anyway, so that the shard reports the reason. */
   private async check(waiting: WaitingBatch, sender: unknown): Promise<BatchProblem | 'ok'> {
     this.codecs.prepare()
     const batch = new RecordBatchView(waiting.produced.bytes)
@@ -176,7 +176,7 @@ export class PackedBatches {
   }
 }
 
-/** At most what the batch unpacks to, by its codec's headers; -1: they are wrong. */
+/** Returns an upper bound on the unpacked size from the codec's headers, or -1 if they are invalid. */
 function unpackedBytesOf(codec: number, packed: Uint8Array): number {
   try {
     return maxUnpackedBytes(codec, packed, defaultMaxDecompressedBytes)

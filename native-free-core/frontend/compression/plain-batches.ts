@@ -2,7 +2,8 @@
  * Batches for clients that lack their codec: the same batches, uncompressed.
  * Runs on: front-end threads; codecs on threads of their own. Touches: the bytes it is given.
  *
- * What is damaged, has a codec that the broker lacks, or would be too large stays as it is: the client says so then.
+ * A batch is left as it is if it is damaged, uses a codec that the broker lacks, or would be too large. The client then
+ * reports the problem.
  */
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import {
@@ -17,10 +18,10 @@ import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Codecs } from './packed-batches.js'
 import type { UnpackingBudget } from './unpacking-budget.js'
 
-/** Bits by codec id. */
+/** A mask with one bit per codec id. */
 export const everyCodec = 0xff
 
-/** Unknown names are of codecs that no batch here has. */
+/** Ignores unknown names, because no batch here uses those codecs. */
 export function codecBits(names: readonly string[]): number {
   return names.reduce((bits, name) => {
     const codec = (codecNames as readonly string[]).indexOf(name)
@@ -32,7 +33,7 @@ function isReadable(view: DataView, at: number, readable: number): boolean {
   return (readable & (1 << (view.getUint16(at + BatchLayout.attributesAt) & BatchAttribute.codecMask))) !== 0
 }
 
-/** Whether some of the batches in [from, to) have other codecs. */
+/** Returns whether any batch in [from, to) uses a codec that is not in `readable`. */
 export function hasUnreadable(view: DataView, from: number, to: number, readable: number): boolean {
   if (readable === everyCodec) return false
   for (let at = from; at < to; at += batchSizeBytes(view, at)) if (!isReadable(view, at, readable)) return true
@@ -53,7 +54,7 @@ export interface PlainOptions {
 export interface PlainPart {
   readonly chunks: readonly Uint8Array[]
   readonly sizeBytes: number
-  /** What they took in the log. */
+  /** Their size in the log. */
   readonly packedBytes: number
 }
 
@@ -73,12 +74,12 @@ export class PlainBatches {
     this.options = options
   }
 
-  /** Undefined: there are no more. */
+  /** Returns undefined after the last part. */
   async next(): Promise<PlainPart | undefined> {
     const chunks: Uint8Array[] = []
     let [sizeBytes, packedBytes] = [0, 0]
     for (let batch = await this.open(); batch !== undefined; batch = await this.open()) {
-      // A part is one batch, or not much.
+      // A part is either a single batch or at most `fullPartBytes`.
       if (sizeBytes > 0 && sizeBytes + batch.sizeBytes > fullPartBytes) break
       this.opened = undefined
       chunks.push(...batch.chunks)
@@ -88,7 +89,7 @@ export class PlainBatches {
     return chunks.length === 0 ? undefined : { chunks, sizeBytes, packedBytes }
   }
 
-  /** The next batch; the same again until it is taken out of `opened`. */
+  /** Returns the next batch, and keeps returning it until `opened` is cleared. */
   private async open(): Promise<PlainPart | undefined> {
     if (this.opened !== undefined || this.at === this.bytes.length) return this.opened
     const packedBytes = batchSizeBytes(this.view, this.at)
@@ -101,10 +102,10 @@ export class PlainBatches {
     return this.opened
   }
 
-  /** Head and records; undefined: it has to stay packed. */
+  /** Returns the header and the records, or undefined if the batch must stay compressed. */
   private async unpack(batch: Uint8Array): Promise<[Uint8Array, Uint8Array] | undefined> {
     const { codecs, unpackingBudget, sender, maxBytes } = this.options
-    // A copy, also of a Buffer, whose slice is a view.
+    // This copies even a Buffer, whose `slice` would return a view.
     const head = Uint8Array.from(batch.subarray(0, batchHeaderBytes))
     const view = new DataView(head.buffer)
     const attributes = view.getUint16(BatchLayout.attributesAt)
@@ -130,7 +131,7 @@ export class PlainBatches {
   }
 }
 
-/** At most; -1: the codec's own head is wrong. */
+/** Returns an upper bound on the unpacked size, or -1 if the codec's header is invalid. */
 function unpackedBytesOf(codec: number, packed: Uint8Array, maxBytes: number): number {
   try {
     return maxUnpackedBytes(codec, packed, maxBytes + 1)

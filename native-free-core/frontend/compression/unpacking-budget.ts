@@ -1,5 +1,5 @@
 /**
- * Limits how much is unpacked at the same time, for everybody together; one batch alone may always be unpacked.
+ * Limits how much all senders together unpack at once. A single batch is always allowed.
  * Runs on: front-end threads. Touches: nothing.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'

@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 
-/** An IPv6 network of 64 bits is one peer: it has as many addresses as it likes. */
+/** Treats an IPv6 /64 network as one peer, because a peer can use any number of addresses in it. */
 export function networkOf(address: string): string {
   if (!address.includes(':')) return address
   const [head = ''] = address.split('::')
@@ -16,7 +16,7 @@ export function isLoopbackAddress(host: string): boolean {
   return isLoopbackName(host.toLowerCase())
 }
 
-/** `name`: in small letters. */
+/** `name` must be in lower case. */
 export function isLoopbackName(name: string): boolean {
   if (name === 'localhost' || name.endsWith('.localhost') || name === '::1') return true
   return /^127\.\d{1,3}\.\d{1,3}\.\d{1,3}$/.test(name)

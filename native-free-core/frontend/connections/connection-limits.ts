@@ -27,7 +27,7 @@ interface Admitted {
 export class ConnectionLimits<Connection> {
   /** The broker's configuration, which may change. */
   private readonly limits: ConnectionLimitOptions
-  /** So many leave enough file descriptors for everything else. */
+  /** The most connections that leave enough file descriptors for everything else. */
   private readonly byOpenFiles: number
   private readonly admitted = new Map<Connection, Admitted>()
   private readonly byPrincipal = new Map<string, number>()
@@ -45,7 +45,10 @@ export class ConnectionLimits<Connection> {
     return this.admitted.has(connection)
   }
 
-  /** Counts the connection as the principal's, or returns why it can't stay. It may have been another's before. */
+  /**
+   * Counts the connection against the principal, or returns why it is refused. It may have belonged to another
+   * principal before.
+   */
   admit(connection: Connection, principal: Principal, address: string): StreamBusError | undefined {
     const before = this.admitted.get(connection)
     const holder = holderOf(principal)

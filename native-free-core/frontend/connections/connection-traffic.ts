@@ -16,7 +16,7 @@ export class ConnectionTraffic {
   /** Records to the client. */
   sentRecords = 0
   sentBytes = 0
-  /** Records from the client, as the heads of its batches say. */
+  /** Records from the client, according to its batch headers. */
   writtenRecords = 0
   receivedBytes = 0
   private lookedMs: number
@@ -27,12 +27,12 @@ export class ConnectionTraffic {
     this.lookedMs = nowMs
   }
 
-  /** Call it regularly, so that whoever looks next sees rates of the last seconds, not of hours. */
+  /** Call this regularly, so that the next sample covers the last few seconds, not hours. */
   refresh(nowMs: number): void {
     if (nowMs - this.lookedMs >= maxSpanMs) this.look(nowMs)
   }
 
-  /** Since the last look, if that was a second ago. */
+  /** Returns the rates since the last sample, or the previous rates if that was less than about a second ago. */
   look(nowMs: number): TrafficRates {
     const spanMs = nowMs - this.lookedMs
     if (spanMs < minSpanMs) return this.rates
