@@ -21,7 +21,7 @@ export class ByteReader {
     this.end = bytes.byteLength
   }
 
-  /** Starts over on a part of the same bytes. */
+  /** Restarts reading on a range of the same bytes. */
   window(start: number, end: number): this {
     this.at = start
     this.end = end
@@ -99,7 +99,7 @@ export class ByteReader {
     return this.bytes.subarray(start, start + length)
   }
 
-  /** The count of an array whose elements take at least one byte each. */
+  /** Reads an array's length. Assumes that each element takes at least one byte. */
   count(): number {
     const count = this.u32()
     if (count > this.maxElements) {

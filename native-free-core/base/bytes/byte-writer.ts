@@ -21,7 +21,7 @@ export class ByteWriter {
     return this.at
   }
 
-  /** Forgets what was written from `position` on; the memory stays. */
+  /** Discards what was written from `position` on, but keeps the memory. */
   reset(position = 0): this {
     this.at = position
     return this

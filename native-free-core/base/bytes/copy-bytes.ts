@@ -10,12 +10,12 @@ type Copy = (from: Uint8Array, into: Uint8Array, at: number) => void
 const nativeFromBytes = 512
 let native: Copy | undefined
 
-/** For this thread. */
+/** Installs the native copy for this thread only. */
 export function setNativeCopy(implementation: Copy): void {
   native = implementation
 }
 
-/** As `into.set(from, at)`. The two must not overlap. */
+/** Works like `into.set(from, at)`. The two must not overlap. */
 export function copyBytes(from: Uint8Array, into: Uint8Array, at: number): void {
   if (native === undefined || from.length < nativeFromBytes) into.set(from, at)
   else native(from, into, at)

@@ -29,7 +29,10 @@ export function diskSpaceOf({ bsize, frsize, blocks, bavail }: StatFs, askFrsize
   return { freeBytes: bavail * blockBytes, totalBytes: blocks * blockBytes }
 }
 
-/** What stays free besides the journals. `configuredBytes`: diskReserveBytes, where 0 means 5 %, up to 1 GiB. */
+/**
+ * Returns the space to keep free besides the journals. `configuredBytes` is diskReserveBytes, where 0 means 5 %, up to
+ * 1 GiB.
+ */
 export function diskReserveBytesOf(configuredBytes: number, totalBytes: () => number): number {
   return configuredBytes > 0 ? configuredBytes : Math.min(totalBytes() * 0.05, 2 ** 30)
 }

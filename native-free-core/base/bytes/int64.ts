@@ -16,7 +16,7 @@ export function readInt64(view: DataView, position: number): number {
   return value
 }
 
-/** The same for requests: a value beyond 2^53 - 1 counts as that, which no offset or time reaches. */
+/** Like `readInt64`, but for requests: clamps a value beyond 2^53 - 1, which no offset or time reaches. */
 export function readInt64Clamped(view: DataView, position: number): number {
   const value = view.getInt32(position) * WORD + view.getUint32(position + 4)
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value))

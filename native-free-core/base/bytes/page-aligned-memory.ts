@@ -1,7 +1,7 @@
 /**
- * Shared memory that begins at a page, so that a file can be written from it past the page cache.
+ * Page-aligned shared memory, so that a file can be written from it without going through the page cache.
  * Runs on: the main thread of a broker, once for each shard. Touches: memory.
- * Where a SharedArrayBuffer begins is up to the allocator; memory of WebAssembly begins at a page.
+ * The allocator decides where a SharedArrayBuffer begins, but WebAssembly memory is always page-aligned.
  */
 // Programs outside the core include this file by import only, and would not find the declarations.
 // oxlint-disable-next-line typescript/triple-slash-reference
@@ -9,7 +9,7 @@
 
 const pageBytes = 65_536
 
-/** Of another size than a multiple of 64 KiB, or where WebAssembly has no memory to give, it begins anywhere. */
+/** Falls back to unaligned memory if the size is not a multiple of 64 KiB, or if WebAssembly cannot allocate it. */
 export function pageAlignedMemory(sizeBytes: number): SharedArrayBuffer {
   if (sizeBytes % pageBytes !== 0) return new SharedArrayBuffer(sizeBytes)
   const pages = sizeBytes / pageBytes

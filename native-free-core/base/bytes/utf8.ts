@@ -24,7 +24,7 @@ export function encodeUtf8(text: string): Uint8Array {
   return writeAscii(text, bytes, 0) ? bytes : encoder.encode(text)
 }
 
-/** Puts a short text of ASCII into `into`, which has room for it; false for any other. */
+/** Writes short ASCII text to `into`, which must have space for it. Returns false for any other text. */
 export function writeAscii(text: string, into: Uint8Array, at: number): boolean {
   if (text.length > shortBytes) return false
   for (let index = 0; index < text.length; index++) {
@@ -57,12 +57,12 @@ export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
   while (at < end) {
     const first = bytes[at++]!
     if (first < 0x80) continue
-    // 0x80 to 0xc1 continue a character or are longer than needed; beyond 0xf4 there are no characters.
+    // 0x80 to 0xc1 are continuation bytes or overlong encodings. No character starts with a byte above 0xf4.
     if (first < 0xc2 || first > 0xf4) return false
     const more = first < 0xe0 ? 1 : first < 0xf0 ? 2 : 3
     if (end - at < more) return false
     const second = bytes[at]!
-    // Longer than needed, surrogates, and what lies beyond U+10FFFF.
+    // Reject overlong encodings, surrogates, and code points beyond U+10FFFF.
     if (first === 0xe0 && second < 0xa0) return false
     if (first === 0xed && second > 0x9f) return false
     if (first === 0xf0 && second < 0x90) return false
@@ -72,7 +72,7 @@ export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
   return true
 }
 
-/** Bytes that are not UTF-8 become U+FFFD: for records that are stored already. Copies first, as `decodeUtf8` does. */
+/** Decodes records that are already stored: invalid UTF-8 becomes U+FFFD. Copies first, as `decodeUtf8` does. */
 export function textOfUtf8(bytes: Uint8Array, start: number, end: number): string {
   return lenientDecoder.decode(bytes.slice(start, end))
 }

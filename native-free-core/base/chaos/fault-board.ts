@@ -1,5 +1,5 @@
 /**
- * The faults in force, in memory that all threads of a broker share. Each has its end beside it, so it ends even if
+ * The active faults, in memory that all threads of a broker share. Each is stored with its end time, so it ends even if
  * main never runs again.
  * Runs on: main (writes), workers (read, and count failures). Touches: that memory.
  */

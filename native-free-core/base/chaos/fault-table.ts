@@ -7,7 +7,7 @@ import { fixedLimits } from '../config/fixed-limits.js'
 interface FaultRow {
   /** Follows "broker 2". */
   readonly text: string
-  /** The lowest and highest `amountMs`; absent: it takes none. */
+  /** The lowest and highest `amountMs`. Absent if the fault takes no amount. */
   readonly amount?: readonly [number, number]
   /** For faults of the network: which traffic they hit. */
   readonly direction?: 'in' | 'out' | 'both'

@@ -18,7 +18,7 @@ export const toleranceMs = 10_000
 /** A longer leap ahead puts expiry on hold. */
 export const longestTrustedLeapMs = 3_600_000
 
-/** Main writes the first three, and the metadata worker the others. NaN: there is none. */
+/** Main writes the first three slots, and the metadata worker the others. NaN means that a slot has no value. */
 const Slot = { agreed: 0, vouched: 1, maxHoldMs: 2, trusted: 3, holdEnd: 4 } as const
 const slotCount = 5
 
@@ -30,9 +30,9 @@ export function createClockMemory(): SharedArrayBuffer {
 
 /** What a broker concludes from the clocks of its cluster. Both times are offsets from its steady clock, or NaN. */
 export interface Verdict {
-  /** Whether the time rests on a majority. A broker that has nobody to compare with is its own majority. */
+  /** Whether a majority confirms the time. A broker with no peers to compare with is its own majority. */
   readonly isConfirmed: boolean
-  /** The time to go by. NaN: the broker's own wall clock. */
+  /** The time to use, or NaN to use the broker's own wall clock. */
   readonly agreedOffsetMs: number
   /** The latest time that another broker trusts. */
   readonly vouchedOffsetMs: number
@@ -52,13 +52,13 @@ export class BrokerClock {
     this.unconfirmed = new Int32Array(memory, 8 * slotCount, 1)
   }
 
-  /** For stamping and for refusing: the wall clock, or the majority's time while the two disagree. */
+  /** Returns the time for stamping and refusing: the wall clock, or the majority's time while the two disagree. */
   timeMs(): number {
     const wallMs = this.machine.wallMs()
     return Math.abs(this.aheadOfAgreed(wallMs)) > toleranceMs ? Math.round(this.at(Slot.agreed)) : wallMs
   }
 
-  /** Whether the time rests on a majority, and the wall clock agrees with it. */
+  /** Whether a majority confirms the time, and the wall clock agrees with it. */
   get isAgreed(): boolean {
     return this.isConfirmed && !(Math.abs(this.aheadOfAgreed(this.machine.wallMs())) > toleranceMs)
   }
@@ -67,7 +67,7 @@ export class BrokerClock {
     return this.isAgreed && this.leapMs === 0
   }
 
-  /** Returns `timeMs`, or a time at which nothing is old. */
+  /** Returns `timeMs` if expiry is allowed, or else a time at which nothing has expired. */
   forExpiry(timeMs: number): number {
     return this.mayExpire ? timeMs : Number.NEGATIVE_INFINITY
   }
@@ -82,7 +82,7 @@ export class BrokerClock {
     return Atomics.load(this.unconfirmed, 0) === 0
   }
 
-  /** The time as the broker last accepted it, plus the time that it has run since. NaN: it has never run. */
+  /** The time that the broker last accepted, plus how long it has run since. NaN if it has never run. */
   get trustedMs(): number {
     return this.at(Slot.trusted)
   }
@@ -95,7 +95,7 @@ export class BrokerClock {
     return this.slots[Slot.maxHoldMs]!
   }
 
-  /** NaN: expiry is not on hold. */
+  /** NaN if expiry is not on hold. */
   get holdLeftMs(): number {
     return Math.max(0, this.slots[Slot.holdEnd]! - this.machine.steadyMs())
   }
@@ -128,7 +128,7 @@ export class BrokerClock {
     return wallMs - this.at(Slot.agreed)
   }
 
-  /** A broker on its own has no agreed time, so its turns read no second clock. */
+  /** A standalone broker has no agreed time, so its turns skip reading the steady clock. */
   private at(slot: number): number {
     const offsetMs = this.slots[slot]!
     return Number.isNaN(offsetMs) ? offsetMs : this.machine.steadyMs() + offsetMs

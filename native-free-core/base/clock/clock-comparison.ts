@@ -14,7 +14,7 @@ import { type BrokerClock, toleranceMs } from './broker-clock.js'
 /** What a broker answers when it is asked for the time. */
 export interface ClockAnswer {
   readonly wallMs: number
-  /** Absent: it knows no time that a majority has agreed on. */
+  /** Absent if the broker knows no time that a majority has agreed on. */
   readonly agreedMs?: number | undefined
   /** See BrokerClock.trustedMs. */
   readonly trustedMs?: number | undefined
@@ -26,7 +26,7 @@ export function isClockAnswer(value: unknown): value is ClockAnswer {
   return answerShape(value)
 }
 
-/** An answer's times as offsets from this broker's steady clock. NaN: absent. */
+/** An answer's times as offsets from this broker's steady clock. Absent times are NaN. */
 interface Reading {
   readonly askedMs: number
   readonly wall: number
@@ -61,7 +61,7 @@ export class ClockComparison {
     return { wallMs: machine.wallMs(), agreedMs: known(machine.steadyMs() + this.agreed), trustedMs: known(trustedMs) }
   }
 
-  /** `askedMs` is of the steady clock. */
+  /** `askedMs` comes from the steady clock. */
   take(from: number, answer: ClockAnswer, askedMs: number): void {
     const roundTripMs = this.clock.machine.steadyMs() - askedMs
     this.silent.delete(from)
@@ -81,7 +81,7 @@ export class ClockComparison {
     this.silent.add(brokerId)
   }
 
-  /** The broker is down, and may return with another clock. */
+  /** Drops the reading of a broker that is down, because it may return with a different clock. */
   forget(brokerId: number): void {
     this.readings.delete(brokerId)
   }
@@ -140,14 +140,14 @@ export class ClockComparison {
     return medianOf(readings.map(({ agreed }) => agreed).filter(Number.isFinite))
   }
 
-  /** What a clock that is far behind stamps would expire as soon as a right one judges it. */
+  /** Records stamped by a clock that is far behind would expire as soon as a correct clock checks them. */
   private lastRunIfLater(): number {
     const offsetMs = this.clock.trustedMs - this.clock.machine.steadyMs()
     return offsetMs > this.ownOffsetMs ? offsetMs : Number.NaN
   }
 }
 
-/** The earlier of two in the middle, because it expires less. NaN if there are none. */
+/** With an even count, returns the earlier middle value, because less expires by it. Returns NaN for an empty list. */
 function medianOf(offsets: readonly number[]): number {
   return [...offsets].sort((a, b) => a - b)[(offsets.length - 1) >> 1] ?? Number.NaN
 }

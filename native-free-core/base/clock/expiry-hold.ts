@@ -1,15 +1,15 @@
 /**
- * Holds expiry after the time has leapt far ahead. Nobody can tell a wrong clock from a long stop, so the broker gives
- * its operator time to look, and then believes the clock.
+ * Holds expiry after the time has leapt far ahead. A wrong clock looks the same as a long stop, so the broker gives its
+ * operator time to check, and then trusts the clock.
  * Runs on: metadata worker. Touches: the broker's clock. Its owner stores the mark.
  *
- * The mark holds the trusted time, never the wall clock's, so neither restarts nor writes end a hold. It also holds
- * the time served, so restarts don't prolong one either.
+ * The mark stores the trusted time, never the wall clock's, so neither restarts nor writes end a hold. It also stores
+ * how long the hold has lasted, so restarts don't prolong one either.
  */
 import { isCount, objectOf } from '../text/json-shape.js'
 import { type BrokerClock, longestTrustedLeapMs, toleranceMs } from './broker-clock.js'
 
-/** What outlives a restart. */
+/** The state that survives a restart. */
 export interface ClockMark {
   readonly trustedMs: number
   /** The sum of the stops and jumps since the trusted time. This and the next two are 0 without a hold. */
@@ -46,7 +46,7 @@ export class ExpiryHold {
     if (mark !== undefined) clock.trust(mark.trustedMs)
   }
 
-  /** Undefined: no time is trusted yet. */
+  /** Undefined if no time is trusted yet. */
   get mark(): ClockMark | undefined {
     const trustedMs = Math.max(0, Math.round(this.clock.trustedMs))
     if (Number.isNaN(trustedMs)) return undefined
@@ -59,14 +59,14 @@ export class ExpiryHold {
     }
   }
 
-  /** Call it about once a second. Returns what is worth a line in the log. */
+  /** Call it about once a second. Returns an event to log, if there is one. */
   step(): 'began' | 'ended' | 'leapt back' | undefined {
     const { clock } = this
     const nowMs = clock.machine.steadyMs()
     const elapsedMs = nowMs - this.steppedMs
     this.steppedMs = nowMs
     if (!clock.isConfirmed) return undefined
-    // A broker with a new disk must not talk its cluster into a time that the others doubt.
+    // A broker with a new disk must not make its cluster accept a time that the others doubt.
     if (Number.isNaN(clock.trustedMs)) clock.trust(clock.vouchedMs)
     const timeMs = clock.timeMs()
     const leapMs = timeMs - clock.trustedMs
@@ -78,7 +78,7 @@ export class ExpiryHold {
     const isVouchedFor = timeMs - clock.vouchedMs <= longestTrustedLeapMs
     if (!(leapMs > longestTrustedLeapMs) || isVouchedFor) return this.accept(timeMs)
     const addedMs = leapMs - this.leapMs
-    // Stops add up to the leap. Only a single far larger one starts over, so that a hold ends on a laptop too.
+    // Stops add up to the leap. Only a single, far larger one restarts the hold, so that a hold ends on a laptop too.
     this.heldMs = addedMs > 2 * this.largestLeapMs ? 0 : this.heldMs + elapsedMs
     this.largestLeapMs = Math.max(this.largestLeapMs, addedMs)
     const leftMs = Math.min(clock.maxHoldMs, this.largestLeapMs * heldShare) - this.heldMs

@@ -1,5 +1,5 @@
 /**
- * How large a record batch may be on this broker, and the room that journals keep for it.
+ * How large a record batch may be on this broker, and the space that journals reserve for it.
  * Runs on: every thread. Touches: nothing.
  */
 import { type BrokerConfig, journalBytesOf } from './broker-config.js'
@@ -8,7 +8,7 @@ const MiB = 1 << 20
 
 /** The highest max.message.bytes. */
 export const largestBatchBytes = 16 * MiB
-/** More than any frame or journal entry adds to its batch. */
+/** An upper bound on what any frame or journal entry adds to its batch. */
 export const batchWrappingBytes = 4096
 /** The journals of a cluster's brokers before release 0.10 may be too small for more. */
 export const largestBatchOfLevel3 = 4 * MiB - 128
@@ -23,7 +23,9 @@ export interface JournalShape {
 type JournalKey = 'journalMemoryBytes' | 'volatileMemoryBytes'
 type JournalConfig = Pick<BrokerConfig, JournalKey | 'clusterPeers'>
 
-/** A batch may take this part of the setting. Both defaults allow the largest batch, however many shards there are. */
+/**
+ * A batch may take the setting divided by this number. Both defaults allow the largest batch with any number of shards.
+ */
 export const batchesPerSetting = { journalMemoryBytes: 8, volatileMemoryBytes: 2 } as const
 
 /** In a cluster any partition may move, so every broker must be able to store every batch. */

@@ -231,8 +231,8 @@ export function brokerConfigOf(given: Partial<BrokerConfig> = {}): BrokerConfig 
 const maxJournalBytes = 64 * MiB
 
 /**
- * Bytes of each shard's journal: an equal part of the budget, whole MiB, between 2 and 64 MiB. A budget that no
- * configuration may say, below 2 MiB, is divided as it is: simulations run on it.
+ * Returns the size of each shard's journal: an equal part of the budget, in whole MiB, between 2 and 64 MiB. A budget
+ * below 2 MiB, which simulations use but no configuration may set, is divided without these bounds.
  */
 export function journalBytesOf(journalMemoryBytes: number, shardCount: number): number {
   if (journalMemoryBytes < 2 * MiB) return Math.floor(journalMemoryBytes / shardCount / 4096) * 4096
@@ -243,7 +243,7 @@ export function journalBytesOf(journalMemoryBytes: number, shardCount: number): 
 /** The ring of requests to the read thread. */
 export const readRequestRingBytes = MiB
 
-/** Twice what one read brings at most, 1 MiB and a batch, which is no larger than half a request ring. */
+/** Holds twice the largest read, which is 1 MiB plus a batch. A batch is no larger than half a request ring. */
 export function readReplyRingBytes(requestRingBytes: number): number {
   return 2 ** Math.ceil(Math.log2(2 * (MiB + requestRingBytes / 2)))
 }
@@ -282,7 +282,7 @@ export function kafkaWaitingBytes(config: BrokerConfig): number {
   return 2 * (config.maxInFlightBytes + Math.min(config.maxKafkaRequestBytes, config.maxKafkaBufferBytes))
 }
 
-/** With as many brokers as clusterPeers names. Snapshots of the metadata come on top while they travel. */
+/** Assumes as many brokers as clusterPeers lists. Metadata snapshots in transit take additional memory. */
 function linkBytes({ clusterPeers }: BrokerConfig): number {
   if (clusterPeers.length === 0) return 0
   const { queueBytes, heldBytes, pendingConnections, handshakeFrameBytes } = peerLimits

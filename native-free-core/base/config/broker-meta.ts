@@ -26,7 +26,7 @@ export interface BrokerMeta {
   readonly brokerId: number
   /** The release that wrote here last. */
   readonly writer: string
-  /** Random: tells this folder from others that the broker had. */
+  /** A random id that distinguishes this folder from others that the broker has had. */
   readonly storageId?: string
   readonly raftId?: number
   readonly generation?: number
@@ -39,7 +39,7 @@ export function formatBrokerMeta(meta: BrokerMeta): string {
   return `${magicLine}\n${lines.join('')}`
 }
 
-/** Throws DATA_FORMAT_TOO_NEW, or DATA_FOLDER_UNUSABLE for a text that is none. `path` is for messages. */
+/** Throws DATA_FORMAT_TOO_NEW, or DATA_FOLDER_UNUSABLE if the text is malformed. `path` is used in error messages. */
 export function parseBrokerMeta(text: string, path: string): BrokerMeta {
   const lines = text.split('\n')
   const field = (name: string): string =>

@@ -1,5 +1,5 @@
 /**
- * What a row of a configuration table is. Rows make validation, documentation and help.
+ * The rows of a configuration table. Validation, documentation and help are generated from them.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
 import { formatQuantity, isQuantityUnit } from './quantity.js'
@@ -18,13 +18,13 @@ export interface ConfigRow<Value extends ConfigValue = ConfigValue> {
   /** The unit in words: ms, bytes, percent, count. */
   readonly unit?: string
   readonly description: string
-  /** False: a change takes effect while the broker runs. */
+  /** False if a change takes effect while the broker runs. */
   readonly restart: boolean
-  /** Its value is shown to nobody. */
+  /** Whether the value is always hidden. */
   readonly secret?: boolean
 }
 
-/** For tables: what a change while the broker runs does. */
+/** Passed as `restart` in tables, for a setting that can change while the broker runs. */
 export const whileRunning = false
 
 export function integerRow(
@@ -46,7 +46,7 @@ export function stringRow(defaultValue: string, description: string, restart = t
   return { type: 'string', defaultValue, description, restart }
 }
 
-/** The same row, whose value is shown to nobody. */
+/** Marks a row as secret, so that its value is never shown. */
 export function secret(row: ConfigRow<string>): ConfigRow<string> {
   return { ...row, secret: true }
 }
@@ -92,7 +92,7 @@ export function expectationOf(row: ConfigRow): string {
 
 export const hiddenValue = '(hidden)'
 
-/** The same, with sizes and durations in units as well: for values that may be written so. */
+/** Like `expectationOf`, but also gives sizes and durations with units, for values that may be written that way. */
 export function quantityExpectationOf(row: ConfigRow): string {
   if (row.type !== 'integer' || !isQuantityUnit(row.unit)) return expectationOf(row)
   return `${expectationOf(row)} (${formatQuantity(row.min!, row.unit)} to ${formatQuantity(row.max!, row.unit)})`

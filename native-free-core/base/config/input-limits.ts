@@ -1,12 +1,12 @@
 /**
- * What `streambus produce` holds of its input at most. docs/reference/limits.md explains each.
+ * Limits on how much input `streambus produce` buffers. docs/reference/limits.md explains each.
  * Runs on: the command line. Touches: constants only.
  */
 const MiB = 1 << 20
 
 export const inputLimits = {
-  /** No broker takes a record of this size; without a bound, input without line ends would fill the memory. */
+  /** No broker accepts a record of this size. Without a limit, input with no line breaks would exhaust memory. */
   lineBytes: 64 * MiB,
-  /** The largest `max.message.bytes`. A quote that is never closed would make one row of the whole file. */
+  /** The largest `max.message.bytes`. Without a limit, an unclosed quote would turn the whole file into one row. */
   csvRowBytes: 16 * MiB,
 } as const
