@@ -1,9 +1,9 @@
 /**
- * Reads the records of a delivered batch, and steps over those that can't be read if the program says so.
+ * Reads the records of a delivered batch, and skips unreadable ones if the program asks for that.
  * Runs on: main thread of clients, browsers. Touches: the bytes of the batch.
  *
- * A record that can't be read is stepped over alone if the lengths of the others lead to the end of the batch. If they
- * don't, no later record can be trusted, and the rest of the batch is stepped over.
+ * An unreadable record is skipped alone if the record lengths add up to the end of the batch. Otherwise no later record
+ * can be trusted, and the rest of the batch is skipped.
  */
 import type { DeliveredBatch } from '#core/client/subscription.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -14,30 +14,30 @@ export interface FailedAt {
   readonly topic: string
   readonly partition: number
   readonly offset: number
-  /** The same as `offset` if it is one record. */
+  /** Equal to `offset` if only one record failed. */
   readonly lastOffset: number
 }
 
 /** Decides what happens to records that can't be read. */
 export type OnUnreadable = (error: StreamBusError, at: FailedAt) => 'stop' | 'skip'
 
-/** Unreadable records of a batch that are stepped over one by one; with more, the rest of the batch is. */
+/** How many unreadable records of a batch are skipped one by one. Beyond that, the rest of the batch is skipped. */
 const maxSingleSteps = 100
 
 /** `super.next` costs more per record. */
 const nextRecord = RecordReader.prototype.next
 
 export class BatchReader extends RecordReader {
-  /** Where the records are that `next` last threw for; the reader is behind them. */
+  /** The records for which `next` last threw. The reader has already moved past them. */
   unreadable: FailedAt | undefined
   private readonly topic: string
   private readonly partition: number
   private readonly firstOffset: number
   private readonly lastOffset: number
   private readonly onError: OnUnreadable | undefined
-  /** Why no record can be read. */
+  /** Set if no record of the batch can be read. */
   private failure: StreamBusError | undefined
-  /** The record of this index begins at this position: found by lengths alone, when it is needed. */
+  /** Record `foundIndex` begins at position `foundStart`. Both are found on demand, from the record lengths alone. */
   private foundIndex = 0
   private foundStart = 0
   private singleSteps = 0
@@ -66,8 +66,8 @@ export class BatchReader extends RecordReader {
   }
 
   /**
-   * Moves to the next record from the batch's first offset on. Throws for what can't be read unless `onError` says
-   * 'skip'; the next call goes on behind it.
+   * Moves to the next record at or after the batch's first offset. Throws for unreadable records unless `onError`
+   * returns 'skip'. The next call continues after them.
    */
   override next(): boolean {
     for (;;) {
@@ -88,7 +88,7 @@ export class BatchReader extends RecordReader {
       ? firstOffset
       : Math.max(firstOffset, Math.min(baseOffset + this.index + this.missingCount, this.lastOffset))
     const lastOffset = this.moveOn(isWhole)
-    // The consumer began behind it, perhaps because it was stepped over before.
+    // The consumer started after these records, perhaps because they were skipped before.
     if (lastOffset < firstOffset) return
     const at = { topic, partition, offset, lastOffset }
     const error = unreadableError(StreamBusError.from(cause), at)
@@ -104,7 +104,7 @@ export class BatchReader extends RecordReader {
     throw error
   }
 
-  /** Returns the last offset that is stepped over. */
+  /** Returns the last offset that it skipped. */
   private moveOn(isWhole: boolean): number {
     this.failure = undefined
     if (!isWhole && this.index < this.recordCount && this.singleSteps < maxSingleSteps) {
@@ -119,7 +119,10 @@ export class BatchReader extends RecordReader {
     return this.lastOffset
   }
 
-  /** Where the record after the unreadable one begins; -1: the lengths don't lead to the end of the batch. */
+  /**
+   * Returns the position of the record after the unreadable one, or -1 if the lengths don't add up to the end of the
+   * batch.
+   */
   private startAfter(): number {
     const { cursor } = this
     try {

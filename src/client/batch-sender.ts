@@ -1,6 +1,6 @@
 /**
- * Sends the batches of a producer: when they are full or old enough, as many as the connection takes, several in one
- * frame; hands answers back to the core's partition producers.
+ * Sends a producer's batches when they are full or old enough, as many as the connection accepts and several per frame.
+ * Passes the responses to the core's partition producers.
  * Runs on: main thread of clients, browsers. Touches: the connection, a timer, partition producers.
  */
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -26,7 +26,7 @@ export interface SenderOptions {
   readonly lingerMs: number
   readonly isIdempotent: boolean
   readonly partition: PartitionProducerOptions
-  /** In place of asking the broker for a producer id. */
+  /** Supplies the producer id, instead of the usual request to the broker. */
   identify?: Identify | undefined
 }
 
@@ -42,26 +42,26 @@ export interface SenderListener {
   refusedForNow(error: StreamBusError): void
 }
 
-/** One partition, as the producer sends to it. */
+/** The producer's state for one partition. */
 export interface Slot {
   readonly topic: string
   readonly partition: number
   readonly producer: PartitionProducer
-  /** As the broker named it; -1: not known now. */
+  /** The id that the broker assigned, or -1 while it is unknown. */
   partitionId: number
-  /** Carries all its batches in flight. */
+  /** The connection that carries all of the slot's batches in flight. */
   connection: Connection
   isActive: boolean
   isLingering: boolean
-  /** The open batch is old enough, and takes records until it can be sent. */
+  /** Whether the open batch is old enough to send. It keeps taking records until it can be sent. */
   isDue: boolean
   isIdentifying: boolean
   hadIdentity: boolean
 }
 
-/** What a frame holds beside the batch. */
+/** The bytes that a frame needs in addition to the batch. */
 const produceOverheadBytes = 64
-/** Records stamped with one reading of the clock at most. */
+/** The maximum number of records that share one clock reading. */
 const recordsPerClockReading = 256
 
 export class BatchSender {
@@ -72,7 +72,7 @@ export class BatchSender {
   private readonly pool = new BuilderPool()
   /** Slots that may have something to send. */
   private active: Slot[] = []
-  /** Slots with an open batch that was looked at by no timer yet. */
+  /** Slots whose open batch is still waiting for the linger timer. */
   private lingering: Slot[] = []
   private sharedIdentity: Promise<ProducerIdentity> | undefined
   private lingerTimer: ReturnType<typeof setTimeout> | undefined
@@ -97,7 +97,10 @@ export class BatchSender {
     return slot
   }
 
-  /** One reading of the clock serves the records of a turn: reading it takes longer than the rest of the work. */
+  /**
+   * Caches the time for the records of one event-loop turn, because reading the clock costs more than the rest of the
+   * work.
+   */
   nowMs(): number {
     if (this.clockMs !== 0 && ++this.clockUses < recordsPerClockReading) return this.clockMs
     this.clockMs = Date.now()
@@ -116,9 +119,9 @@ export class BatchSender {
     })
   }
 
-  // When batches are closed.
+  // Sealing batches.
 
-  /** The slot has an open batch that is to be sent when it is old enough. */
+  /** Schedules the slot's open batch to be sent when it is old enough. */
   linger(slot: Slot): void {
     if (slot.isLingering) return
     slot.isLingering = true
@@ -146,7 +149,7 @@ export class BatchSender {
     this.pump()
   }
 
-  /** All open batches are due, whatever their age; sends what can be sent. */
+  /** Makes all open batches due, whatever their age, and sends what can be sent. */
   sealAll(): void {
     const waiting = this.lingering
     this.lingering = []
@@ -155,8 +158,8 @@ export class BatchSender {
   }
 
   /**
-   * The slot's open batch is old enough. It is closed when it can be sent: behind others it goes on taking records, or
-   * a broker that is slow for a moment would get many batches of one record each.
+   * Handles an open batch that is old enough. While it has to wait behind others, it stays open and takes more records.
+   * Otherwise a briefly slow broker would get many batches of one record each.
    */
   private due(slot: Slot): void {
     slot.isLingering = false
@@ -165,7 +168,7 @@ export class BatchSender {
     this.listener.due(slot)
   }
 
-  /** The slot's open batch is large enough. */
+  /** Seals the slot's open batch because it is large enough. */
   sealFull(slot: Slot): void {
     this.seal(slot)
     this.pump()
@@ -187,7 +190,7 @@ export class BatchSender {
     this.active.push(slot)
   }
 
-  /** Answers come many in a frame: what they made room for is sent once, after the last. */
+  /** A frame carries many responses, so send once, after the last of them has freed its space. */
   private schedulePump(): void {
     if (this.isPumpScheduled) return
     this.isPumpScheduled = true
@@ -218,7 +221,7 @@ export class BatchSender {
     cluster?.flush()
   }
 
-  /** Sends what the slot may send; false: the connection can't take more now. */
+  /** Sends what the slot may send. Returns false if the connection can't take more now. */
   private sendFrom(slot: Slot, nowMs: number): boolean {
     const { producer, partitionId } = slot
     if (partitionId < 0) return true
@@ -239,7 +242,9 @@ export class BatchSender {
     return producer.nextToSend(nowMs)
   }
 
-  /** The broker would end the connection: nothing that is sent again could pass. */
+  /**
+   * Refuses a batch that exceeds the frame limit locally, because the broker would close the connection on every retry.
+   */
   private isBeyondFrame({ producer, topic, partition, connection }: Slot, batch: ProduceBatch, nowMs: number): boolean {
     const { maxFrameBytes } = connection.hello!
     const { length } = batch.bytes!
@@ -260,7 +265,7 @@ export class BatchSender {
       (identity) => this.identified(slot, identity),
       (error: unknown) => {
         slot.isIdentifying = false
-        // The tick asks again, until the records' time is over.
+        // After a retriable error, each tick asks again until the records' deadline passes.
         if (!StreamBusError.is(error) || !error.retriable) slot.producer.failAll(StreamBusError.from(error))
       },
     )
@@ -274,7 +279,7 @@ export class BatchSender {
     this.schedulePump()
   }
 
-  /** All partitions share the first producer id; one that has to start again gets its own. */
+  /** All partitions share the first producer id. A partition that has to start over gets its own. */
   private identityFor(slot: Slot): Promise<ProducerIdentity> {
     if (slot.hadIdentity) return this.connection.request(initProducerIdCall)
     this.sharedIdentity ??= this.connection.request(initProducerIdCall).catch((error: unknown) => {
@@ -284,7 +289,7 @@ export class BatchSender {
     return this.sharedIdentity
   }
 
-  // Answers.
+  // Responses.
 
   acknowledged(slot: Slot, batch: ProduceBatch, baseOffset: number): void {
     slot.producer.acknowledged(batch, baseOffset)
@@ -300,7 +305,7 @@ export class BatchSender {
     this.schedulePump()
   }
 
-  // The connection.
+  // Connection events.
 
   reconnected(): void {
     for (const slot of this.slots) if (!slot.producer.isIdle) this.activate(slot)
@@ -311,7 +316,7 @@ export class BatchSender {
     for (const slot of this.slots) if (slot.connection === this.connection) slot.producer.disconnected(error)
   }
 
-  /** Producer ids and partition ids of the cluster so far mean nothing any more. */
+  /** Discards the producer ids and partition ids of the previous cluster. */
   clusterChanged(): void {
     this.sharedIdentity = undefined
     for (const slot of this.slots) {
@@ -339,13 +344,13 @@ export class BatchSender {
   }
 }
 
-/** The answer to one sending of a batch. */
+/** Handles the response to one attempt to send a batch. */
 class ProduceAnswer implements ResponseHandler {
   private readonly sender: BatchSender
   private readonly slot: Slot
   private readonly batch: ProduceBatch
   private readonly acks: number
-  /** A batch that was sent again is no business of the earlier sending. */
+  /** Used to ignore the response if the batch has been resent since. */
   private readonly attempt: number
 
   constructor(sender: BatchSender, slot: Slot, batch: ProduceBatch, acks: number) {

@@ -1,5 +1,5 @@
 /**
- * Makes a repeatable request out of a message's number and its two codecs.
+ * Builds a repeatable request from a message's API number and its two codecs.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { Call } from './connection.js'

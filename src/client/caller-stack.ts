@@ -1,14 +1,16 @@
 /**
- * Shows in an error's stack which line of the program waits for it. V8 knows that only while an async function goes on
- * after an await, so the stack is taken there: nothing is captured unless something fails.
+ * Adds the line of the program that awaits an error to the error's stack. V8 knows that line only while an async
+ * function resumes after an await, so the stack is captured there, and only on failure.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-/** Of V8, and of newer browsers. */
+/** Available in V8 and in newer browsers. */
 const { captureStackTrace } = Error as { captureStackTrace?: (error: object, above: unknown) => void }
 
-/** The same error with the stack of this moment. It is a copy: several callers may wait for one error. */
+/**
+ * Returns a copy of the error with the current stack. It must copy because several callers may await the same error.
+ */
 export function withCallerStack(error: unknown): unknown {
   if (!StreamBusError.is(error) || captureStackTrace === undefined) return error
   const { name, message, cause, remedy, retriable } = error
@@ -17,9 +19,9 @@ export function withCallerStack(error: unknown): unknown {
   return copy
 }
 
-/** Rejects with the error once the caller can be seen: resolve the promise that the caller waits for with this one. */
+/** Rejects with the error once the caller is visible in the async stack. Resolve the caller's promise with this one. */
 export async function rejectAtCaller(error: unknown): Promise<never> {
-  // The caller's promise follows this one after one turn of the microtasks.
+  // The caller's promise adopts this one after one microtask turn.
   await Promise.resolve()
   await Promise.resolve()
   throw withCallerStack(error)

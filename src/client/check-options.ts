@@ -1,32 +1,32 @@
 /**
- * Reports options that a call does not have: what is ignored silently connects to the wrong broker, or reads the wrong
- * records. Each gets one warning, or an error with `strict`.
+ * Reports unknown options, because ignoring one silently can connect to the wrong broker or read the wrong records.
+ * Each gets one warning, or an error with `strict`.
  * Runs on: main thread of clients, browsers. Touches: the hints, set once; the names warned of; the console.
  */
 import { nearestOf } from '#core/base/errors/nearest.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-/** Every option of `Options`: the compiler finds one that is missing. */
+/** Lists every option of `Options`, so that the compiler catches a missing one. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, 1>>
 
-/** By call and option: what to write instead. */
+/** What to write instead, by call and option. */
 type Hints = Readonly<Record<string, Readonly<Record<string, string>> | undefined>>
 
-/** A program may take the names of fields from its data. */
+/** Warnings are capped because a program may take field names from its data. */
 const maxWarningsPerCall = 50
 const maxNameLength = 100
 
 let hints: Hints = {}
 const warnedByCall = new Map<string, Set<string>>()
 
-/** The platform may know options of other clients. */
+/** Lets the platform supply hints for the options of other client libraries. */
 export function setOptionHints(known: Hints): void {
   hints = known
 }
 
 /**
- * Reports each option that is not among `names`. `call` names what was called, as `connect()`. Throws USAGE if
- * `options` isn't an object. Allocates nothing for an option that it has warned of.
+ * Reports each option that is not in `names`. `call` names the function, such as `connect()`. Throws USAGE if `options`
+ * isn't an object. Allocates nothing for an option that it has already warned about.
  */
 export function checkOptions(
   call: string,
@@ -55,7 +55,7 @@ export function checkCallOptions(options: object | undefined, isStrict: boolean 
 
 const callOptionNames = { signal: 1 }
 
-/** True once for each name, and for a limited number of names. */
+/** Returns true the first time it sees a name, up to a limited number of names. */
 export function isFirstWarning(call: string, name: string): boolean {
   const warned = warnedByCall.get(call) ?? new Set()
   if (warned.has(name) || warned.size >= maxWarningsPerCall) return false
@@ -63,7 +63,7 @@ export function isFirstWarning(call: string, name: string): boolean {
   return true
 }
 
-/** Warns of a mistake that the client can ignore, or throws USAGE for it. */
+/** Warns about a mistake that the client can ignore, or throws USAGE in strict mode. */
 export function report(message: string, remedy: string, isStrict: boolean | undefined): void {
   if (isStrict) throw new StreamBusError('USAGE', message, { remedy })
   console.warn(`streambus: ${message}. ${remedy}`)

@@ -1,5 +1,5 @@
 /**
- * The way in: connects to a broker and makes producers, consumers and admins that share the connection.
+ * Connects to a broker and creates producers, consumers and admins that share the connection.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -28,15 +28,16 @@ export interface ConnectOptions {
   /** `HOST:PORT`, or `wss://HOST:PORT` for TLS. Default `127.0.0.1:9400`. */
   readonly server?: string | undefined
   /**
-   * For a broker with tokens. A function is called for each attempt to connect, so that it can replace an expired
-   * token. If the broker refuses the token, the client stops.
+   * The token, if the broker requires one. A function is called for each connection attempt, so that it can replace an
+   * expired token. If the broker refuses the token, the client stops.
    */
   readonly token?: Token | undefined
   /** Several brokers instead of one. If one does not answer or is lost, the client tries the next. */
   readonly servers?: readonly string[] | undefined
   /**
-   * Default true: the client learns the other brokers of a cluster, writes to the leaders, and moves on when its broker
-   * fails. With false it uses only the addresses that you gave, and those brokers forward its requests.
+   * With true (the default), the client discovers the other brokers of a cluster, writes to the leaders, and fails over
+   * when its broker fails. With false, it uses only the addresses that you gave, and those brokers forward its
+   * requests.
    */
   readonly discover?: boolean | undefined
   /** Certificates for TLS, in Node.js only. With this option, an address without a scheme means `wss://`. */
@@ -45,16 +46,16 @@ export interface ConnectOptions {
   readonly clientName?: string | undefined
   /** The time limit for each attempt to connect. Default 10,000. */
   readonly connectTimeoutMs?: number | undefined
-  /** The time limit for an answer. When it is over, the client reconnects. Default 30,000. */
+  /** The time limit for a response. When it expires, the client reconnects. Default 30,000. */
   readonly requestTimeoutMs?: number | undefined
   /**
-   * Keep trying until a broker answers, for programs that may start before it. Default false: `connect` rejects when no
-   * broker answers. `onStateChange` gets `lost` with the reason, and `signal` ends the waiting.
+   * Keep trying until a broker answers, for programs that may start before it. `onStateChange` gets `lost` with the
+   * reason, and `signal` cancels the wait. Default false: `connect` rejects when no broker answers.
    */
   readonly waitForBroker?: boolean | undefined
-  /** True: an unknown option or field of a record is an error. Default false: each gets one warning. */
+  /** If true, an unknown option or record field is an error. Default false: each gets one warning. */
   readonly strict?: boolean | undefined
-  /** Ends the attempt to connect. */
+  /** Cancels the attempt to connect. */
   readonly signal?: AbortSignal | undefined
   /** Called when the connection is lost, when it is restored, and when the broker refuses this client for good. */
   readonly onStateChange?: ((state: ConnectionState, error?: StreamBusError) => void) | undefined
@@ -121,7 +122,7 @@ export class Client {
     return this.connection.hello!.brokerVersion
   }
 
-  /** The address of the broker that the client is connected to, or was last. */
+  /** The address of the broker that the client is, or was last, connected to. */
   get server(): string {
     return this.connection.address.text
   }
@@ -162,7 +163,7 @@ export class Client {
   }
 
   /**
-   * A resumable stream. Streams have a connection of their own; if you need nothing else, use `streamClient`.
+   * Returns a resumable stream. Streams use their own connection, so use `streamClient` if you need nothing else.
    * @example
    * await client.stream('jobs/42').append({ step: 'compile' })
    */
@@ -182,8 +183,8 @@ export class Client {
   }
 
   /**
-   * Closes all consumers and producers, then the connection. Rejects if a record fails, or is not acknowledged in time,
-   * and nothing else has reported that.
+   * Closes all consumers and producers, then the connection. Rejects if a record fails or is not acknowledged in time,
+   * unless that was already reported.
    */
   close(options: CloseOptions = {}): Promise<void> {
     const closing = this.closeAll(options)
@@ -203,7 +204,7 @@ export class Client {
     }
   }
 
-  /** Those that belong to a group finish what they work on, store their positions and leave. */
+  /** Group members finish their current work, commit their offsets and leave the group. */
   private async closeConsumers(timeoutMs: number): Promise<void> {
     const enough = new AbortController()
     const left = Promise.all(Array.from(this.consumers, (consumer) => consumer.closeWhole()))
@@ -216,7 +217,7 @@ export class Client {
       remedy: 'Close the producers before the client, or give close() a larger timeoutMs.',
     })
     const closing = Array.from(this.producers, (producer) => {
-      // A signal for each, because Node.js warns when one has more than ten listeners.
+      // Each producer gets its own signal, because Node.js warns when a signal has more than ten listeners.
       const timeout = new AbortController()
       const timer = setTimeout(() => timeout.abort(error), timeoutMs)
       return producer.close({ signal: timeout.signal }).finally(() => clearTimeout(timer))
@@ -230,14 +231,14 @@ export class Client {
     return inspectAs('Client', { server: this.server, state: this.connection.state }, how)
   }
 
-  /** `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
 }
 addAsyncDispose(Client)
 
-/** `connect` of the entries, on their platform. */
+/** Implements `connect` for each entry point, on the given platform. */
 export async function connectOn(platform: Platform, given: string | ConnectOptions = {}): Promise<Client> {
   const options = typeof given === 'string' ? { server: given } : given
   checkOptions('connect()', options, connectOptionNames, options?.strict)

@@ -5,7 +5,7 @@
 import { checkOptions } from './check-options.js'
 import { readInt64, writeInt64 } from '#core/base/bytes/int64.js'
 
-/** Converts a `T` to bytes and back. Both functions throw for what they refuse. */
+/** Converts a `T` to bytes and back. Both functions throw on invalid input. */
 export interface Codec<T> {
   /** Null means no key or value. Strings are sent as UTF-8. */
   encode(value: T): Uint8Array | string | null

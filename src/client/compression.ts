@@ -1,5 +1,5 @@
 /**
- * Packs and unpacks record batches with what the platform brings.
+ * Compresses and decompresses record batches with the platform's codecs.
  * Runs on: main thread of clients, browsers. Touches: the bytes it is given.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -20,7 +20,9 @@ function unsupported(name: string, remedy: string): StreamBusError {
   return new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', `this client can't handle ${name} here`, { remedy })
 }
 
-/** What it returns throws MESSAGE_TOO_LARGE, CORRUPT_MESSAGE, or UNSUPPORTED_COMPRESSION_TYPE naming the codec. */
+/**
+ * The returned function throws MESSAGE_TOO_LARGE, CORRUPT_MESSAGE, or UNSUPPORTED_COMPRESSION_TYPE naming the codec.
+ */
 export function decompressWith(platform: Platform): Decompress {
   return (codec, bytes, start, end, maxBytes) => {
     const unpacked = unpack(packerOf(platform, codec), codec, bytes.subarray(start, end), maxBytes)
@@ -39,7 +41,7 @@ function unpack(packer: Packer, codec: number, bytes: Uint8Array, maxBytes: numb
   }
 }
 
-/** For one codec. Throws UNSUPPORTED_COMPRESSION_TYPE naming it and what to install. */
+/** Returns the compressor for one codec. Throws UNSUPPORTED_COMPRESSION_TYPE naming the codec and what to install. */
 export function compressWith(platform: Platform, codec: number): Compress {
   const packer = packerOf(platform, codec)
   packer.prepareToPack?.()

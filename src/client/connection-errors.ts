@@ -1,12 +1,12 @@
 /**
- * What failed connections mean, in words that say what to do.
+ * Turns connection failures into errors that say what to do.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Platform } from './platform/platform.js'
 import type { ServerAddress } from './server-address.js'
 
-/** A socket could not be opened. `error`: what the system threw or reported; browsers report nothing. */
+/** For a socket that could not be opened. `error` is what the system threw or reported; browsers report nothing. */
 export function connectError(error: unknown, address: ServerAddress, platform: Platform): StreamBusError {
   if (StreamBusError.is(error)) return error
   if (!(error instanceof Error)) return unexplained(address)
@@ -24,7 +24,7 @@ function unexplained(address: ServerAddress): StreamBusError {
   })
 }
 
-/** Something took the connection and did not finish the handshake in time. */
+/** For a peer that accepted the connection but did not finish the handshake in time. */
 export function noAnswer(address: ServerAddress, timeoutMs: number): StreamBusError {
   const message = `no broker answers at ${address.text}: no answer within ${timeoutMs} ms`
   const remedy = 'Check host, port and firewalls. A stopped or stuck broker looks the same.'
@@ -35,7 +35,7 @@ export function noAnswer(address: ServerAddress, timeoutMs: number): StreamBusEr
   })
 }
 
-/** The program's function for the token failed. */
+/** For a failure of the program's token function. */
 export function noToken(cause: unknown): StreamBusError {
   if (StreamBusError.is(cause)) return cause
   const why = cause instanceof Error ? cause.message : String(cause)

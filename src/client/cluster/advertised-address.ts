@@ -1,5 +1,5 @@
 /**
- * Which of the addresses that brokers advertise a client may try. Its token goes to whoever listens there.
+ * Decides which advertised broker addresses a client may try, since its token goes to whoever listens there.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { BrokerInfo } from '#core/wire/protocol/codecs.generated.js'
@@ -7,7 +7,7 @@ import { parseServerAddress, type ServerAddress } from '../server-address.js'
 
 const isLoopback = ({ url }: ServerAddress): boolean => /\/\/(localhost|127\.[\d.]+|\[::1\]):/i.test(url)
 
-/** `given`: by the program. Undefined: the address is of no use here. */
+/** Returns undefined if this client can't use the address. `given` holds the addresses that the program passed. */
 export function advertisedAddress(
   { host, port }: BrokerInfo,
   given: readonly ServerAddress[],
@@ -16,7 +16,8 @@ export function advertisedAddress(
   const scheme = given.some(({ isSecure }) => isSecure) ? 'wss' : 'ws'
   try {
     const address = parseServerAddress(`${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`)
-    // A remote broker's loopback is not ours. And a tunnel may be all that protects a connection without TLS.
+    // A remote broker's loopback address isn't ours, and a tunnel may be the only protection of a connection without
+    // TLS.
     const mayTry = isLoopback(address) ? given.some(isLoopback) : address.isSecure || !given.every(isLoopback)
     return mayTry ? address : undefined
   } catch {

@@ -6,11 +6,11 @@ import { backoffMs, reconnectBackoff } from '#core/client/backoff.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
 
-/** For an address that has never worked: behind a proxy, none does. */
+/** The backoff for an address that has never worked. Behind a proxy, none of them does. */
 const hopelessBackoff = { firstMs: 200, maxMs: 30_000 }
 
 export class BrokerChannel {
-  /** Ready, and of the home's cluster. */
+  /** Set only while the connection is ready and belongs to the home connection's cluster. */
   connection: Connection | undefined
   private readonly home: Connection
   private readonly url: string
@@ -29,7 +29,9 @@ export class BrokerChannel {
     this.onChange = onChange
   }
 
-  /** Keeps the connection, or opens it unless that has just failed. Returns whether an attempt begins. */
+  /**
+   * Keeps the connection open, or opens it unless an attempt has just failed. Returns whether it started an attempt.
+   */
   need(nowMs: number): boolean {
     this.neededAtMs = nowMs
     if (this.connection !== undefined || this.opening !== undefined) return false
@@ -40,7 +42,7 @@ export class BrokerChannel {
     return true
   }
 
-  /** Never rejects: whatever is wrong with this address, the home forwards. */
+  /** Never rejects. If this address doesn't work, the home broker forwards the batches. */
   private async open(signal: AbortSignal): Promise<void> {
     const connection = await this.home.openAnother(this.url, signal).catch(() => undefined)
     this.opening = undefined
@@ -55,7 +57,7 @@ export class BrokerChannel {
     this.failureCount = 0
     connection.addUser({
       ready: () => {},
-      // It must not reconnect by itself: another cluster may answer then.
+      // The connection must not reconnect automatically, because another cluster might answer.
       lost: () => {
         this.failedAtMs = Date.now()
         this.close()
@@ -73,7 +75,7 @@ export class BrokerChannel {
     if (this.neededAtMs < timeMs) this.close()
   }
 
-  /** Leaves it open while answers are due. */
+  /** Leaves the connection open while responses are outstanding. */
   closeIfOpenedBefore(timeMs: number): void {
     if (this.openedAtMs < timeMs && this.connection?.isWaiting === false) this.close()
   }

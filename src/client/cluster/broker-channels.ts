@@ -1,5 +1,5 @@
 /**
- * The connections of a client to the brokers of its cluster, and what each broker has pushed last.
+ * A client's connections to the brokers of its cluster, and the state that each broker last pushed.
  * Runs on: main thread of clients, browsers. Touches: its lines.
  */
 import { accuserCount, Fitness, fitnessOf, type KnownBroker } from '#core/client/broker-choice.js'
@@ -11,22 +11,25 @@ import { BrokerChannel } from './broker-channel.js'
 /** The cluster as one connected broker sees it. */
 export interface BrokerView extends LeadersPush, KnownBroker {
   readonly connection: Connection
-  /** Undefined: the connection is the home. */
+  /** Undefined for the home connection. */
   readonly channel: BrokerChannel | undefined
 }
 
 const idleChannelMs = 60_000
 const misdirectedChannelMs = 10_000
-/** Between two addresses in the search for a spare. Also before the first: short programs need none. */
+/**
+ * The pause before each address in the search for a spare. It applies to the first too, since short programs need no
+ * spare.
+ */
 const searchPauseMs = 200
 
 export class BrokerChannels {
-  /** The home's first, if it is connected. */
+  /** The home broker's view comes first, if it is connected. */
   views: readonly BrokerView[] = []
   private readonly home: Connection
   private readonly onChange: () => void
   private readonly byUrl = new Map<string, BrokerChannel>()
-  /** By broker id. They are kept while no broker is connected. */
+  /** The advertised URLs by broker id. They are kept while no broker is connected. */
   private advertised = new Map<number, string>()
   private silentIds: readonly number[] = []
   private searchedAtMs = Date.now()
@@ -44,13 +47,13 @@ export class BrokerChannels {
     return this.views.find(({ channel }) => channel === undefined)
   }
 
-  /** The connected brokers other than the home's. */
+  /** The connected brokers other than the home broker. */
   get spares(): BrokerView[] {
     const homeId = this.homeView?.brokerId
     return this.views.filter(({ brokerId }) => brokerId !== homeId)
   }
 
-  /** Those of the spares that nothing speaks against, except that their copies may be behind. */
+  /** The spares that look healthy, although their replicas may be lagging. */
   get soundSpares(): BrokerView[] {
     return this.spares.filter((spare) => fitnessOf(spare, this.views) >= Fitness.behind)
   }
@@ -62,14 +65,14 @@ export class BrokerChannels {
     return isUsable ? advertised.get(brokerId) : undefined
   }
 
-  /** Names the brokers that this client can't reach, although it is connected to them. */
+  /** Sets the brokers that this client is connected to but can't reach. */
   setSilent(brokerIds: readonly number[]): void {
     if (brokerIds.join() === this.silentIds.join()) return
     this.silentIds = brokerIds
     this.onChange()
   }
 
-  /** Call it when a connection has come or gone, and after each push. */
+  /** Call this when a connection opens or closes, and after each push. */
   refresh(): void {
     const { home } = this
     const ofHome = viewOf(home, undefined, this.silentIds)
@@ -83,13 +86,13 @@ export class BrokerChannels {
     }
   }
 
-  /** Undefined: it is not connected yet, or silent. */
+  /** Returns undefined if the broker is silent or not connected yet. */
   reach(brokerId: number, nowMs: number): BrokerView | undefined {
     for (const view of this.views) if (view.brokerId === brokerId) return view.isSilent ? undefined : view
     const url = this.advertised.get(brokerId)
     if (url === undefined) return undefined
     const channel = this.channelTo(url)
-    // If it is connected, then to another broker. The name may lead to the right one by now.
+    // If this channel is connected, it reached a different broker. The name may resolve to the right one by now.
     channel.closeIfOpenedBefore(nowMs - misdirectedChannelMs)
     channel.need(nowMs)
     return undefined
@@ -117,7 +120,7 @@ export class BrokerChannels {
   private keepSpares(urls: ReadonlySet<string>, lacksWitness: boolean, nowMs: number): void {
     const { homeView } = this
     if (homeView === undefined) return
-    // One broker's word against the home may be a broken link. A second one decides.
+    // One broker's report against the home may be due to a broken link, so keep a second spare to decide.
     const wantedCount = lacksWitness || accuserCount(homeView.brokerId, this.views) > 0 ? 2 : 1
     const kept = this.soundSpares.slice(0, wantedCount)
     for (const { channel } of kept) channel!.need(nowMs)
@@ -125,7 +128,7 @@ export class BrokerChannels {
     this.searchedAtMs = nowMs
     const own = [this.home.address.url, this.advertised.get(homeView.brokerId)]
     const others = [...urls].filter((url) => !own.includes(url))
-    // From a random one on, so that the clients of a lost broker spread over the others.
+    // Start at a random address, so that the clients of a lost broker spread over the others.
     const first = Math.floor(Math.random() * others.length)
     for (const url of [...others.slice(first), ...others.slice(0, first)]) if (this.channelTo(url).need(nowMs)) return
   }
@@ -149,7 +152,7 @@ function viewOf(
     const { brokerId } = connection.hello!
     return { ...push, brokerId, isSilent: silentIds.includes(brokerId), connection, channel }
   } catch {
-    // The push is only a hint. Without it, this broker is used like one on its own.
+    // The push is only a hint. Without it, the broker is treated as standalone.
     return undefined
   }
 }

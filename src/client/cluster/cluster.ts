@@ -1,9 +1,9 @@
 /**
- * What a client does in a cluster. It is loaded with the first push Leaders; in browsers it is a file of its own.
+ * The client's cluster logic. It is loaded on the first Leaders push, and is a separate file in browsers.
  * Runs on: main thread of clients, browsers. Touches: the client's connections.
  *
- * The client's own connection, its home, carries everything but record batches. Those go over lines to the leaders. One
- * line is always open, because only another broker's answers can show that the fault is the home's.
+ * The client's main connection, its home, carries everything but record batches, which go over channels to the leaders.
+ * One channel is always open, because only another broker's responses can show that the home is at fault.
  */
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { Connection } from '../connection.js'
@@ -42,12 +42,12 @@ export class Cluster {
     this.changed()
   }
 
-  /** Of all brokers that this client may try. */
+  /** The URLs of all brokers that this client may try. */
   get urls(): string[] {
     return this.channels.advertisedUrls
   }
 
-  /** Of other brokers that have proved to belong to this cluster, and are in touch with it. */
+  /** The URLs of other brokers that are known to belong to this cluster and are in contact with it. */
   get spareUrls(): string[] {
     return this.channels.soundSpares.map(({ connection }) => connection.address.url)
   }
@@ -57,7 +57,7 @@ export class Cluster {
     this.routes.refresh()
     if (this.isTickScheduled) return
     this.isTickScheduled = true
-    // After the rest of the frame, whose answers may spare a batch its second sending.
+    // Tick after the rest of the frame, whose responses may save a batch from being resent.
     queueMicrotask(() => {
       this.isTickScheduled = false
       if (this.home.state === 'connected' || this.home.state === 'lost') this.home.tick()
@@ -68,7 +68,7 @@ export class Cluster {
     for (const { connection } of this.channels.views) connection.flush()
   }
 
-  /** Closes all lines, and forgets the cluster. */
+  /** Closes all channels and drops the cluster state. */
   close(): void {
     this.failover.close()
     this.channels.close()

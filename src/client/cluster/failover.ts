@@ -1,5 +1,6 @@
 /**
- * Leaves brokers that are gone, silent, or cut off from the others: closes the lines to them, and moves the home.
+ * Abandons brokers that are gone, silent, or cut off from the others: closes their channels and moves the home
+ * connection.
  * Runs on: main thread of clients, browsers. Touches: the client's connections.
  */
 import { BrokerChoice } from '#core/client/broker-choice.js'
@@ -9,9 +10,9 @@ import type { BrokerChannels } from './broker-channels.js'
 import { Liveness } from './liveness.js'
 import type { Routes } from './routes.js'
 
-/** The client and its cluster. All others are producers and consumers. */
+/** The client and its Cluster always use the connection. All other users are producers and consumers. */
 const standingUsers = 2
-/** So that a broker that answers on its line, but takes no new connection, isn't tried in a tight loop. */
+/** Prevents a tight loop on a broker that responds on its channel but accepts no new connection. */
 const pauseAfterMoveMs = 100
 
 export class Failover {
@@ -27,7 +28,7 @@ export class Failover {
     this.home = home
     this.channels = channels
     this.routes = routes
-    // Not in the middle of the frame that brought the answer.
+    // Defer the review until the frame that carried the response has been processed.
     this.liveness = new Liveness(home, channels, () => queueMicrotask(() => this.review(Date.now())))
   }
 
@@ -46,7 +47,7 @@ export class Failover {
   private review(nowMs: number): void {
     const { home, channels, liveness } = this
     if (home.isReady || home.address !== this.movedTo) this.choice.targetId = undefined
-    // A broker that pushes nothing is used like one on its own.
+    // A broker that pushes nothing is treated as standalone.
     if (home.isReady ? channels.homeView === undefined : home.state !== 'lost') return
     if (Math.abs(nowMs - this.movedAtMs) < pauseAfterMoveMs) return
     const choice = this.choice.step(nowMs, {

@@ -15,10 +15,10 @@ interface Watched {
 }
 
 interface Pulse {
-  /** At the last tick. */
+  /** The connection's frame count at the last tick. */
   frameCount: number
   isPinging: boolean
-  /** When the last ping was sent that has been answered. */
+  /** The send time of the last ping that was answered. */
   aliveAtMs: number
 }
 
@@ -26,7 +26,7 @@ export class Liveness {
   private readonly home: Connection
   private readonly channels: BrokerChannels
   private readonly onAnswer: () => void
-  /** By broker id. The home and a line may lead to the same broker, and fall silent together. */
+  /** Keyed by broker id, because the home and a channel may lead to the same broker and fall silent together. */
   private readonly watched = new Map<number, Watched>()
   private readonly pulses = new WeakMap<Connection, Pulse>()
   private deliveryCount = 0
@@ -38,7 +38,7 @@ export class Liveness {
     this.onAnswer = onAnswer
   }
 
-  /** `targetId`: a broker that the home is connecting to. */
+  /** `targetId` is the broker that the home connection is moving to, if any. */
   tick(nowMs: number, targetId: number | undefined): void {
     const { home, channels, watched } = this
     if (home.deliveryCount !== this.deliveryCount) this.deliveredAtMs = nowMs
@@ -92,7 +92,7 @@ export class Liveness {
     return pulse
   }
 
-  /** Does nothing while the last one is unanswered. */
+  /** Does nothing while the previous ping is unanswered. */
   ping({ connection, brokerId }: BrokerView, nowMs: number): void {
     const pulse = this.pulseOf(connection)
     if (pulse.isPinging || !connection.isReady) return
@@ -114,15 +114,15 @@ export class Liveness {
     const { watch } = watched
     watched.probe = new AbortController()
     const { signal } = watched.probe
-    // Without a token the broker can't be tested, and no other could be used.
+    // Without a token, this broker can't be probed, and no other broker could be used either.
     const credentials = await this.home.credentials().catch(() => undefined)
     if (signal.aborted) return
     if (credentials === undefined) return watch.probeSucceeded(Date.now())
     watch.probeBegan(Date.now())
-    // The address in use may be a load balancer's, and the advertised one may be closed to this client.
+    // The address in use may be a load balancer's, and this client may be unable to reach the advertised one.
     const bestUrl = this.channels.directUrl(brokerId) ?? connection.address.url
     const tryAt = async (url: string): Promise<void> => {
-      // Another broker's answer says nothing against this one, so only a better address can overrule it.
+      // A response from another broker is no evidence against this one, so only a better address can overrule it.
       let isExcused = url === bestUrl
       try {
         const probe = await this.home.openAnother(url, signal, credentials)

@@ -1,6 +1,6 @@
 /**
- * The replica set or the broker of each partition that the client writes to. Nobody waits for them: until they are
- * known, the home forwards.
+ * Caches the replica set or broker of each partition that the client writes to. Nothing waits for a lookup: until it
+ * completes, the home broker forwards.
  * Runs on: main thread of clients, browsers. Touches: the home.
  */
 import {
@@ -30,7 +30,7 @@ export class Locations {
     this.home = home
   }
 
-  /** Returns what is known, and asks again if that is older than `placementVersion`. */
+  /** Returns the cached location, and refreshes it if it is older than `placementVersion`. */
   of(slot: Slot, placementVersion: number, nowMs: number): PartitionLocation | undefined {
     const topic = this.topics.get(slot.topic) ?? this.add(slot.topic)
     topic.usedAtMs = nowMs
@@ -48,7 +48,7 @@ export class Locations {
     return topic
   }
 
-  /** Never rejects: the answers to its batches report what is wrong with a topic. */
+  /** Never rejects, because the responses to the topic's batches report any problem with it. */
   private async ask(name: string, topic: LocatedTopic): Promise<void> {
     const call: Call<LocateTopicResponse> = {
       api: Api.LocateTopic,

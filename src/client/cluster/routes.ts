@@ -2,8 +2,9 @@
  * Chooses the connection for a partition's batches: to its leader, or else to a broker that knows the leader.
  * Runs on: main thread of clients, browsers. Touches: partition producers, lines.
  *
- * A partition's batches in flight are all on one connection, so none overtakes another. Before it takes another, they
- * are answered or given up. Those given up are sent again with their sequence numbers, and late answers don't count.
+ * All of a partition's batches in flight use one connection, so none overtakes another. They are answered or abandoned
+ * before the partition switches connections. Abandoned batches are resent with their sequence numbers, and late
+ * responses are ignored.
  */
 import { fitnessOf } from '#core/client/broker-choice.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -15,18 +16,18 @@ import { Locations } from './locations.js'
 interface Lead {
   readonly leader: number
   readonly term: number
-  /** The broker that has reported it. */
+  /** The broker that reported this leader. */
   readonly witness?: BrokerView
 }
 
 interface Route {
-  /** That the batches in flight were meant for. */
+  /** The leader that the batches in flight were meant for. */
   lead: Lead | undefined
-  /** Since when they keep the partition from a better connection; 0: they don't. */
+  /** When those batches began to block a switch to a better connection, or 0 if they don't. */
   waitingSinceMs: number
 }
 
-/** How long answers are awaited where there is no hurry, or where sending again could store a batch twice. */
+/** How long to wait for responses when the switch isn't urgent, or when a resend could store a batch twice. */
 const maxRouteWaitMs = 1000
 const nobody: Lead = { leader: -1, term: -1 }
 
@@ -35,12 +36,12 @@ export class Routes {
   private readonly channels: BrokerChannels
   private readonly locations: Locations
   private readonly routes = new WeakMap<Slot, Route>()
-  /** Of producers that are not idempotent, while they may have batches in flight. */
+  /** The slots of non-idempotent producers that may have batches in flight. */
   private readonly unsafeSlots = new Set<Slot>()
-  /** The home's `frameCount` at the last batch with acks 0. No answer shows when those have arrived. */
+  /** The home's `frameCount` at the last batch with acks 0. No response confirms that such batches have arrived. */
   private unansweredAt = -1
   private readonly rerouted = new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'the way to the leader has changed')
-  /** By set id. */
+  /** The leaders by replica set id. */
   private leads: (Lead | undefined)[] = []
   private placementVersion = 0
 
@@ -50,7 +51,9 @@ export class Routes {
     this.locations = new Locations(home)
   }
 
-  /** Believes the highest term that any connected broker names a leader for. The fittest of them is the witness. */
+  /**
+   * Trusts the highest term for which any connected broker reports a leader. The fittest such broker is the witness.
+   */
   refresh(): void {
     this.leads = []
     this.placementVersion = this.channels.homeView?.placementVersion ?? 0
@@ -63,21 +66,24 @@ export class Routes {
     }
   }
 
-  /** Undefined: the slot must wait for the answers to its batches in flight. */
+  /** Returns undefined if the slot must wait for the responses to its batches in flight. */
   choose(slot: Slot, options: SenderOptions, nowMs: number): Connection | undefined {
     if (!options.isIdempotent) this.unsafeSlots.add(slot)
     if (options.acks === 0 && !slot.producer.isIdle) this.unansweredAt = this.home.frameCount
     return this.connectionOf(slot, options, nowMs)
   }
 
-  /** Batches without sequence numbers may be on their way over it. They could still arrive after it is given up. */
+  /**
+   * Whether batches without sequence numbers may be in flight on the connection. They could still arrive after it is
+   * abandoned.
+   */
   hasUnsafeBatches(connection: Connection): boolean {
     for (const slot of this.unsafeSlots) if (slot.connection === connection && slot.producer.isSending) return true
     return connection === this.home && this.unansweredAt === connection.frameCount
   }
 
   private connectionOf(slot: Slot, { acks, isIdempotent }: SenderOptions, nowMs: number): Connection | undefined {
-    // Without answers there is no moment at which another connection could be taken in order.
+    // Without responses, there is never a point at which a switch of connections is sure to preserve order.
     if (acks === 0) return this.home
     const lead = this.leadOf(slot, nowMs)
     const hasLeader = lead !== undefined && lead !== nobody
@@ -103,7 +109,7 @@ export class Routes {
     return route
   }
 
-  /** Undefined: its topic is not located yet. */
+  /** Returns undefined if the slot's topic has not been located yet. */
   private leadOf(slot: Slot, nowMs: number): Lead | undefined {
     const location = this.locations.of(slot, this.placementVersion, nowMs)
     if (location === undefined) return undefined
