@@ -1,6 +1,6 @@
 /**
- * The connections of a front end, and which of them may stay: limits by principal, by address and before
- * authentication; logins for the audit log, refusals for the broker's.
+ * Tracks a front end's connections, and limits them by principal, by address and before authentication. Logins go to
+ * the audit log, and refusals to the broker's log.
  * Runs on: front-end threads. Touches: the connections that have to go, metrics, logs.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -24,9 +24,9 @@ export interface Connection {
 export interface ConnectionsOptions {
   /** The broker's configuration, which may change. */
   readonly limits: ConnectionLimitOptions
-  /** So many leave enough file descriptors for everything else. */
+  /** The most connections that leave enough file descriptors for everything else. */
   readonly maxByOpenFiles: number
-  /** How many may be open that have not authenticated yet. */
+  /** The most unauthenticated connections that may be open. */
   readonly maxUnauthenticated: () => number
   /** Without tokens there are no logins. */
   readonly hasLogins: () => boolean
@@ -53,7 +53,7 @@ export class Connections<Of extends Connection> {
     return this.open
   }
 
-  /** It may end during the call. */
+  /** The connection may be closed during this call. */
   add(connection: Of): void {
     this.open.add(connection)
     if (!connection.isAuthenticated) return this.addUnauthenticated(connection)
@@ -68,11 +68,11 @@ export class Connections<Of extends Connection> {
     this.authenticated(connection)
   }
 
-  /** Counts the connection as the principal's, or returns why it can't stay. */
+  /** Counts the connection against the principal, or returns why it is refused. */
   admit(connection: Of, principal: Principal): StreamBusError | undefined {
     const isFirst = !this.connectionLimits.has(connection)
     const refusal = this.connectionLimits.admit(connection, principal, connection.remoteAddress)
-    // What it holds stays with its first principal, even if it authenticates again.
+    // Its usage stays charged to its first principal, even if it authenticates again.
     if (isFirst && refusal === undefined) connection.usage = this.connectionLimits.usageOf(principal)
     if (refusal !== undefined) this.refused('connections', connection.remoteAddress, refusal.message)
     else if (principal.name !== connection.principal.name) this.logLogin(connection, principal, 'token')
@@ -95,13 +95,13 @@ export class Connections<Of extends Connection> {
     this.connectionLimits.delete(holder)
   }
 
-  /** It is no newcomer any more. */
+  /** Stops counting the connection as unauthenticated. */
   authenticated(connection: Of): void {
     this.unauthenticated.delete(connection, connection.remoteAddress)
     this.options.metrics.setUnauthenticated(this.unauthenticated.count)
   }
 
-  /** A connection was refused, perhaps before it was one of these. */
+  /** Counts and logs a refused connection, which may never have been added. */
   refused(reason: RefusalReason, address: string, message: string): void {
     this.options.metrics.refused(reason)
     this.logRefusal(reason, address, message)

@@ -19,7 +19,7 @@ export class RefusalLog {
     this.log = log
   }
 
-  /** `kind` tells reasons apart; `message` may hold text of the client. */
+  /** `kind` distinguishes reasons. `message` may contain text from the client. */
   add(kind: string, address: string, message: string, nowMs: number): void {
     const count = this.repeats.add(`${kind} ${networkOf(address)}`, nowMs)
     if (!isPowerOfTwo(count) || nowMs - this.lastMs < intervalMs) return

@@ -3,8 +3,8 @@
  * loses one: a flood from one address then closes its own connections, not those of other clients.
  * Runs on: front-end threads. Touches: nothing.
  *
- * That is the newest one while the oldest is young. After a restart all clients return at once, and each handshake
- * takes a while: if newer connections displaced older ones, none would ever finish.
+ * While that address's oldest connection is young, its newest one is closed. After a restart all clients return at
+ * once, and each handshake takes a while: if newer connections displaced older ones, none would ever finish.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { networkOf } from './addresses.js'
@@ -39,7 +39,10 @@ export class UnauthenticatedConnections<Connection> {
     if (ofNetwork.size === 0) this.byNetwork.delete(network)
   }
 
-  /** The connection to close when there is one too many. Looks at each address: at most as many as connections. */
+  /**
+   * Returns the connection to close when there is one too many. It scans every address, and there are at most as many
+   * as connections.
+   */
   surplus(nowMs: number): Connection | undefined {
     let most: OfNetwork<Connection> | undefined
     for (const ofNetwork of this.byNetwork.values()) {

@@ -5,7 +5,7 @@
 export class Usage {
   fetches = 0
   subscriptions = 0
-  /** Undefined: this is the usage of all connections. */
+  /** Undefined if this is the total for all connections. */
   private readonly all: Usage | undefined
 
   constructor(all?: Usage) {
@@ -22,7 +22,7 @@ export class Usage {
     this.all?.addSubscriptions(count)
   }
 
-  /** Whether one more is too many. A principal may have half of what all may have together. */
+  /** Returns whether one more would exceed the limit. One principal may use half of the total. */
   isFull(what: 'fetches' | 'subscriptions', most: number): boolean {
     if (this.all === undefined) return this[what] >= most
     return this.all[what] >= most || this[what] >= most / 2

@@ -1,12 +1,12 @@
 /**
- * Adds the brokers' samples up to one of the cluster.
+ * Combines the brokers' samples into one sample for the cluster.
  * Runs on: front-end threads. Touches: nothing.
  */
 import { type Histogram, percentileMs } from '#core/threads/metrics/histogram.js'
 import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import type { Figure } from './history.js'
 
-/** With the durations behind its percentiles, because percentiles can't be added. */
+/** A sample with the histograms behind its percentiles, because percentiles can't be added. */
 export interface BrokerSample extends HistorySample {
   readonly produce: Histogram
   readonly commit: Histogram
@@ -47,7 +47,7 @@ export function addSamples(own: BrokerSample, others: readonly BrokerSample[]): 
   }
 }
 
-/** Into the buckets of the first, since another release may have other bounds. */
+/** Adds into the buckets of the first histogram, because another release may use other bounds. */
 function addHistograms(histograms: readonly Histogram[]): Histogram {
   const { bounds } = histograms[0]!
   const counts = Array.from({ length: bounds.length + 1 }, () => 0)
@@ -60,7 +60,7 @@ function addHistograms(histograms: readonly Histogram[]): Histogram {
   return { bounds, counts, sum: histograms.reduce((total, { sum }) => total + sum, 0) }
 }
 
-/** -1: nothing was counted. */
+/** Returns -1 if the histogram is empty. */
 function latencyMs(histogram: Histogram, percentile: number): number {
   const ms = percentileMs(histogram, percentile)
   return Number.isNaN(ms) ? -1 : ms

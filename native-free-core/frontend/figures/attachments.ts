@@ -1,8 +1,8 @@
 /**
- * Admins who look over connections' shoulders: what a connection sends and receives, four times a second.
+ * Lets admins watch what a connection sends and receives, with four updates a second.
  * Runs on: front-end threads. Touches: the connections.
  *
- * A connection that nobody looks at pays one comparison for each frame.
+ * An unwatched connection costs one comparison per frame.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -18,7 +18,7 @@ export interface Watched {
 export interface Watcher {
   /** Whether it still has the right. */
   mayWatch(): boolean
-  /** Whether its socket takes more. */
+  /** Whether its socket can take more data. */
   hasRoom(): boolean
   sendFrames(push: ConnectionFramesPush): void
 }
@@ -51,7 +51,7 @@ export class Tap {
     this.names = options.namesOf(watched)
   }
 
-  /** One frame of streambus.v1, whole. */
+  /** Records one whole frame of streambus.v1. */
   sawFrame(frame: Uint8Array, isSent: boolean): void {
     const timeMs = this.options.timeMs()
     this.skipped += seeMessages(frame, isSent, this.names, (message) => {
@@ -100,7 +100,7 @@ export class Attachments {
     this.options = options
   }
 
-  /** Ends the watcher's attachment to another. Throws THROTTLING_QUOTA_EXCEEDED. */
+  /** Detaches the watcher from any other connection first. Throws THROTTLING_QUOTA_EXCEEDED. */
   attach(watcher: Watcher, watched: Watched): void {
     this.detach(watcher)
     const { attachments } = fixedLimits
@@ -121,7 +121,7 @@ export class Attachments {
     if (watched.tap?.watchers.size === 0) watched.tap = undefined
   }
 
-  /** The connection is over, as a watcher and for those who watch it. */
+  /** Detaches a closed connection from whatever it watches, and from its own watchers. */
   closed(connection: Watcher & Watched): void {
     this.detach(connection)
     const { tap } = connection

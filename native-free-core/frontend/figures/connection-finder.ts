@@ -20,7 +20,7 @@ import { Searches } from './searches.js'
 type Wanted = Pick<ConnectionSearch, 'query' | 'onlySlow' | 'count'>
 
 interface BrokerConnections extends ConnectionsFound {
-  /** False: its Kafka thread did not answer. */
+  /** False if its Kafka thread did not answer. */
   readonly isWhole: boolean
   /** By that broker's clock. */
   readonly timeMs: number
@@ -55,7 +55,7 @@ export class ConnectionFinder {
   httpCalls: () => Iterable<ListedConnection> = () => []
   /** One for each front end in a worker. It resolves with undefined if the thread doesn't answer. */
   readonly workers: ((search: ConnectionSearch) => Promise<ConnectionsFound | undefined>)[] = []
-  /** Apart from the searches for topics, which must not wait for a broker that doesn't answer. */
+  /** Separate from topic searches, which must not wait for a broker that doesn't answer. */
   readonly searches = new Searches()
   private readonly services: FrontEndServices
 

@@ -61,7 +61,7 @@ interface Entry {
 
 /** What groups know of a connection's members. */
 interface MemberLags {
-  /** Undefined: none is late. */
+  /** Returns undefined if none of them is behind. */
   lagOf(connection: ListedConnection): MemberLag | undefined
 }
 
@@ -75,7 +75,7 @@ export class ConnectionList {
     this.options = options
   }
 
-  /** Of this broker's WebSocket connections. */
+  /** Returns a page of this broker's WebSocket connections. */
   async page(viewer: Viewer, request: ListConnectionsRequest, lags: MemberLags): Promise<ListConnectionsResponse> {
     const { open, slow, entries } = await this.sorted({ ...request, viewer }, lags, this.options.connections())
     const items = entries
@@ -120,7 +120,7 @@ export class ConnectionList {
     return { open, slow, entries: await sortInSlices(entries, compare, rest) }
   }
 
-  /** Undefined: there is none that the principal may see. */
+  /** Returns undefined if the connection doesn't exist or the principal may not see it. */
   find(principal: Principal, connectionId: number): SeenConnection | undefined {
     for (const connection of this.options.connections()) {
       if (connection.connectionId === connectionId) return maySee(principal, connection) ? connection : undefined
@@ -167,7 +167,7 @@ export class ConnectionList {
   }
 }
 
-/** Names and addresses of others are for admins. Those who haven't authenticated yet are nobody's. */
+/** Only admins see other principals' names and addresses. Nobody sees unauthenticated connections. */
 function maySee(principal: Viewer, connection: ListedConnection): boolean {
   if (connection.principal === nobody) return false
   return principal.isAdmin || connection.principal.name === principal.name

@@ -3,7 +3,7 @@
  * Runs on: front-end threads, browsers. Touches: nothing.
  */
 
-/** In the order of lists. */
+/** In the order in which lists show them. */
 export const protocols = ['WebSocket', 'Kafka', 'HTTP'] as const
 export type Protocol = (typeof protocols)[number]
 

@@ -1,5 +1,5 @@
 /**
- * How a connection does, and why it is slow, as far as a broker can know.
+ * A connection's state and why it is slow, as far as a broker can tell.
  * Runs on: front-end threads. Touches: nothing.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -12,10 +12,10 @@ import type { Subscription } from '../reads/subscriptions.js'
 import type { Watched } from './attachments.js'
 import type { Protocol } from './connection-name.js'
 
-/** A connection of any protocol as lists need it. */
+/** What lists need to know about a connection of any protocol. */
 export interface ListedConnection {
   readonly connectionId: number
-  /** Absent: WebSocket. */
+  /** Absent for WebSocket. */
   readonly protocol?: Protocol
   /** For HTTP, the method and the path. For Kafka, the API of its last request. */
   readonly lastRequest?: string
@@ -24,22 +24,22 @@ export interface ListedConnection {
   readonly clientName: string
   /** Only WebSocket connections have it. */
   readonly isJson?: boolean
-  /** Of a clock that never goes back. */
+  /** By a monotonic clock. */
   readonly openedMs: number
   readonly traffic: ConnectionTraffic
   readonly subscriptions: ReadonlyMap<number, SeenSubscription>
-  /** What the client has not taken from its socket yet. -1: not known. */
+  /** Bytes that the client has not read from its socket yet, or -1 if unknown. */
   readonly unsentBytes: number
   /** The socket takes no more until the client has read some. */
   readonly isFull: boolean
-  /** Requests wait for the broker's time. */
+  /** Whether requests are waiting for the broker to get to them. */
   readonly hasWaitingRequests: boolean
 }
 
 /** A WebSocket connection, which admins can watch and close. */
 export interface SeenConnection extends ListedConnection, Watched {
   readonly isJson: boolean
-  /** Tells the client why, and ends the connection. */
+  /** Sends the error to the client, and closes the connection. */
   fail(error: StreamBusError): void
 }
 
@@ -56,7 +56,7 @@ export type SeenSubscription = Pick<
   | 'lateMs'
 >
 
-/** What is known about partitions; -1: nothing. */
+/** What is known about partitions. -1 means unknown. */
 export interface PartitionEnds {
   highWatermarkOf(partitionId: number): number
   /** Records written to it per second. */
@@ -67,24 +67,26 @@ export interface ConnectionState {
   readonly state: 'keeps up' | 'no credit' | 'network' | 'own pace' | 'waits' | 'behind'
   /** A sentence without its full stop; empty if it keeps up. */
   readonly why: string
-  /** Of the subscription that is furthest behind, or of the member of a group. -1: not known. */
+  /** The lag of the subscription that is furthest behind, or of the group member. -1 if unknown. */
   readonly behindRecords: number
   readonly behindMs: number
-  /** -1: no credit is counted. */
+  /** -1 if no subscription counts credit. */
   readonly creditShare: number
 }
 
-/** Whoever catches up sooner is not slow. */
+/** A connection that catches up within this time is not slow. */
 export const patienceMs = 1000
 
 export function behindOf(subscription: SeenSubscription, ends: PartitionEnds): number {
-  // Who follows the tail has everything, though the figures are a little older.
+  // A subscription at the tail has every record, even though the figures are slightly older.
   if (subscription.state === 'tail') return 0
   const highWatermark = ends.highWatermarkOf(subscription.partitionId)
   return highWatermark < 0 ? -1 : Math.max(0, highWatermark - subscription.nextOffset)
 }
 
-/** `lag`: of its member of a group that is late with its records, which it may have received long ago. */
+/**
+ * `lag` is that of the connection's group member if it is behind with its records, which it may have received long ago.
+ */
 export function stateOf(
   connection: ListedConnection,
   ends: PartitionEnds,

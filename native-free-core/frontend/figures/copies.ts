@@ -2,7 +2,7 @@
  * The copies of partitions and their states, as far as this broker knows them.
  * Runs on: front-end threads. Touches: the metadata's image, the table of leaders.
  *
- * Partitions of one replica set share their copies, so a topic costs one look for each set that it uses.
+ * Partitions of one replica set share their copies, so a topic costs one look-up for each set that it uses.
  */
 import { brokerOfCopy, type SetMember } from '#core/cluster/placement/cluster-image.js'
 import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
@@ -14,7 +14,7 @@ import type { ClusterAccess } from '../cluster-access.js'
 type Broker = Pick<ClusterAccess, 'brokerId' | 'leaders' | 'image'>
 
 export interface Copies {
-  /** -1: none. */
+  /** -1 if there is no leader. */
   readonly leader: number
   readonly wanted: number
   /** At most `wanted`, although a move adds copies for a while. */
@@ -72,7 +72,9 @@ export function topicCopiesOf(broker: Broker, topic: TopicImage): TopicCopies {
   return { name: topic.name, copies: worst?.wanted ?? 0, inSync: worst?.inSync ?? 0, short, leaderless }
 }
 
-/** One that lacks a copy is worse than one that has all; otherwise the one with fewer is. */
+/**
+ * A partition that lacks a copy is worse than one that has all. Otherwise the one with fewer in-sync copies is worse.
+ */
 function isWorse(one: Copies, other: Copies): boolean {
   const [isShort, isOtherShort] = [one.inSync < one.wanted, other.inSync < other.wanted]
   return isShort === isOtherShort ? one.inSync < other.inSync : isShort

@@ -1,5 +1,5 @@
 /**
- * What happened on the broker in the last hour, in sentences: who changed what, and what needs a look.
+ * The broker's events of the last hour, as sentences: who changed what, and what needs attention.
  * Runs on: front-end threads. Touches: nothing.
  */
 import { countText } from '#core/base/text/quantities.js'
@@ -16,15 +16,15 @@ export interface BrokerEvent {
   readonly kind: EventKind
   /** A sentence without its full stop. With a principal it begins with a verb: "created topic orders". */
   readonly text: string
-  /** The same for those who may not know who did it: "Topic orders was created". Absent: `text`. */
+  /** The text for viewers who may not know who did it: "Topic orders was created". Defaults to `text`. */
   readonly plain?: string
-  /** Whoever may describe the topic sees the event. Empty: whoever may describe the cluster. */
+  /** Anyone who may describe the topic sees the event. If this is empty, anyone who may describe the cluster does. */
   readonly topic: string
-  /** Empty: nobody, or somebody whom the broker doesn't know by name. */
+  /** Empty if nobody caused the event, or the broker doesn't know their name. */
   readonly principal: string
   /** Everybody sees it. */
   readonly isForAll?: boolean
-  /** The event ends a trouble of the cluster: what that was, and how long it lasted. */
+  /** Present if the event ends a cluster outage: what it was, and how long it lasted. */
   readonly outage?: { readonly text: string; readonly lastedMs: number }
 }
 
@@ -33,7 +33,7 @@ type DescribeEntry = (entry: AuditEntry) => EventText | undefined
 
 const shownEntries = 3
 
-/** By operation, what an audit entry means to people. Others are no events. */
+/** Describes audit entries for people, by operation. Other operations don't become events. */
 const tales: Readonly<Record<string, DescribeEntry>> = {
   CreateTopic: ({ resourceName: topic, details: { partitions } }) => {
     const size = partitions === 1 ? '1 partition' : `${String(partitions)} partitions`
@@ -64,7 +64,7 @@ const tales: Readonly<Record<string, DescribeEntry>> = {
   }),
 }
 
-/** Undefined: nobody needs to see it. */
+/** Returns undefined if the entry is not worth showing. */
 export function eventOf(entry: AuditEntry, timeMs: number): BrokerEvent | undefined {
   const tale = Object.hasOwn(tales, entry.operation) ? tales[entry.operation] : undefined
   const what = entry.outcome === 'done' ? tale?.(entry) : undefined
@@ -74,7 +74,7 @@ export function eventOf(entry: AuditEntry, timeMs: number): BrokerEvent | undefi
   return { timeMs, kind: 'change', ...what, topic, principal }
 }
 
-/** What replaces the events of somebody who changes much in a short time. */
+/** Returns one summary event for a principal that makes many changes in a short time. */
 export function manyMore(by: string, operation: string, count: number, timeMs: number): BrokerEvent {
   const [verb, noun] = manyWords[operation] ?? ['made', 'changes']
   const what = `${countText(count)} more ${noun}`
@@ -95,7 +95,7 @@ function changesOf(configs: unknown): readonly (readonly [key: string, value: st
   ])
 }
 
-/** 172800000 as 2d, as people write it. */
+/** Formats a value as people write it, such as 2d for 172800000. */
 function shown(key: string, value: string): string {
   const unit = Object.hasOwn(topicConfigRows, key) ? topicConfigRows[key as TopicConfigKey].unit : undefined
   return isQuantityUnit(unit) && /^\d{1,15}$/.test(value) ? formatQuantity(Number(value), unit) : value

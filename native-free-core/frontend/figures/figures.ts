@@ -1,5 +1,5 @@
 /**
- * What a front end knows about its broker for people to look at: the console asks for it.
+ * The figures that a front end keeps about its broker, which the console shows.
  * Runs on: front-end threads. Touches: types only.
  */
 import type { ClusterEvents } from '#core/cluster/status/cluster-events.js'
@@ -14,18 +14,18 @@ import type { Totals } from './totals.js'
 
 export interface Figures {
   readonly searches: Searches
-  /** Of the copies on this broker. */
+  /** Figures for the copies on this broker. */
   readonly topics: TopicFigures
-  /** Of the whole cluster. */
+  /** Figures for the whole cluster. */
   readonly totals: Totals
   readonly topicList: TopicList
   readonly connections: ConnectionList
   readonly attachments: Attachments
   readonly history: History
   readonly others: OtherBrokers
-  /** Resolves when the history has what was before the start of the broker. */
+  /** Resolves once the history from before the broker started has been loaded. */
   recall(): Promise<void>
-  /** Undefined: the broker is on its own. */
+  /** Undefined on a standalone broker. */
   readonly clusterEvents: ClusterEvents | undefined
   /** From now on the history is that of the cluster. */
   joinCluster(events: ClusterEvents): void

@@ -12,7 +12,7 @@ export type RefusalReason = (typeof refusalLabels)[number]
 
 export class FrontEndMetrics {
   readonly writer: MetricsWriter
-  /** Why writes were refused, since somebody took the counts. */
+  /** Refused writes by error, since the counts were last taken. */
   readonly refusedWrites = new Map<ErrorName, number>()
   /** What readers were sent, by partition. */
   readonly reads = new ReadCounters()
@@ -20,7 +20,7 @@ export class FrontEndMetrics {
   private readonly errorsAt: number[]
   private readonly at
 
-  /** `owner`: whose layout the memory has; a thread of its own is a `frontEnd`. */
+  /** `owner` selects the memory's layout. A front end in its own thread is a `frontEnd`. */
   constructor(memory: SharedArrayBuffer, owner: 'main' | 'frontEnd') {
     const writer = new MetricsWriter(memory, owner)
     this.writer = writer
@@ -126,7 +126,7 @@ export class FrontEndMetrics {
     this.writer.set(this.at.filters, count)
   }
 
-  /** Records that a filter has looked at. */
+  /** Counts records that a filter has examined. */
   filtered(recordCount: number): void {
     this.writer.add(this.at.filteredRecords, recordCount)
   }

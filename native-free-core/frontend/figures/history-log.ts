@@ -2,8 +2,8 @@
  * Keeps the history on disk, in a topic of the broker's own: one JSON record for each sample and event.
  * Runs on: front-end threads. Touches: the shard that owns the topic, through its rings.
  *
- * It is written like any topic, but never waits: where there is no room, a sample is missing. It is read once, when
- * somebody looks at the history for the first time after a start.
+ * It is written like any topic, but never waits: if there is no space, the sample is dropped. It is read once, when the
+ * history is first requested after a start.
  */
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { isNumber, maybe, objectOf, oneOf, type Shape } from '#core/base/text/json-shape.js'
@@ -52,7 +52,7 @@ export class HistoryLog implements ProduceOwner {
     this.options = options
   }
 
-  /** Undefined: there is no such topic yet. Throws INVALID_TOPIC_EXCEPTION if a user has one with this name. */
+  /** Undefined if the topic doesn't exist yet. Throws INVALID_TOPIC_EXCEPTION if a user's topic has this name. */
   private get partitionId(): number | undefined {
     return this.options.topics.find(topicName)?.partitions[0]?.partitionId
   }
@@ -61,7 +61,10 @@ export class HistoryLog implements ProduceOwner {
     return this.partitionId !== undefined
   }
 
-  /** In a cluster, one broker has the topic, and writes the history for all. Undefined: there is no topic yet. */
+  /**
+   * The one broker of a cluster that holds the topic and writes the history for all. Undefined if the topic doesn't
+   * exist yet.
+   */
   get holder(): number | undefined {
     return this.options.topics.find(topicName)?.partitions[0]?.leader
   }
@@ -98,7 +101,7 @@ export class HistoryLog implements ProduceOwner {
     builder.reset()
   }
 
-  /** What is refused is missing in the history. */
+  /** A refused batch is simply missing from the history. */
   produced(): void {
     if (--this.unanswered === 0) for (const resolve of this.whenAnswered.splice(0)) resolve()
   }
@@ -112,7 +115,7 @@ export class HistoryLog implements ProduceOwner {
     return this.isWritten ? Promise.resolve() : new Promise((resolve) => this.whenAnswered.push(resolve))
   }
 
-  /** Of the last hour. Rejects if it can't be read. */
+  /** Reads the last hour. Rejects if the topic can't be read. */
   async read(): Promise<Past> {
     const { questions, timeMs, rest } = this.options
     const samples: Past['samples'][number][] = []
@@ -156,7 +159,7 @@ export class HistoryLog implements ProduceOwner {
 
 const emptySample = partOf(0, 0, 0, 0)
 
-/** What an older or a newer release wrote may lack a field, or have one more. What can't be read is left out. */
+/** Entries from an older or a newer release may lack a field or have an extra one. Anything unreadable is skipped. */
 function entryOf(text: string): Entry {
   try {
     const { sample, traffic, event } = JSON.parse(text) as Entry

@@ -39,20 +39,20 @@ interface Series {
   lastBusy: number
 }
 
-/** Somebody's events of one kind between two samples; what comes beyond is counted. */
+/** The most events of one kind from one principal between two samples. Further ones are only counted. */
 const eventsPerSample = 20
 
 export class History {
   private readonly nowMs: () => number
   private readonly samples: Sample[] = []
-  /** Of the next sample. */
+  /** The number of the next sample. */
   private count = 0
   private readonly series = new Map<string, Series>()
   private events: BrokerEvent[] = []
   private readonly eventCounts = new Map<string, { readonly entry: AuditEntry; count: number }>()
   /** Called with each new event. */
   onEvent: (event: BrokerEvent) => void = () => undefined
-  /** In a cluster: passes an event of this broker on to the others, and returns it in the words that they get. */
+  /** In a cluster, sends an event of this broker to the others, and returns it as it was worded for them. */
   share: (event: BrokerEvent) => BrokerEvent = (event) => event
 
   /** `nowMs`: milliseconds since 1970. */
@@ -113,7 +113,7 @@ export class History {
     return Array.from(this.numbersSince(sinceMs), (number) => this.samples[number % samplesPerHour]!)
   }
 
-  /** The same samples with the traffic of some topics instead of all else. */
+  /** Returns the same samples, reduced to the traffic of the topics that `maySee` accepts. */
   partsSince(sinceMs: number, maySee: (topic: string) => boolean): HistorySample[] {
     const seen: Series[] = []
     for (const [topic, series] of this.series) if (maySee(topic)) seen.push(series)
@@ -149,8 +149,8 @@ export class History {
   }
 
   /**
-   * Returns what draws a topic: records written per second in `count` equal parts of the last hour, oldest first.
-   * Empty: there was no traffic.
+   * Returns a function that gives a topic's chart points: records written per second in `count` equal parts of the last
+   * hour, oldest first. They are empty if there was no traffic.
    */
   points(count: number): (topic: string) => readonly number[] {
     // The part for a sample that is still to come would look like a pause in the traffic.
@@ -184,12 +184,12 @@ export class History {
     return this.events.filter(({ timeMs }) => timeMs > fromMs)
   }
 
-  /** On this broker. */
+  /** Records an event on this broker. */
   happened(event: BrokerEvent): void {
     this.learned(this.share(event))
   }
 
-  /** On another broker, or to the cluster. */
+  /** Records an event on another broker, or of the whole cluster. */
   learned(event: BrokerEvent): void {
     this.remember(event)
     this.onEvent(event)
@@ -219,9 +219,9 @@ export class History {
     this.eventCounts.clear()
   }
 
-  // ---- what was before the start
+  // ---- history from before the start
 
-  /** All that is remembered. `topicCount`: only the busiest topics of each sample. */
+  /** Returns the whole history. `topicCount` limits each sample to its busiest topics. */
   past(topicCount = Number.POSITIVE_INFINITY): Past {
     const samples = Array.from(this.numbersSince(0), (number) => {
       const slot = number % samplesPerHour
@@ -254,7 +254,7 @@ function mostOf(traffic: Traffic, count: number): Traffic {
   return [...traffic].sort(([, a, b], [, c, d]) => c + d - (a + b)).slice(0, count)
 }
 
-/** A sample for somebody who may see a few topics, and not the broker. */
+/** Returns a sample for a viewer who may see some topics, but not the broker. */
 export function partOf(timeMs: number, spanMs: number, writtenPerS: number, readPerS: number): HistorySample {
   return {
     timeMs,

@@ -6,11 +6,11 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { samplesPerHour } from './history.js'
 
 export interface LagSample {
-  /** The group's alias, so that a long name takes no room. */
+  /** The group's alias, so that a long name takes no extra memory. */
   readonly group: string
   readonly lagRecords: number
   readonly lagMs: number
-  /** The topics that the lag is of. Absent: there are too many to name. */
+  /** The topics that the lag covers. Absent if there are too many to name. */
   readonly topics?: readonly string[] | undefined
 }
 
@@ -36,7 +36,7 @@ export class LagHistory {
   /** The group that was sampled longest ago comes first. */
   private readonly pasts = new Map<string, Past>()
 
-  /** `nowMs` is of a clock that never goes back. */
+  /** `nowMs` comes from a monotonic clock. */
   add({ group, lagRecords, lagMs, topics }: LagSample, nowMs: number): void {
     const past = this.pasts.get(group) ?? { takenMs: [], lagRecords: [], lagMs: [], topics: [] }
     past.takenMs.push(nowMs)
@@ -53,7 +53,10 @@ export class LagHistory {
     }
   }
 
-  /** The sums would reveal the traffic of other topics, so `maySee` must accept all. Undefined stands for any. */
+  /**
+   * `maySee` must accept all of the group's topics, because the sums would reveal their traffic. Undefined stands for
+   * any topic.
+   */
   of(group: string, nowMs: number, maySee: (topics: readonly string[] | undefined) => boolean): PastLag {
     const past = this.pasts.get(group)
     const first = past?.takenMs.findIndex((takenMs) => nowMs - takenMs <= hourMs) ?? -1

@@ -1,6 +1,6 @@
 /**
  * Samples the lag of the groups that this broker coordinates, and sends the samples to all brokers. So each group is
- * looked at once, and its history outlives its coordinator.
+ * sampled once, and its history outlives its coordinator.
  * Runs on: main. Touches: the coordinators and shards through the guard, the other brokers.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -25,14 +25,14 @@ interface LastSample {
   readonly partitionCount: number
 }
 
-/** A round looks at this many partitions of large groups on average. Those beyond that wait for a later round. */
+/** A round samples this many partitions of large groups on average. The rest wait for a later round. */
 const partitionsPerRound = 2000
-/** Groups with no more partitions don't wait for large ones. */
+/** Groups with at most this many partitions don't wait for large ones. */
 const smallGroupPartitions = 20
 /** A group that hasn't moved is sampled in every third round, and a round later for each 500 partitions. */
 const quietRounds = 3
 const partitionsPerQuietRound = 500
-/** Groups that are looked at together share the wake-ups of the shards. */
+/** Groups that are sampled together share the shards' wake-ups. */
 const groupsAtOnce = 10
 
 const isSample = objectOf({ group: isGroup, lagRecords: isCount, lagMs: isNumber, topics: maybe(listOf(isText)) })
@@ -65,7 +65,7 @@ export class LagSampler {
   private lasts = new Map<string, LastSample | undefined>()
   private round = 0
   private dueMs = 0
-  /** Partitions that may still be looked at. Negative after a large group. */
+  /** How many more partitions may be sampled. A large group can make it negative. */
   private budget = 0
 
   constructor(services: FrontEndServices) {
@@ -124,7 +124,7 @@ export class LagSampler {
     await this.services.context.figures.others.ask(lagSamplesQuery, theBroker, samples)
   }
 
-  /** Those with members come first. */
+  /** Returns the groups that this broker coordinates, those with members first. */
   private async ownGroups(): Promise<string[]> {
     const { groups: proxy, context } = this.services
     const { cluster } = context
@@ -143,7 +143,7 @@ export class LagSampler {
       .map(({ group }) => group)
   }
 
-  /** Undefined: a part of its lag is not known, and the rest would look as if it had caught up. */
+  /** Returns undefined if part of the lag is unknown, because the rest would look as if the group had caught up. */
   private async sampleOf(group: string): Promise<LagSample | undefined> {
     // It was deleted, or its coordinator has moved.
     const partitions = await partialLagOf(this.services, watcher, group).catch(() => [])

@@ -1,5 +1,5 @@
 /**
- * Asks the other brokers of a cluster for figures that people look at, and reports which of them gave none.
+ * Asks the other brokers of a cluster for figures to display, and reports which of them didn't answer.
  * Runs on: main. Touches: the peers.
  *
  * A broker answers from its own figures and asks nobody else. Brokers trust each other, so the caller's name, roles and
@@ -27,7 +27,7 @@ export interface MissingBroker {
 }
 
 export interface BrokerAnswers<Answer> {
-  /** By broker, without this one. */
+  /** Keyed by broker id, excluding this broker. */
   readonly answers: ReadonlyMap<number, Answer>
   readonly missing: readonly MissingBroker[]
 }
@@ -36,7 +36,7 @@ export interface ClusterPeers {
   readonly services: FrontEndServices
   readonly peers: Pick<Peers, 'ask' | 'handle'>
   isUp(brokerId: number): boolean
-  /** Undefined: it is down. */
+  /** Returns undefined if the broker is down. */
   reportOf(brokerId: number): Pick<BrokerReport, 'release' | 'uptimeMs'> | undefined
 }
 
@@ -47,7 +47,7 @@ interface Envelope<Request> {
 
 /** Pages ask once a second, so a later answer is of no use. */
 const timeoutMs = 1000
-/** To one broker. Beyond that, it counts as not answering. */
+/** The most open queries to one broker. Beyond that, it counts as not answering. */
 export const maxOpenQueries = 64
 const isPrefixes = listOf((prefix) => typeof prefix === 'string')
 const isCaller = objectOf({
@@ -77,12 +77,12 @@ export class OtherBrokers {
     }
   }
 
-  /** -1: it is down. */
+  /** Returns -1 if the broker is down. */
   uptimeMsOf(brokerId: number): number {
     return this.clusterPeers?.reportOf(brokerId)?.uptimeMs ?? -1
   }
 
-  /** Resolves within a second, and never rejects. A broker on its own gets no answers, and misses nobody. */
+  /** Resolves within a second, and never rejects. On a standalone broker, both `answers` and `missing` are empty. */
   async ask<Request, Answer>(
     question: BrokerQuery<Request, Answer>,
     { name, roles, topics, groups }: Principal,

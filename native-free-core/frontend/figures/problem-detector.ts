@@ -10,14 +10,17 @@ import type { BrokerEvent, EventKind } from './events.js'
 /** A synced write that takes longer, and much longer than usual, is an event. */
 const slowCommitMs = 100
 const slowFactor = 20
-/** The same trouble is told again after this time. */
+/** The same problem is reported again after this time. */
 const silentMs = 300_000
 
 export class ProblemDetector {
   private readonly reportedMs = new Map<string, number>()
   private problem = ''
 
-  /** `slowestCommitMs`: 0 if there was none. `problem`: why the broker is not ready. `reasons`: of refused writes. */
+  /**
+   * `slowestCommitMs` is 0 if there was no commit. `problem` is why the broker is not ready. `reasons` are why writes
+   * were refused.
+   */
   find(
     sample: HistorySample,
     slowestCommitMs: number,

@@ -9,7 +9,7 @@ export interface ReadCount {
 
 export class ReadCounters {
   private tallies = new Map<number, ReadCount>()
-  /** A fan-out sends the same partition to many: 2 ns instead of 20. */
+  /** Caches the last partition, because a fan-out sends the same one to many readers: 2 ns instead of 20. */
   private lastId = -1
   private last: ReadCount = { records: 0, bytes: 0 }
 

@@ -10,7 +10,7 @@ export class Searches {
   private readonly slot = new FairSemaphore(1)
   private readonly maxWaiting: number
 
-  /** `maxWaiting`: of one sender. */
+  /** `maxWaiting` applies to each sender. */
   constructor(maxWaiting: number = fixedLimits.waitingSearches) {
     this.maxWaiting = maxWaiting
   }

@@ -1,6 +1,6 @@
 /**
- * What the messages of a frame hold, in short, for somebody who looks over a connection's shoulder: never the content
- * of records, and nothing of a login.
+ * Summarizes the messages of a frame for someone who watches a connection. It never shows the content of records, or
+ * anything from a login.
  * Runs on: front-end threads. Touches: the bytes it is given.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -17,7 +17,7 @@ import { MessageFlag, messageHeaderBytes } from '#core/wire/protocol/frame.js'
 import { messageRows } from '#core/wire/protocol/message-table.js'
 import { countText, sizeText } from '#core/base/text/quantities.js'
 
-/** How partitions are called: "orders 3". */
+/** Display names of partitions, such as "orders 3". */
 export interface Names {
   partition(partitionId: number): string
   subscription(subscriptionId: number): string
@@ -82,7 +82,7 @@ export function seeMessages(
     const sizeBytes = 4 + view.getUint32(at)
     const api = view.getUint16(at + 4)
     if (sizeBytes < messageHeaderBytes || at + sizeBytes > frame.length) break
-    // Whoever watches itself would never come to an end.
+    // Skip these, or a connection that watches itself would loop forever.
     if (api !== codecs.Api.ConnectionFrames) {
       if (isWanted) isWanted = see(messageAt(frame, view, at, sizeBytes, isSent, names))
       if (!isWanted) left++
@@ -119,7 +119,7 @@ function errorIn(body: ByteReader): string {
   return `${errorNameOf(code)}: ${message}`
 }
 
-/** Of a batch that the broker has not checked. */
+/** Describes a batch that the broker has not validated. */
 function contentOf(batch: Uint8Array): string {
   if (batch.length < batchHeaderBytes) return sizeText(batch.length)
   const view = new DataView(batch.buffer, batch.byteOffset, batch.byteLength)

@@ -12,7 +12,7 @@ import { askPast } from './total-queries.js'
 /** Clocks that differ by less count as equal, so that samples keep their places. */
 const sameClockMs = 2000
 
-/** In a cluster, "the broker" needs a number. Events about topics are the same wherever they happen. */
+/** In a cluster, replaces "the broker" with its number. Events about topics are the same wherever they happen. */
 export function naming(brokerId: number, event: BrokerEvent): BrokerEvent {
   if (event.topic !== '') return event
   const named = (text: string): string => {
@@ -22,7 +22,7 @@ export function naming(brokerId: number, event: BrokerEvent): BrokerEvent {
   return { ...event, text: named(event.text), ...(event.plain !== undefined && { plain: named(event.plain) }) }
 }
 
-/** The history of that broker, by the clock of this one. Undefined: it gave no answer. */
+/** Returns that broker's history, shifted to this broker's clock, or undefined if it didn't answer. */
 export async function pastOf(others: OtherBrokers, brokerId: number, timeMs: () => number): Promise<Past | undefined> {
   const past = (await others.ask(askPast, theBroker, { brokerId })).answers.get(brokerId)
   if (past === undefined || past === null) return undefined

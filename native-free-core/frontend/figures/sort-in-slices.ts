@@ -3,10 +3,10 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 
-/** Undefined: there is time left in this turn. Otherwise wait for it. */
+/** Returns undefined if there is time left in this turn, or else a promise to wait for. */
 export type YieldIfDue = () => Promise<void> | undefined
 
-/** Sorted in one go: 0.5 ms with strings. */
+/** This many items are sorted in one go, which takes 0.5 ms for strings. */
 const runLength = 1024
 const stepsPerLook = 2048
 
@@ -53,7 +53,7 @@ export class TopK<Item> {
   private readonly most: number
   private readonly compare: (one: Item, other: Item) => number
   private readonly kept: Item[] = []
-  /** Nothing behind it counts any more. */
+  /** Items that sort after this one can be ignored. */
   private last: Item | undefined
 
   constructor(most: number, compare: (one: Item, other: Item) => number) {

@@ -2,7 +2,8 @@
  * Sizes and rates of every topic, summed from the shards' boards and from what readers were sent.
  * Runs on: front-end threads. Touches: the boards (reads).
  *
- * A refresh of 50,000 partitions takes 5 ms, a slice a turn. Nobody refreshes while nobody looks, but for the history.
+ * Refreshing 50,000 partitions takes 5 ms, one slice per turn. Except for the history, nothing is refreshed until
+ * someone asks.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { PartitionBoard } from '#core/threads/mailbox/partition-board.js'
@@ -11,11 +12,11 @@ import type { PartitionEnds } from './connection-state.js'
 import type { ReadCounters } from './read-counters.js'
 import type { YieldIfDue } from './sort-in-slices.js'
 
-/** What a topic has, and its rates since the refresh before the last. */
+/** A topic's contents, and its rates between the last two refreshes. */
 export interface FiguresOfTopic {
   readonly records: number
   readonly sizeBytes: number
-  /** The largest timestamp in the oldest segment of all partitions. -1: none. */
+  /** The largest timestamp in the oldest segment of all partitions, or -1 if there is none. */
   readonly oldestMs: number
   readonly writtenPerS: number
   readonly writtenBytesPerS: number
@@ -24,8 +25,8 @@ export interface FiguresOfTopic {
 }
 
 /**
- * A topic's figures are kept by share, so that a cluster can count each record once. A share is the number of a replica
- * set, or this: what no other broker has, which is reads and partitions with one copy.
+ * A topic's figures are kept by share, so that a cluster can count each record once. A share is either the number of a
+ * replica set or this value, which covers what no other broker has: reads, and partitions with one copy.
  */
 export const ownShare = -1
 /** A partition with one copy that is still on its way to this broker. */
@@ -49,7 +50,10 @@ const nothing: FiguresOfTopic = {
   readBytesPerS: 0,
 }
 export const topicFigureNames = Object.keys(nothing)
-/** Or for 50 times as long as a refresh took: looking at 100,000 topics costs 2 % of a core at most. */
+/**
+ * Figures stay fresh for this long, or for 50 times as long as a refresh took. So watching 100,000 topics costs at most
+ * 2 % of a core.
+ */
 const freshForMs = 900
 const freshForCosts = 50
 const maxFreshMs = 10_000
@@ -123,7 +127,7 @@ interface SeenSlot {
 export interface TopicFiguresOptions {
   /** Only a broker of a cluster needs it. */
   readonly brokerId?: number
-  /** Of each shard. */
+  /** One for each shard. */
   readonly boards: readonly SharedArrayBuffer[]
   readonly reads: ReadCounters
   readonly image: () => MetadataImage
@@ -136,7 +140,7 @@ export class TopicFigures implements PartitionEnds {
   version = 0
   /** The time that the rates cover. */
   spanMs = 0
-  /** Of all copies on this broker, at the last refresh. */
+  /** The size of all copies on this broker, at the last refresh. */
   storedBytes = 0
   private readonly options: TopicFiguresOptions
   private readonly boards: readonly { readonly board: PartitionBoard; readonly seen: SeenSlot[] }[]
@@ -155,7 +159,7 @@ export class TopicFigures implements PartitionEnds {
     this.staleMs = this.refreshedMs + freshForMs
   }
 
-  /** Of the copies on this broker, or of those that count. */
+  /** Sums the copies on this broker, or only those that `counts` accepts. */
   of(topicId: Uuid, counts?: Counts): FiguresOfTopic {
     let sum = nothing
     for (const { share, figures } of this.rows.get(topicId) ?? []) {
@@ -174,7 +178,7 @@ export class TopicFigures implements PartitionEnds {
     return this.byPartition.get(partitionId)?.highWatermark ?? -1
   }
 
-  /** As if the partitions of a topic had equal shares. */
+  /** Assumes that all partitions of a topic get equal traffic. */
   rateOf(partitionId: number): number {
     const topic = this.options.image().partitionById(partitionId)?.topic
     return topic === undefined ? 0 : this.of(topic.topicId).writtenPerS / topic.partitions.length
@@ -243,7 +247,10 @@ export class TopicFigures implements PartitionEnds {
     seen.appendedBytes = appendedBytes
   }
 
-  /** Another partition is in the slot. What it held when the broker started was not written since the last refresh. */
+  /**
+   * Handles a slot that holds a different partition. Records that it held when the broker started don't count as
+   * written since the last refresh.
+   */
   private meet(board: PartitionBoard, slot: number, seen: SeenSlot, partitionId: number): void {
     const appendedBytes = board.appendedBytesAt(slot)
     const isNew = appendedBytes >= board.sizeBytesAt(slot)

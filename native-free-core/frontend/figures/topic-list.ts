@@ -2,8 +2,8 @@
  * Finds topics by a part of their names, sorts them, and returns a page.
  * Runs on: front-end threads. Touches: the metadata's image, the figures of topics.
  *
- * A search through 100,000 topics takes 25 ms, a slice a turn. Its result serves the next pages, and the next looks at
- * the same page, for 50 times as long as it took: an open console costs 2 % of a core at most.
+ * A search through 100,000 topics takes 25 ms, one slice per turn. Its result serves later pages and repeated requests
+ * for 50 times as long as it took, so an open console costs at most 2 % of a core.
  */
 import { topicConfigTable } from '#core/base/config/topic-config.js'
 import { holdsStreams } from '#core/base/config/topic-kind.js'
@@ -34,10 +34,10 @@ interface Result {
   readonly imageVersion: number
   readonly figuresVersion: number
   readonly untilMs: number
-  /** That the principal may see. */
+  /** The number of topics that the principal may see. */
   readonly all: number
   readonly total: number
-  /** The first of them in their order, or all. */
+  /** The first matches in sort order, or all of them. */
   readonly found: readonly Entry[]
 }
 
@@ -61,7 +61,7 @@ const keptResults = 8
 const keptForCosts = 50
 const maxKeptMs = 10_000
 const topicsPerLook = 1024
-/** Nobody scrolls further as a rule, and to find so many takes a tenth of sorting 100,000. */
+/** Users rarely scroll further, and finding this many takes a tenth of the time of sorting 100,000. */
 const firstTopics = 1000
 
 export class TopicList {

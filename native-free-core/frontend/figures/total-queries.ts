@@ -13,7 +13,7 @@ import { type Counts, type FiguresOfTopic, ownShare, topicFigureNames } from './
 
 type Nothing = Record<string, never>
 
-/** By replica set, the broker whose copy counts. Every copy has the same records, so only one may. */
+/** The broker whose copy counts, for each replica set. Every copy has the same records, so only one may count. */
 export type Counters = readonly number[]
 
 export function countedBy(brokerId: number, counters: Counters): Counts {
@@ -22,11 +22,11 @@ export function countedBy(brokerId: number, counters: Counters): Counts {
 
 export interface BrokerNow {
   readonly sample: BrokerSample
-  /** Of all its copies. */
+  /** The size of all its copies. */
   readonly storedBytes: number
 }
 
-/** Of each sample that a broker hands to one that has just started. */
+/** How many topics of each sample a broker passes to one that has just started. */
 const inheritedTopics = 100
 
 const numbers = (names: readonly string[]): Record<string, Shape> =>
@@ -48,7 +48,10 @@ export const askNow: BrokerQuery<Nothing, BrokerNow> = {
   answer: ({ context: { figures } }) => figures.totals.ownNow(),
 }
 
-/** A row for each topic at most. Where the asking broker has a copy of everything, only topics that are being read. */
+/**
+ * Returns at most one row per topic. If the requesting broker has a copy of everything, only topics that are being read
+ * appear.
+ */
 export const askTopics: BrokerQuery<Counters, readonly (FiguresOfTopic & { readonly topicId: string })[]> = {
   subject: 'figures.topics',
   isRequest: listOf(isNumber),
@@ -60,7 +63,7 @@ export const askTopics: BrokerQuery<Counters, readonly (FiguresOfTopic & { reado
   },
 }
 
-/** The newest sample of the history. Null: the broker has just started. */
+/** Returns the history's newest sample, or null if the broker has just started. */
 export const askSample: BrokerQuery<Counters, { sample: BrokerSample; traffic: Traffic } | null> = {
   subject: 'figures.sample',
   isRequest: listOf(isNumber),
@@ -85,7 +88,7 @@ const isPast = objectOf({
   events: listOf(isEvent),
 })
 
-/** Something has happened on the broker that asks. It gets this broker's time, because clocks may differ. */
+/** Announces an event on the sending broker. It is stamped with this broker's time, because clocks may differ. */
 export const announceEvent: BrokerQuery<BrokerEvent, null> = {
   subject: 'figures.event',
   isRequest: isEvent,

@@ -28,21 +28,21 @@ export interface TotalsOptions {
 
 export interface ClusterNow {
   readonly total: HistorySample
-  /** By broker, with this one. */
+  /** Keyed by broker id, including this broker. */
   readonly brokers: ReadonlyMap<number, BrokerNow>
   readonly missing: readonly MissingBroker[]
 }
 
-/** However many people look, they share an answer for this long. */
+/** All viewers share one answer for this long. */
 const freshForMs = 700
-/** An answer about many topics serves longer: 10 s for 10,000. */
+/** An answer about many topics is cached longer: 10 s for 10,000. */
 const freshMsPerTopic = 1
 
 export class Totals {
   private readonly options: TotalsOptions
   private newest: { readonly answer: Promise<ClusterNow>; readonly untilMs: number } | undefined
   private newestTopics: { readonly answer: Promise<void>; readonly untilMs: number } | undefined
-  /** What the other brokers add to each topic, and what counts of this broker's copies beside that. */
+  /** What the other brokers add to each topic, and which of this broker's copies count in addition. */
   private elsewhere = new Map<Uuid, FiguresOfTopic>()
   private counts: Counts | undefined
   private answerCount = 0
@@ -167,7 +167,10 @@ export class Totals {
     return { ...found, counts: countedBy(brokerId, answering) }
   }
 
-  /** This broker if it can, which saves the others the work. Otherwise the copy that is least likely to catch up. */
+  /**
+   * Prefers this broker, which saves the others the work. Otherwise picks the copy that is least likely to be catching
+   * up.
+   */
   private counterOf({ setId, members }: SetImage, leaders: Leaders): number {
     const { cluster, others } = this.options
     const { inSync } = leaders.of(setId)
@@ -184,7 +187,7 @@ export class Totals {
   }
 }
 
-/** The same rates over another span. */
+/** Scales the traffic to another span, at the same rates. */
 function atSpan({ sample, traffic }: { sample: BrokerSample; traffic: Traffic }, spanMs: number): Traffic {
   const factor = spanMs / sample.spanMs
   return traffic.map(([topic, written, read]) => [topic, Math.round(written * factor), Math.round(read * factor)])

@@ -27,7 +27,7 @@ import { Grant } from '#core/coordinators/common/grant.js'
 type RemoteCaller = { -readonly [Key in keyof GroupSender]: GroupSender[Key] }
 
 const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
-/** Fetches wait while so much is on its way, so that acknowledgements never queue behind more. */
+/** Fetches wait while this many bytes are in flight, so that acknowledgements never queue behind more. */
 const recordsUnderWayBytes = 2 << 20
 const maxResumed = 2
 const smallAnswerBytes = 4096
@@ -49,9 +49,9 @@ export class ChannelAdapter implements ProduceOwner {
   /** How to cancel each unanswered key query. */
   private readonly keyQueries = new Map<number, () => void>()
   private readonly keptBack = new Set<Fetch>()
-  /** Fetches that were kept back and run again: room is set aside for them. */
+  /** Fetches that were held back and are running again. Space is reserved for them. */
   private readonly resumed = new Set<Fetch>()
-  /** The other broker's connections by their numbers, the longest silent first. */
+  /** The other broker's connections by number, least recently used first. */
   private readonly callers = new Map<number, RemoteCaller>()
 
   constructor(channel: Channel, services: FrontEndServices) {
@@ -161,7 +161,7 @@ export class ChannelAdapter implements ProduceOwner {
     if (refusal !== undefined) return this.answer(id, answerOf(refusal.code, -1, -1, encodeUtf8(refusal.message)))
     const cancel = queryLocalKeys(this.services, message, (answer) => {
       this.keyQueries.delete(id)
-      // The other broker doesn't take what it asks for: large answers must not pile up here.
+      // The other broker isn't consuming its answers, and large ones must not pile up here.
       const isTooMuch = this.channel.isFull && answer.bytes.length > smallAnswerBytes
       this.answer(id, isTooMuch ? answerOf(errorTable.THROTTLING_QUOTA_EXCEEDED.code) : answer)
     })

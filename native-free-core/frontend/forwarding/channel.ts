@@ -2,19 +2,20 @@
  * One connection to the front end of another broker. Messages arrive in order, or the channel closes.
  * Runs on: main. Touches: the peer worker, through `ChannelHost`.
  *
- * The other side reports what it has taken. That bounds all that lies between the two: ports, queues and sockets.
+ * The other side reports how much it has consumed. That bounds everything buffered between the two: ports, queues and
+ * sockets.
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { type Message, messageOf, MessageType, type OnAnswer, readMessages, sizeOf, writeMessage } from './message.js'
 import type { ReplicaRequirement } from './routes.js'
 
 export interface ChannelHost {
-  /** Takes the packet's memory over. */
+  /** Takes ownership of the packet's memory. */
   sendPacket(packet: Uint8Array): void
   /** The other side serves requests from now on. */
   onReady(): void
   onDrain(): void
-  /** Anything but answers and the channel's own messages. */
+  /** Called for every message except answers and the channel's own. */
   onMessage(id: number, message: Message): void
 }
 
@@ -48,7 +49,7 @@ export class Channel {
     return !this.isFull && (need !== 'nearest' || this.fetches.size < peerLimits.forwardedFetches)
   }
 
-  /** Sends a request. Returns how to give it up. */
+  /** Sends a request, and returns a function that cancels it. */
   call(request: Message, onAnswer: OnAnswer): () => void {
     const id = (this.lastId = (this.lastId + 1) >>> 0)
     const isFetch = request.type === MessageType.fetch

@@ -1,6 +1,6 @@
 /**
- * Sees each request through to its one answer: sends it where it belongs, holds it while nobody can serve it, and gives
- * up on a broker that is gone or no longer leads. Reads are then repeated elsewhere. Writes never are.
+ * Ensures that each request gets exactly one answer. Routes it, holds it while no broker can serve it, and gives up on
+ * a broker that is gone or no longer leads. Reads are then retried elsewhere. Writes never are.
  * Runs on: main. Touches: channels.
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
@@ -15,9 +15,9 @@ export interface RoutedRequest {
   readonly isRead: boolean
   /** What it keeps in memory while it is held. */
   readonly sizeBytes: number
-  /** How long it waits for records. Infinity: a feed of subscriptions, which is never given up. */
+  /** How long it waits for records. Infinity for a subscription feed, which never times out. */
   readonly waitMs: number
-  /** Runs it on this broker if there is no channel. May return how to give it up. */
+  /** Runs it on this broker if there is no channel. May return a function that cancels it. */
   run(channel: Channel | undefined, onAnswer: OnAnswer): (() => void) | void
   /** Called once, and never during `submit`. */
   finish(answer: Message): void
@@ -30,7 +30,7 @@ export interface DispatcherOptions {
   /** Undefined for this broker, and for one that can't be reached. */
   channelTo(brokerId: number): Channel | undefined
   nowMs(): number
-  /** A request is held from now on. */
+  /** Called when a request starts being held. */
   onHeld?(): void
 }
 
@@ -60,7 +60,7 @@ export class Dispatcher {
   private readonly running = new Set<Progress>()
   /** In the order of their arrival. */
   private readonly held = new Set<Progress>()
-  /** By partition: how many held requests need its leader. Later ones line up behind them. */
+  /** How many held requests need each partition's leader. Later requests queue behind them. */
   private readonly lines = new Map<number, number>()
   private heldBytes = 0
 
@@ -68,7 +68,7 @@ export class Dispatcher {
     this.options = options
   }
 
-  /** Where a request would go now; `nobody`: it would be held. */
+  /** Returns the broker that a request would go to now, or `nobody` if it would be held. */
   brokerFor(partitionId: number, need: ReplicaRequirement, tried?: readonly number[]): number {
     if (need === 'leader' && this.lines.has(partitionId)) return nobody
     const brokerId = this.options.routes.brokerFor(partitionId, need, tried)
@@ -83,7 +83,7 @@ export class Dispatcher {
     return this.heldBytes < peerLimits.heldBytes
   }
 
-  /** Returns how to cancel it. */
+  /** Returns a function that cancels the request. */
   submit(routed: RoutedRequest): () => void {
     const startedMs = this.options.nowMs()
     const progress = { routed, startedMs, tried: undefined, heldSinceMs: undefined, attempt: undefined }
@@ -113,7 +113,7 @@ export class Dispatcher {
     }
   }
 
-  /** The same for requests under way. */
+  /** Like `reviewHeld`, for requests in flight. */
   reviewRunning(): void {
     const nowMs = this.options.nowMs()
     for (const progress of Array.from(this.running)) {
@@ -177,7 +177,7 @@ export class Dispatcher {
     this.running.delete(progress)
   }
 
-  /** False: it was not held. */
+  /** Returns false if it was not held. */
   private release(progress: Progress): boolean {
     const wasHeld = this.held.delete(progress)
     if (wasHeld) this.count(progress.routed, -1)

@@ -1,5 +1,6 @@
 /**
- * A fetch between brokers. First: the offset. Second: 1 for a feed of subscriptions. Bytes: three limits, each u32.
+ * The fetch message between brokers. `first` is the offset, `second` is 1 for a subscription feed, and `bytes` holds
+ * three u32 limits.
  * Runs on: main. Touches: nothing.
  */
 import type { FetchOptions } from '../reads/fetch.js'

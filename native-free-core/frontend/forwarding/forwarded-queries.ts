@@ -1,5 +1,5 @@
 /**
- * The questions that one broker may put to a shard of another, and who has to answer each.
+ * The queries that one broker may send to another's shard, and which replica must answer each.
  * Runs on: main. Touches: a shard's ring.
  */
 import { errorTable } from '#core/base/errors/error-table.js'

@@ -31,10 +31,10 @@ export interface ShardQueryResult {
 
 export interface Forwarder extends ProduceTarget, KeyTarget {
   askStream(routed: RoutedStreamRequest): Promise<Uint8Array>
-  /** `frame`: a request of shard-frames.ts. */
+  /** `frame` is a request from shard-frames.ts. */
   ask(type: number, partitionId: number, frame: Uint8Array): Promise<ShardQueryResult>
   coordinate(request: GroupRequest): Promise<Uint8Array>
-  /** Why no leader of the partition can be asked now. */
+  /** Returns why the partition's leader can't be reached right now. */
   obstacleOf(partitionId: number): string | undefined
   stop(): void
 }
