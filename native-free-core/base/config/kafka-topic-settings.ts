@@ -4,7 +4,7 @@
  */
 export interface KafkaSetting {
   readonly type: 'boolean' | 'string' | 'int' | 'long' | 'double' | 'list'
-  /** Only settings without effect have one here. The others are rows of the topic table. */
+  /** Only settings that have no effect have a default here. The others are rows of the topic table. */
   readonly defaultValue?: string
   readonly min?: number
   readonly max?: number
@@ -62,7 +62,7 @@ export function kafkaSettingOf(name: string): KafkaSetting | undefined {
   return Object.hasOwn(kafkaTopicSettings, name) ? kafkaTopicSettings[name] : undefined
 }
 
-/** For integers, and for all settings without effect. */
+/** Validates an integer setting, or any setting that has no effect. */
 export function isKafkaValue(setting: KafkaSetting, text: string): boolean {
   if (text.length > maxTextLength) return false
   if (setting.choices !== undefined) return setting.choices.includes(text.toLowerCase())

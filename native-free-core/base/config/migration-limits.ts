@@ -1,5 +1,5 @@
 /**
- * What `streambus migrate` holds in memory at most. docs/reference/limits.md explains each.
+ * Limits on what `streambus migrate` holds in memory. docs/reference/limits.md explains each.
  * Runs on: the command line. Touches: constants only.
  */
 const MiB = 1 << 20
@@ -10,10 +10,10 @@ export const migrationLimits = {
   responseElements: 4_000_000,
   /** A gap takes a segment for every 2^31 offsets, until the log start has passed it. */
   gapOffsets: 2 ** 44,
-  /** On the way to Kafka, each takes 16 bytes. */
+  /** Each gap takes 16 bytes when migrating to Kafka. */
   gaps: 20_000_000,
   /** Pairs of a group and a partition whose offset has reached the target. */
   arrivals: 1_000_000,
-  /** While a compacted partition is verified. */
+  /** Keys held while a compacted partition is verified. */
   openKeys: 1_000_000,
 } as const

@@ -14,23 +14,26 @@ export const peerLimits = {
   handshakeFrameBytes: 32 * KiB,
   /** The largest frames are snapshots of the metadata. */
   frameBytes: 256 * MiB,
-  /** What waits for one socket. The last frame may reach beyond it. */
+  /** Bytes queued for one socket. The last frame may exceed the limit. */
   queueBytes: 16 * MiB,
   /** A dropped frame ends a channel. Its own flow control allows a request and a few answers of the largest size. */
   forwardQueueBytes: 80 * MiB,
   connectionsPerBroker: 32,
-  /** Connections that this broker passes on between two others. A broken link takes eight. */
+  /** Connections that this broker relays between two others. A broken link needs eight. */
   relayedConnections: 128,
-  /** What waits in each direction of one of them before its source is paused. */
+  /** Bytes queued in each direction of a relayed connection before its source is paused. */
   relayQueueBytes: 256 * KiB,
   /** Forwarded to one broker: bytes that it has not taken, and requests that it has not answered. */
   forwardedBytes: 8 * MiB,
   forwardedRequests: 100_000,
-  /** Counted apart, because they wait for long. The defaults of maxFetches and maxSubscriptions stay below it. */
+  /**
+   * Fetches are counted separately, because they wait a long time. The defaults of maxFetches and maxSubscriptions stay
+   * below this.
+   */
   forwardedFetches: 400_000,
   /** Connections of another broker that get events from the coordinators here. */
   forwardedMembers: 20_000,
-  /** Requests that wait for a leader, or for room on the way to it. */
+  /** Bytes of requests that wait for a leader, or for space on the connection to it. */
   heldBytes: 16 * MiB,
   answerMs: 30_000,
 } as const

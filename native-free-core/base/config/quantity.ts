@@ -21,7 +21,7 @@ const bytesOf: Readonly<Record<string, number>> = {
 const msOf: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 }
 const sizesOf: Readonly<Record<QuantityUnit, Readonly<Record<string, number>>>> = { bytes: bytesOf, ms: msOf }
 
-/** What is written with a unit uses these, the largest that leaves a whole number. */
+/** Formatting uses the largest of these units that leaves a whole number. */
 const shownUnits: Readonly<Record<QuantityUnit, readonly string[]>> = {
   bytes: ['TiB', 'GiB', 'MiB', 'KiB'],
   ms: ['d', 'h', 'm', 's'],
@@ -31,7 +31,10 @@ export function isQuantityUnit(unit: string | undefined): unit is QuantityUnit {
   return unit === 'bytes' || unit === 'ms'
 }
 
-/** The number that a text with a unit means; undefined when it is none, or no whole number of bytes or milliseconds. */
+/**
+ * Parses a quantity with a unit. Returns undefined if the text is invalid, or is not a whole number of bytes or
+ * milliseconds.
+ */
 export function parseQuantity(text: string, unit: QuantityUnit): number | undefined {
   const parts = /^(-?\d+(?:\.\d+)?) ?([A-Za-z]+)$/.exec(text)
   const sizes = sizesOf[unit]

@@ -5,18 +5,20 @@
 
 export const streamLimits = {
   keyBytes: 1024,
-  /** A content type, a producer id, a Stream-Seq. */
+  /** The size of a content type, a producer id or a Stream-Seq. */
   textBytes: 256,
   /** Messages of one append. */
   messages: 100_000,
-  /** The producers of one stream, and its forks, may each take this much: their names and `entryBytes` for each. */
+  /**
+   * The budget for one stream's producers, and again for its forks. Each entry counts as its name plus `entryBytes`.
+   */
   listBytes: 48 * 1024,
   entryBytes: 24,
   /** A read ends with the append that reaches this size. */
   chunkBytes: 256 * 1024,
   /** Reads from storage that a broker has under way for one partition. */
   readsPerPartition: 4,
-  /** Forks of forks of forks. */
+  /** The longest chain of forks of forks. */
   forkDepth: 100,
   /** Streams in memory may take this part of a shard's heap, roughly. */
   heapShare: 1 / 8,

@@ -71,11 +71,11 @@ export interface TopicConfig {
   readonly kind: 'log' | 'streams'
   readonly maxMessageBytes: number
   readonly maxStreamsPerPrincipal: number
-  /** Never while it is migrating: copied records keep their times. */
+  /** Always false while the topic is migrating, because copied records keep their timestamps. */
   readonly hasAppendTimes: boolean
   readonly timestampBeforeMaxMs: number
   readonly timestampAfterMaxMs: number
-  /** It takes only copied batches, and removes nothing by itself: the source decides what is kept. */
+  /** A migrating topic accepts only copied batches and removes nothing by itself: the source decides what is kept. */
   readonly isMigrating: boolean
   /** Both are -1 where `cleanup.policy` lacks `delete`. */
   readonly retentionBytes: number
@@ -99,12 +99,15 @@ export function keyIndexModeOf(entries: Readonly<Record<string, string>>): KeyIn
   return mode === 'latest' || mode === 'all' ? mode : 'none'
 }
 
-/** Sizes and durations as the plain numbers that are stored: 7d is 604800000. What is none stays as it is. */
+/**
+ * Converts sizes and durations to the plain numbers that are stored: 7d becomes 604800000. Other values stay as they
+ * are.
+ */
 export function plainTopicEntries(entries: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(Object.entries(entries).map(([name, text]) => [name, plainText(name, text)]))
 }
 
-/** Not a plain look-up: "constructor" is in every object. */
+/** Checks own properties only, because every object has a "constructor". */
 export function topicRowOf(name: string): ConfigRow | undefined {
   return Object.hasOwn(topicConfigRows, name) ? topicConfigRows[name as TopicConfigKey] : undefined
 }
@@ -153,7 +156,10 @@ export function validateTopicConfig(entries: Readonly<Record<string, string>>): 
   for (const [name, text] of Object.entries(entries)) checkEntry(name, text)
 }
 
-/** All entries in force as text, defaults included. A number that only Kafka's range has counts as the nearest. */
+/**
+ * Returns all effective entries as text, including defaults. A number that only Kafka's range allows is clamped to
+ * ours.
+ */
 export function effectiveTopicConfig(entries: Readonly<Record<string, string>>): Record<string, string> {
   const all: Record<string, string> = {}
   const defaults = holdsStreams(entries) ? streamTopicDefaults : {}

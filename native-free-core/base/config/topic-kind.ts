@@ -8,7 +8,7 @@ type Entries = Readonly<Record<string, string>>
 
 const cutsStreams = 'retention would cut off the start of streams that are in use. Give each stream a TTL instead'
 
-/** The only value that each may have, and why. */
+/** The only value that each of these settings may have, and why. */
 const fixedSettings: Readonly<Record<string, readonly [string, string]>> = {
   'cleanup.policy': ['delete', 'compaction would keep only the last append of each stream'],
   flush: ['commit', 'after a power cut, offsets that readers have seen would point to other data'],
@@ -28,7 +28,7 @@ export function holdsStreams(entries: Entries): boolean {
   return entries['kind'] === 'streams'
 }
 
-/** Throws INVALID_CONFIG. `before`: the topic's entries until now, if it exists. */
+/** Throws INVALID_CONFIG. `before` holds the topic's current entries, if it exists. */
 export function checkTopicKind(topic: string, entries: Entries, before = entries): void {
   if (holdsStreams(entries) !== holdsStreams(before)) {
     const remedy = 'Create another topic with the kind that you need.'

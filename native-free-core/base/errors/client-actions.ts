@@ -27,7 +27,7 @@ export type ClientAction = keyof typeof clientActions
 
 interface ActionRow {
   readonly action: ClientAction
-  /** What the action alone doesn't say. */
+  /** Advice beyond the action itself. */
   readonly note?: string
 }
 

@@ -1,9 +1,9 @@
 /**
- * The nearest of some names to one that was mistyped.
+ * Finds the known name that is closest to a mistyped one.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
 
-/** Undefined when none is near: more than a third of the letters differ. */
+/** Returns undefined if no name is close, meaning that more than a third of the letters differ. */
 export function nearestOf(name: string, known: readonly string[]): string | undefined {
   let best: string | undefined
   let bestDistance = Math.max(1, Math.floor(name.length / 3)) + 1
@@ -17,7 +17,7 @@ export function nearestOf(name: string, known: readonly string[]): string | unde
   return best
 }
 
-/** How many letters to change, add, take away or swap with their neighbour. */
+/** Counts the letters that must be changed, added, removed or swapped with their neighbour. */
 function editDistance(one: string, other: string): number {
   let before: number[] = []
   let row = Array.from({ length: other.length + 1 }, (_, index) => index)

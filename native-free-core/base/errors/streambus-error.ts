@@ -33,26 +33,27 @@ export class StreamBusError extends Error {
     this.remedy = options.remedy ?? row.remedy
   }
 
-  /** Whether something is a StreamBusError, also one of another copy of this package. */
+  /** Whether a value is a StreamBusError, even one from another copy of this package. */
   static is(error: unknown): error is StreamBusError {
     return typeof error === 'object' && error !== null && (error as { [brand]?: boolean })[brand] === true
   }
 
-  /** From a wire code and message; between threads the remedy comes along. */
+  /** Builds an error from a wire code and message. Between threads, the remedy is passed too. */
   static fromCode(code: number, message: string, remedy?: string): StreamBusError {
     const name = errorNameOf(code)
     const row = errorTable[name]
-    // A push and a close have one text for both: the remedy that everybody knows is not said twice.
+    // A push or a close carries message and remedy in one text. Strip the standard remedy, so that it doesn't appear
+    // twice.
     const remedySuffix = `. ${row.remedy}`
     const what =
       remedy === undefined && message.endsWith(remedySuffix) ? message.slice(0, -remedySuffix.length) : message
     return new StreamBusError(name, what || row.meaning, remedy === undefined ? {} : { remedy })
   }
 
-  /** From the message that ends a connection, which always says what to do too. */
+  /** Builds an error from the message that ends a connection, which always includes a remedy. */
   static fromFailure(code: number, message: string): StreamBusError {
     const error = StreamBusError.fromCode(code, message)
-    // Advice of this very broker, such as a line for its configuration, takes the place of the table's.
+    // The broker's own advice, such as a line for its configuration, replaces the table's remedy.
     return error.message === message ? new StreamBusError(error.name, message, { remedy: '' }) : error
   }
 

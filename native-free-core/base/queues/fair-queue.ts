@@ -1,20 +1,20 @@
 /**
- * Work that waits, by sender: next is that of the sender who had the least so far. Someone with little to do goes
- * ahead of someone with much, however much that is.
+ * A queue of work by sender, which serves the sender that has had the least so far. A sender with little work goes
+ * ahead of one with a backlog of any size.
  * Runs on: front-end threads. Touches: nothing.
  *
- * Fair queueing: each item begins where its sender's last one ended, counted in cost, and the one that ends first is
- * next. A sender who had nothing waiting begins where the last item that was taken began: nobody saves up turns.
+ * Fair queueing, measured in cost: each item starts where its sender's last one ended, and the item that ends first is
+ * next. A sender with nothing queued starts where the last dequeued item started, so idle senders can't save up turns.
  */
 interface SenderQueue<Item> {
   readonly items: { readonly item: Item; readonly cost: number }[]
-  /** Of the first item. */
+  /** Where the first item starts. */
   start: number
 }
 
 export class FairQueue<Item> {
   private readonly queues = new Map<unknown, SenderQueue<Item>>()
-  /** Where the last item began that was taken. */
+  /** Where the last dequeued item started. */
   private now = 0
 
   push(sender: unknown, item: Item, cost: number): void {
@@ -23,7 +23,7 @@ export class FairQueue<Item> {
     else queue.items.push({ item, cost })
   }
 
-  /** Takes the item whose turn it is, if `mayGo` says so. */
+  /** Removes and returns the next item, if `mayGo` allows it. */
   take(mayGo: (item: Item) => boolean): Item | undefined {
     let next: [sender: unknown, queue: SenderQueue<Item>] | undefined
     for (const entry of this.queues) if (next === undefined || endOf(entry[1]) < endOf(next[1])) next = entry

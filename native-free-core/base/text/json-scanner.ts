@@ -1,6 +1,6 @@
 /**
- * JSON text as bytes: checks it and finds where its parts lie, without making objects. A value costs no memory however
- * it is built, and its text stays as it was sent.
+ * Scans JSON text as bytes: validates it and finds its parts without creating objects. A value costs no memory whatever
+ * its structure, and its text stays as it was sent.
  * Runs on: main. Touches: the bytes it is given. They must be UTF-8, which is checked elsewhere.
  */
 
@@ -20,7 +20,7 @@ export const openBracket = byteOf('[')
 export const closeBracket = byteOf(']')
 
 const literals = ['true', 'false', 'null'].map((word) => Uint8Array.from(word, byteOf))
-/** By byte: what may follow a backslash. 2: u, with four digits after it. */
+/** Indexed by byte: nonzero if the byte may follow a backslash. 2 marks u, which needs four digits after it. */
 const escapes = new Uint8Array(256)
 for (const character of '"\\/bfnrt') escapes[byteOf(character)] = 1
 escapes[byteOf('u')] = 2
@@ -28,13 +28,13 @@ const isHex = new Uint8Array(256)
 for (const character of '0123456789abcdefABCDEF') isHex[byteOf(character)] = 1
 
 export class JsonScanner {
-  /** Of the next byte to be read; after a failure, about where the text is wrong. */
+  /** The position of the next byte to read. After a failure, it is roughly where the text is wrong. */
   position = 0
-  /** Why `skipValue` failed: too many levels, though the text may be JSON. */
+  /** True if `skipValue` failed because of too many nesting levels. The text may still be valid JSON. */
   isTooDeep = false
-  /** How many arrays and objects lay in each other in the value that was stepped over last. */
+  /** The nesting depth of the value that was skipped last. */
   levels = 0
-  /** Why `next` returned false: nothing is left. Otherwise the text is broken. */
+  /** True if `next` returned false because nothing is left. Otherwise the text is malformed. */
   hasEnded = false
   /** The name of the field that `next` moved to, without its quotes; read it before `skipValue`. */
   nameStart = 0
@@ -42,10 +42,10 @@ export class JsonScanner {
   private bytes: Uint8Array = new Uint8Array(0)
   private end = 0
   private isFirst = true
-  /** The arrays and objects around the current position: how each of them ends. */
+  /** The closing byte of each array and object around the current position. */
   private readonly closers: Uint8Array
 
-  /** `maxLevels`: how many arrays and objects of a value may lie in each other. */
+  /** `maxLevels` is the deepest nesting of arrays and objects that a value may have. */
   constructor(maxLevels: number) {
     this.closers = new Uint8Array(maxLevels)
   }
@@ -66,7 +66,10 @@ export class JsonScanner {
     return true
   }
 
-  /** Moves to the next value of what was entered; step over it before the next call. False: see `hasEnded`. */
+  /**
+   * Moves to the next value in the entered array or object. Skip that value before the next call. If this returns
+   * false, check `hasEnded`.
+   */
   next(close: number): boolean {
     let at = this.afterSpace(this.position)
     this.position = at
@@ -96,7 +99,7 @@ export class JsonScanner {
     return this.position === this.end
   }
 
-  /** Steps over one whole value. False: there is none. */
+  /** Skips one whole value. Returns false if there is none. */
   skipValue(): boolean {
     const { bytes, end, closers } = this
     let depth = 0
@@ -121,7 +124,7 @@ export class JsonScanner {
           continue
         }
       } else if ((at = first === quote ? this.afterString(at) : this.afterPlain(at, first)) < 0) return false
-      // A value is whole: so may be what it lies in.
+      // A value is complete, which may also complete the arrays and objects around it.
       for (;;) {
         if (depth === 0) {
           this.position = at
@@ -155,7 +158,7 @@ export class JsonScanner {
     return at
   }
 
-  /** After a field's name and its colon; -1: there is none. */
+  /** Returns the position after a field's name and its colon, or -1 if there is none. */
   private afterName(from: number): number {
     if (from >= this.end || this.bytes[from] !== quote) {
       this.position = from
@@ -192,7 +195,7 @@ export class JsonScanner {
     return (isHex[bytes[at]!]! & isHex[bytes[at + 1]!]! & isHex[bytes[at + 2]!]! & isHex[bytes[at + 3]!]!) === 1
   }
 
-  /** After a number, true, false or null. */
+  /** Returns the position after a number, true, false or null. */
   private afterPlain(from: number, first: number): number {
     if (first === minus || (first >= zero && first <= nine)) return this.afterNumber(from)
     for (const literal of literals) {
@@ -218,7 +221,7 @@ export class JsonScanner {
     return at
   }
 
-  /** -1: there is no digit. */
+  /** Returns -1 if there is no digit. */
   private afterDigits(from: number): number {
     const { bytes, end } = this
     let at = from

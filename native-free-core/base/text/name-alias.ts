@@ -27,8 +27,8 @@ export function prefixOfAlias(alias: string): string {
 }
 
 /**
- * Returns the one name that `text` is the alias of. Returns `text` if that is a name itself, or stands for none or
- * several. `list` returns the names that begin with a prefix.
+ * Returns the one name whose alias is `text`. Returns `text` if it is a name itself, or matches no name or several.
+ * `list` returns the names that begin with a prefix.
  */
 export async function resolveAlias(
   text: string,

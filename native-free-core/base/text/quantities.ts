@@ -64,7 +64,7 @@ const spanUnits = [
   [1000, 's'],
 ] as const
 
-/** Two units at most: `340 ms`, `4 m 10 s`, `3 d 4 h`. `space` stands between a number and its unit. */
+/** At most two units: `340 ms`, `4 m 10 s`, `3 d 4 h`. `space` goes between a number and its unit. */
 export function spanText(ms: number, space = ' '): string {
   const first = spanUnits.findIndex(([unitMs]) => ms >= unitMs)
   if (first < 0) return `${Math.round(ms)}${space}ms`

@@ -2,15 +2,15 @@
  * Text of unknown origin for a terminal or a log: shows control characters instead of sending them.
  * Runs on: every thread. Touches: nothing.
  *
- * Records and requests may hold anything. Raw, an escape sequence could repaint the screen, set its title or type
- * answers; a change of direction could show other words than are there; a line break could forge a line of the log.
+ * Records and requests may hold anything. Printed raw, an escape sequence could repaint the screen, set its title or
+ * type input. A change of text direction could disguise the words, and a line break could forge a log line.
  */
 
 /** C0 and C1 controls, DEL, and the marks that change direction; line feed and tab only in `unsafeInLine`. */
 const unsafe = /(?![\n\t])[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/gu
 const unsafeInLine = /[\p{Cc}\u200e\u200f\u202a-\u202e\u2066-\u2069\u2028\u2029\ufeff]/gu
 
-/** Keeps line feeds and tabs, as values of several lines need them. */
+/** Keeps line feeds and tabs, which multi-line values need. */
 export function visible(text: string): string {
   return text.replace(unsafe, escapeOf)
 }
@@ -22,7 +22,7 @@ export function visibleInLine(text: string): string {
 
 const beforeStackFrame = /\n(?= {4}at )/
 
-/** For a log: one line, but for the frames of a stack trace, which nobody can take for another entry. */
+/** For a log: keeps the text on one line, except for stack frames, which can't be mistaken for another entry. */
 export function visibleInLog(text: string): string {
   return text.split(beforeStackFrame).map(visibleInLine).join('\n')
 }
@@ -40,8 +40,8 @@ export function jsonText(value: unknown, indent?: number): string {
 }
 
 /**
- * JSON text with what would steer a terminal as JSON escapes: it means the same. Such characters stand only inside of
- * texts there; line feeds and tabs are raw only between tokens.
+ * Replaces characters that would control a terminal with JSON escapes, which keeps the meaning. In JSON such characters
+ * occur only inside strings, and raw line feeds and tabs only between tokens.
  */
 export function jsonSafe(json: string): string {
   return json.replace(unsafe, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)

@@ -9,7 +9,7 @@ export interface Detected {
   readonly markBytes: number
 }
 
-/** Only so much of the beginning counts. */
+/** Only this many bytes at the start are examined. */
 const sampleBytes = 1024
 const lineFeed = 10
 
@@ -65,7 +65,7 @@ function isAsciiText(unit: number): boolean {
   return unit < 0x7f && !isControl(unit)
 }
 
-/** Tab, line ends, form feed and the escape of colours all occur in text. */
+/** Tab, line ends, form feed and the escape that starts a colour code all occur in text. */
 function isControl(unit: number): boolean {
   return unit < 32 && !(unit >= 9 && unit <= 13) && unit !== 27
 }

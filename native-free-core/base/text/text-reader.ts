@@ -14,7 +14,10 @@ export interface TextOptions {
   readonly what: string
   /** A name that `isEncoding` accepts. A byte order mark overrides it. */
   readonly encoding?: string | undefined
-  /** The input need not be text. What only looks like UTF-16 is then refused, because converting it is a guess. */
+  /**
+   * Set if the input may not be text. Input that merely looks like UTF-16 is then refused, because converting it would
+   * be a guess.
+   */
   readonly mayBeBinary?: boolean
 }
 
@@ -29,10 +32,10 @@ export function isEncoding(name: string): boolean {
   }
 }
 
-/** Takes chunks that are cut anywhere. Bytes that need no conversion pass unchecked, and without a copy. */
+/** Accepts chunks that are split at any byte. Bytes that need no conversion pass through unchecked and uncopied. */
 export class TextReader {
   private readonly options: TextOptions
-  /** The beginning, until it shows the encoding. */
+  /** The first bytes, held until they reveal the encoding. */
   private head: Uint8Array | undefined = nothing
   private convert: ((bytes: Uint8Array, isLast: boolean) => Uint8Array) | undefined
 
@@ -49,7 +52,7 @@ export class TextReader {
     return this.read(chunk, false)
   }
 
-  /** The same for the last chunk. */
+  /** Like `push`, but for the last chunk. */
   finish(chunk = nothing): Uint8Array {
     return this.read(chunk, true)
   }
@@ -73,7 +76,7 @@ export class TextReader {
   private begin(head: Uint8Array): number {
     const { what, encoding: given, mayBeBinary = false } = this.options
     const { encoding: found, markBytes } = detectEncoding(head, mayBeBinary && given === undefined)
-    // Only a mark overrides what the user has said.
+    // Only a byte order mark overrides the encoding that the user gave.
     const encoding = markBytes === 0 ? (given ?? found) : found
     if (encoding === 'utf-32') throw refusal(`${what} is in UTF-32`)
     if (mayBeBinary && given === undefined && markBytes === 0 && found !== 'utf-8') {
@@ -105,11 +108,11 @@ function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
 }
 
 /**
- * A whole text as UTF-8. `charset` counts only for bytes that aren't UTF-8, because many HTTP libraries name Latin-1
- * whatever they send. Without it, such bytes are returned for the caller to refuse.
+ * Converts a whole text to UTF-8. `charset` applies only to bytes that aren't UTF-8, because many HTTP libraries
+ * declare Latin-1 whatever they send. Without `charset`, such bytes are returned for the caller to refuse.
  */
 export function utf8Of(bytes: Uint8Array, what: string, charset?: string): Uint8Array {
-  // JSON as programs send it: this is the path of every line of a body.
+  // A fast path for JSON as programs send it. Every line of a body comes through here.
   if (charset === undefined && bytes[0] === 0x7b && bytes[1] !== 0) return bytes
   const text = new TextReader({ what }).finish(bytes)
   if (charset === undefined || isUtf8(text, 0, text.length)) return text
@@ -128,7 +131,7 @@ export function settingsText(bytes: Uint8Array, what: string, fallback?: 'latin1
     isValid || fallback === undefined
       ? textOfUtf8(utf8, 0, utf8.length)
       : Array.from(utf8, (byte) => String.fromCharCode(byte)).join('')
-  // Files that were joined have a mark at the start of each.
+  // Concatenated files have a byte order mark at the start of each part.
   const text = decoded.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '')
   const index = isValid ? -1 : text.split('\n').findIndex((line) => line.replace(/(^|\s)#.*/s, '').includes('\ufffd'))
   if (index < 0) return text

@@ -12,7 +12,7 @@ export function damagedGroupsText({ topicName, partition }: StatePartition, caus
   return `the ${what} in ${topicName} partition ${partition} can't be served: ${cause}`
 }
 
-/** Undefined: the message is about something else. */
+/** Returns undefined if the message is about something else. */
 export function damagedPartitionOf(message: string): StatePartition | undefined {
   const found = /^the (?:groups|transactions) in (__\w+) partition (\d+) can't be served: /.exec(message)
   return found === null ? undefined : { topicName: found[1]!, partition: Number(found[2]) }

@@ -1,5 +1,5 @@
 /**
- * Where a page of groups ends: at a number of groups, or earlier if their names are long.
+ * Cuts a page of groups at the limit, or earlier if their names are long.
  * Runs on: front-end threads and shard workers. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -15,7 +15,10 @@ export function fittingRows<Row extends { readonly group: string; readonly kind?
   })
 }
 
-/** `sorted`: by name. An empty `next` means the end, so a page never ends with the group of the empty name. */
+/**
+ * `sorted` must be sorted by name. An empty `next` means the end, so a page never ends with the group whose name is
+ * empty.
+ */
 export function firstPage(sorted: readonly GroupInfo[], limit: number): ListGroupsResponse {
   const groups = fittingRows(sorted.slice(0, sorted[0]?.group === '' ? Math.max(limit, 2) : limit))
   return { groups, next: groups.length < sorted.length ? groups.at(-1)!.group : '' }

@@ -1,13 +1,14 @@
 /**
- * What a front end asks a coordinator to find out how far behind a group is. DescribeGroup and FetchOffsets would say
- * it as well, with all texts that clients have stored: too much for a question that is asked about every group all day.
+ * The request with which a front end finds out how far behind a group is. DescribeGroup and FetchOffsets have the same
+ * data, but add all the text that clients have stored. That is too much for a request that is sent for every group all
+ * day.
  * Runs on: front-end threads and shard workers. Touches: nothing.
  */
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 
-/** Beyond the numbers that clients' messages can have. The request is that of DescribeGroup. */
+/** Outside the range of client message numbers. The request is the same as DescribeGroup's. */
 export const groupProgressApi = 0x1_0000
 
 interface OfPartition {
@@ -16,9 +17,9 @@ interface OfPartition {
 }
 
 export interface GroupProgress {
-  /** Committed ones. */
+  /** The committed offsets. */
   readonly offsets: readonly (OfPartition & { readonly offset: number })[]
-  /** Those that read. */
+  /** The members that have partitions assigned. */
   readonly members: readonly { readonly memberId: string; readonly assigned: readonly OfPartition[] }[]
 }
 

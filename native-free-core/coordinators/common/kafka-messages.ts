@@ -12,7 +12,7 @@ import { blob, bool, i32, i64, list, nullable, type Shape, struct, text, uuid, t
 /** Well below the shortest session, because only the repeated requests keep a waiting member alive. */
 export const repeatMs = 1000
 
-/** An empty instance id means none. */
+/** An empty instance id means that the member has none. */
 const member = { group: text, memberId: text, instanceId: text }
 const partitions = list(struct({ topicId: uuid, partitions: list(i32) }))
 const nothing = struct({})
@@ -28,7 +28,7 @@ const kafkaMessages = {
     api: 0x1_0140,
     request: struct({
       ...member,
-      /** The listener has just made up the member id. */
+      /** True if the listener has just generated the member id. */
       isNew: bool,
       isRepeat: bool,
       clientName: text,
@@ -41,7 +41,7 @@ const kafkaMessages = {
       struct({
         generation: i32,
         protocol: text,
-        /** Empty: the coordinator assigns. */
+        /** Empty if the coordinator computes the assignment. */
         leader: text,
         /** The generation has its assignment, so the leader must not compute another. */
         isAssigned: bool,
@@ -66,7 +66,7 @@ const kafkaMessages = {
     request: struct({ ...member, generation: i32 }),
     response: struct({ mustRejoin: bool }),
   },
-  /** Removes a member of any kind. Without a member id, the instance id names it. */
+  /** Removes a member of any kind. If there is no member id, the instance id identifies it. */
   removeMember: { api: 0x1_0143, request: struct({ ...member, mayRemoveOthers: bool }), response: nothing },
   /** The opaque bytes that DescribeGroup leaves out. */
   classicMembers: {

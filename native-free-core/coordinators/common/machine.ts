@@ -1,13 +1,14 @@
 /**
- * What the host of a coordinator asks of its state machine, and the machine of its host. Groups are one such machine,
- * and transactions are another.
+ * The contract between a coordinator's host and its state machine. Groups are one such machine, and transactions are
+ * another.
  * Runs on: shard workers, tests. Touches: types only.
  *
  *   requests -> step -> records -> the partition's log
  *                    -> replies, events: sent once the log is agreed up to those records
  *
- * A machine does no I/O and has no clock. Its log rebuilds it: a machine that applied all records behaves as the one
- * that wrote them. Until its records are agreed it is ahead of its log, and nobody outside may learn what it says.
+ * A machine does no I/O and has no clock. It is rebuilt from its log: a machine that has applied all records behaves
+ * like the one that wrote them. Until its records are agreed it is ahead of its log, and its output must not leave the
+ * host.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -15,14 +16,14 @@ import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Grant } from './grant.js'
 
 export interface MachineRequest {
-  /** The host's name for the request; its reply has the same. */
+  /** The host's id for the request. The reply carries the same id. */
   readonly callId: number
   /** The message's number in the protocol table. */
   readonly api: number
   /** The message's body, encoded as on the wire. Valid during the step only. */
   readonly body: Uint8Array
   readonly principal: string
-  /** Of the client, for descriptions. */
+  /** The client's address, for descriptions. */
   readonly address: string
   /** The front end and connection that get the events of a member. */
   readonly owner: number
@@ -38,15 +39,15 @@ export interface MachineRecord {
 
 export interface MachineReply {
   readonly callId: number
-  /** Of the error table; 0: it worked. */
+  /** A code from the error table, or 0 on success. */
   readonly code: number
-  /** What is wrong; empty if it worked. */
+  /** The error message. Empty on success. */
   readonly message: string
   /** The response's body, encoded as on the wire; empty if it failed. */
   readonly body: Uint8Array
 }
 
-/** A member's assignment has changed, and its owner should know. Losing one costs time, nothing else. */
+/** Notifies a member's owner that its assignment has changed. Losing an event only costs time. */
 export interface MachineEvent {
   readonly owner: number
   readonly group: string
@@ -64,40 +65,40 @@ export interface Effects {
 /** A slice of a machine's live state, as records that rebuild it. */
 export interface WalkedSlice {
   readonly records: readonly MachineRecord[]
-  /** Where the next slice begins; undefined: this was the last. */
+  /** Where the next slice begins, or undefined if this was the last. */
   readonly cursor: unknown
 }
 
 export interface Machine {
   /**
-   * `nowMs`: the wall clock, for times that are stored. `steadyMs`: a clock for deadlines that never jumps, and stands
-   * still while the shard does. Throws nothing for a bad request: that gets an error as its reply.
+   * `nowMs` is the wall clock, for stored times. `steadyMs` is a clock for deadlines, which never jumps and pauses
+   * while the shard does. A bad request gets an error reply and never throws.
    */
   step(request: MachineRequest, nowMs: number, steadyMs: number): void
   /**
-   * Called when `nextDeadlineMs` has passed, after the requests that wait. `trustedMs`: the wall clock for what expires
-   * by it; minus infinity while it is not to be trusted, because nothing may expire by a clock that was set wrong.
+   * Called when `nextDeadlineMs` has passed, after the waiting requests. `trustedMs` is the wall clock for expiry. It
+   * is minus infinity while the clock can't be trusted, because a wrong clock must not expire anything.
    */
   tick(nowMs: number, steadyMs: number, trustedMs: number): void
-  /** By the steady clock; infinity: none. At or before now: there is more to do. */
+  /** By the steady clock. Infinity means no deadline, and a time at or before now means that there is more work. */
   readonly nextDeadlineMs: number
-  /** While loading: the log's batches in their order. */
+  /** Called while loading, with the log's batches in order. */
   apply(batch: RecordBatchView): void
-  /** All is applied: requests come from now on. Every member gets a whole session. */
+  /** Called once all batches are applied, before the first request. Every member gets a full session. */
   finishLoading(nowMs: number, steadyMs: number): void
   /** Topics were created, deleted or changed. */
   topicsChanged(nowMs: number, steadyMs: number): void
-  /** What the calls since the last time want. The host asks after each. */
+  /** Returns the effects of the calls since the last time. The host calls it after each of them. */
   takeEffects(): Effects
-  /** Nobody calls it any more: what it shares with other machines is theirs. */
+  /** The machine gets no more calls, and releases what it shares with other machines. */
   close(): void
-  /** The live state from `cursor` on, about `budgetBytes` of it; undefined: from the start. */
+  /** Returns about `budgetBytes` of the live state from `cursor` on. An undefined cursor starts at the beginning. */
   walk(cursor: unknown, budgetBytes: number): WalkedSlice
   /** Canonical: two machines with the same state have the same text. */
   dump(): string
 }
 
-/** The topics that there are now. */
+/** The topics that currently exist. */
 export interface TopicView {
   readonly topics: readonly TopicImage[]
   topicByName(name: string): TopicImage | undefined

@@ -6,10 +6,10 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 
-/** The estimates for a group, a member and an offset include a name of up to this. */
+/** The estimates for a group, a member and an offset include a name of up to this size. */
 const usualNameBytes = 750
 
-/** In UTF-8. */
+/** Returns the length in UTF-8 bytes. */
 export function textBytes(text: string): number {
   return /^[ -~]*$/.test(text) ? text.length : encodeUtf8(text).length
 }
@@ -23,7 +23,7 @@ export function excessBytes(name: string): number {
   return 3 * name.length <= usualNameBytes ? 0 : Math.max(0, textBytes(name) - usualNameBytes)
 }
 
-/** For a message: in quotes, on one line, and cut if it is long. */
+/** Formats text for a message: quoted, on one line, and truncated if it is long. */
 export function shown(text: string): string {
   return `"${visibleInLine(text.slice(0, 300))}${text.length > 300 ? '...' : ''}"`
 }

@@ -6,7 +6,7 @@
 import { grant } from './grant.js'
 import { struct, text } from './shapes.js'
 
-/** Beyond the numbers that clients' messages can have. The response is that of DescribeGroup. */
+/** Outside the range of client message numbers. The response is the same as DescribeGroup's. */
 export const partialDescriptionApi = 0x1_0001
 
 /** `visible` has the topics that the principal may see. */

@@ -36,7 +36,7 @@ export function list<Item>(item: Shape<Item>): Shape<readonly Item[]> {
   }
 }
 
-/** One byte: the name's place in the list. */
+/** Encodes a name as one byte: its index in the list. */
 export function choice<const Name extends string>(names: readonly Name[]): Shape<Name> {
   return {
     read(from) {

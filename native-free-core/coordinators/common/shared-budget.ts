@@ -1,12 +1,15 @@
 /**
- * Room that principals share. One may have half of it, so that whoever takes all it can get leaves some for others.
+ * A budget that principals share. Each may take half of it, so that a greedy one leaves some for the others.
  * Runs on: shard workers. Touches: nothing.
  */
 
-/** What all clients are called where the broker asks for no token: they can't be told apart, and share all of it. */
+/**
+ * The principal of all clients if the broker requires no token. They can't be told apart, so they share the whole
+ * budget.
+ */
 export const anybody = 'anonymous'
 
-/** Takes what belongs to no principal, or to none that is known. */
+/** The account for usage that belongs to no principal, or to an unknown one. */
 export const nobodyKnown = ''
 
 export class SharedBudget {
@@ -15,13 +18,13 @@ export class SharedBudget {
   private taken = 0
   private readonly shares = new Map<string, number>()
 
-  /** `onFull` is called whenever a request is refused for lack of room. */
+  /** `onFull` is called whenever a request is refused for lack of space. */
   constructor(size: number, onFull: () => void = () => undefined) {
     this.size = size
     this.onFull = onFull
   }
 
-  /** Less than 0 gives back. */
+  /** A negative amount releases budget. */
   take(principal: string, amount: number): void {
     this.taken += amount
     const share = (this.shares.get(principal) ?? 0) + amount
@@ -29,9 +32,9 @@ export class SharedBudget {
     else this.shares.set(principal, share)
   }
 
-  /** The principal gets no more. */
+  /** Whether the principal must be refused any more of the budget. */
   isFullFor(principal: string): boolean {
-    // What nobody is known to have may be the principal's as well.
+    // Usage with no known owner may belong to this principal too.
     const known = this.size - (this.shares.get(nobodyKnown) ?? 0)
     const isFull = this.taken >= this.size || (principal !== anybody && (this.shares.get(principal) ?? 0) >= known / 2)
     if (isFull) this.onFull()

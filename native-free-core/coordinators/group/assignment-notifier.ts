@@ -1,5 +1,5 @@
 /**
- * Members whose assignment has changed since they last heard of it.
+ * Tracks the members whose assignment has changed since they last received it.
  * Runs on: shard workers. Touches: their `hasAssignmentChange`.
  */
 import type { MachineEvent } from '../common/machine.js'
@@ -21,7 +21,7 @@ export class AssignmentNotifier {
     this.waiting = []
     return (
       waiting
-        // Whoever asked meanwhile knows.
+        // Skip members that have asked for their assignment in the meantime.
         .filter(({ member }) => member.hasAssignmentChange && member.owner !== 0)
         .map(({ group, member }) => ({ owner: member.owner, group, memberId: member.id }))
     )

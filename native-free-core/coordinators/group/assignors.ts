@@ -1,5 +1,5 @@
 /**
- * Who reads which partition: pure functions from members, topics and the present assignment to a new one.
+ * Assigns partitions to members: pure functions from members, topics and the current assignment to a new one.
  * Runs on: shard workers. Touches: nothing.
  * They are generators, so that a large group doesn't hold up its thread: each `yield` is a pause. Members are numbers
  * from 0 on.
@@ -10,11 +10,11 @@ export interface TopicToAssign {
   readonly partitionCount: number
   /** Members that read the topic, ascending. Topics with the same readers share one array. */
   readonly readers: Int32Array
-  /** The present owner of each partition; nobody: -1. */
+  /** The current owner of each partition, or -1 if it has none. */
   readonly owners: Int32Array
 }
 
-/** The new owner of each partition, by topic; nobody: -1. */
+/** The new owner of each partition, by topic, or -1 if it has none. */
 export type Owners = readonly Int32Array[]
 
 export type Assignor = (memberCount: number, topics: readonly TopicToAssign[]) => Generator<undefined, Owners>
@@ -24,8 +24,8 @@ const nobody = -1
 const maxPasses = 20
 
 /**
- * Gives members equal numbers of partitions, and moves no partition that needs no move. Where members read different
- * topics, the numbers are as equal as moves between members with a common topic can make them.
+ * Gives members equal numbers of partitions without moving any unnecessarily. If members read different topics, the
+ * numbers are as equal as moves between members with a common topic can make them.
  */
 export function* uniform(memberCount: number, topics: readonly TopicToAssign[]): Generator<undefined, Owners> {
   const owners = topics.map((topic) => topic.owners.slice())
@@ -97,7 +97,7 @@ function* level(
   if (pace.isDue(partitionCount / 10 + free.length)) yield
   if (free.length === 0) return false
   const takers = readers.filter((reader) => counts[reader]! < quotas[reader]!)
-  // One each in turn: every taker gets partitions of busy and of quiet topics.
+  // Deal round-robin, so that every taker gets partitions of both busy and quiet topics.
   let turn = 0
   let left = takers.length
   for (const [part, partition] of free) {
@@ -113,8 +113,8 @@ function* level(
 }
 
 /**
- * How many partitions of the class each reader should have: as water fills vessels whose floors are what the reader has
- * of other classes. Readers that have one more already keep it.
+ * Computes how many partitions of the class each reader should have, by water-filling: a reader's floor is its load
+ * from other classes. Readers that already have one extra partition keep it.
  */
 function quotasOf(readers: Int32Array, total: number, counts: Int32Array, loads: Int32Array): Int32Array {
   const floorOf = (reader: number): number => loads[reader]! - counts[reader]!
@@ -123,7 +123,7 @@ function quotasOf(readers: Int32Array, total: number, counts: Int32Array, loads:
   let below = 0
   let surface = floors[0]!
   for (let index = 1; index <= floors.length; index++) {
-    // So many vessels have water; it rises to the next floor, or as far as it goes.
+    // This many readers are under water. The level rises to the next floor, or until the water runs out.
     below = index
     const rise = index === floors.length ? Number.POSITIVE_INFINITY : floors[index]! - surface
     if (rise * index > water) break
@@ -146,7 +146,7 @@ function quotasOf(readers: Int32Array, total: number, counts: Int32Array, loads:
   return quotas
 }
 
-/** Partitions without an owner, and those that their owners have too many of. */
+/** Returns the unowned partitions, and those that exceed their owners' quotas. */
 function takeSurplus(parts: Int32Array[], counts: Int32Array, quotas: Int32Array): [Int32Array, number][] {
   const free: [Int32Array, number][] = []
   const givers = new Map<number, [Int32Array, number][]>()
@@ -164,7 +164,8 @@ function takeSurplus(parts: Int32Array[], counts: Int32Array, quotas: Int32Array
   let shift = 0
   for (const [giver, held] of givers) {
     const surplus = counts[giver]! - quotas[giver]!
-    // Spread over the topics, and each giver begins at another place: who joins gets some of every topic.
+    // Spread the picks over the topics, and start each giver at a different place, so that a new member gets some of
+    // every topic.
     for (let index = 0; index < surplus; index++) {
       free.push(held[(Math.floor((index * held.length) / surplus) + shift) % held.length]!)
     }
@@ -175,8 +176,8 @@ function takeSurplus(parts: Int32Array[], counts: Int32Array, quotas: Int32Array
 }
 
 /**
- * Gives each member a range of neighbouring partitions, the same of every topic: records with the same key in two
- * topics reach the same member. One that joins or leaves moves the ranges of others.
+ * Gives each member the same range of adjacent partitions in every topic, so that records with the same key in two
+ * topics reach the same member. A member that joins or leaves shifts the ranges of others.
  */
 export function* range(_memberCount: number, topics: readonly TopicToAssign[]): Generator<undefined, Owners> {
   const owners: Int32Array[] = []

@@ -1,6 +1,6 @@
 /**
- * Members or groups by the time at which somebody has to look at them: a heap. An entry may be early, never late: its
- * subject is asked for its real deadline, so a heartbeat changes nothing here.
+ * A heap of members or groups, ordered by when they must be checked. An entry may be early but never late. Its subject
+ * is asked for the real deadline, so a heartbeat changes nothing here.
  * Runs on: shard workers. Touches: itself.
  */
 import { never } from './member.js'
@@ -35,7 +35,7 @@ export class Deadlines<Subject extends Timed> {
     if (this.heap.length >= this.tidyAt) this.tidy()
   }
 
-  /** The next one whose deadline has passed. */
+  /** Returns the next entry whose deadline has passed. */
   takeDue(steadyMs: number): Entry<Subject> | undefined {
     while (this.nextMs <= steadyMs) {
       const entry = this.pop()

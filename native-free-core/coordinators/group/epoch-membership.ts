@@ -36,7 +36,7 @@ export interface GroupHost {
   readonly journal: RecordJournal
   /** Counts who uses which pattern. */
   readonly patterns: Pick<PatternCache, 'add' | 'remove'>
-  /** By the wall clock, and by one for deadlines. */
+  /** The wall clock, and the steady clock for deadlines. */
   readonly clock: { readonly nowMs: number; readonly steadyMs: number }
   /** The member's assignment has changed. */
   notify(member: Listener): void
@@ -45,7 +45,7 @@ export interface GroupHost {
   watchClassic(classic: ClassicMembership, atMs: number): void
 }
 
-/** Ids that a member remembers of those that had its instance id before. */
+/** How many ids a member remembers of earlier members with its instance id. */
 const rememberedPredecessors = 4
 
 export class EpochMembership {
@@ -56,7 +56,7 @@ export class EpochMembership {
   private readonly instances = new Map<string, Member>()
   /** Who may commit: the member that has the partition assigned or is giving it up. */
   private readonly owners = new PartitionMap<Member>()
-  /** Whose target has the partition. */
+  /** The member whose target has each partition. */
   private readonly wanted = new PartitionMap<Member>()
   private currentEpoch = 0
   private assignedEpoch = 0
@@ -71,12 +71,12 @@ export class EpochMembership {
     this.host = host
   }
 
-  /** 0: the group never had members. */
+  /** 0 if the group has never had members. */
   get epoch(): number {
     return this.currentEpoch
   }
 
-  /** Of the group when its target was made. */
+  /** The group's epoch when its target was computed. */
   get targetEpoch(): number {
     return this.assignedEpoch
   }
@@ -98,7 +98,7 @@ export class EpochMembership {
     return this.membersHeapBytes + this.owners.size * 200
   }
 
-  /** Members that may read and commit; those that keep a place only don't count. */
+  /** Counts the members that may read and commit. Those that are away and only keep their place don't count. */
   get presentCount(): number {
     let count = 0
     for (const member of this.members.values()) if (!member.isAway) count++
@@ -109,7 +109,7 @@ export class EpochMembership {
     return this.wanted.size
   }
 
-  /** The topic has partitions that some member has or should have. */
+  /** Whether some member has, or should have, a partition of the topic. */
   reads(topicId: Uuid): boolean {
     return this.wanted.hasTopic(topicId) || this.owners.hasTopic(topicId)
   }
@@ -129,7 +129,7 @@ export class EpochMembership {
 
   // ---- members
 
-  /** Adds a member, changes one, or gives it the place of the last one with its instance id. */
+  /** Adds a member, updates one, or lets it replace the previous member with its instance id. */
   join(id: string, facts: MemberFacts): Member {
     const known = this.members.get(id)
     if (known !== undefined && !known.isAway && known.facts.instanceId === facts.instanceId) {
@@ -149,7 +149,7 @@ export class EpochMembership {
   private renew(member: Member, facts: MemberFacts): Member {
     const { subscription } = member
     const next = { ...facts, replaced: member.facts.replaced }
-    // Bytes make long JSON, and those of a classic member change with nearly every join.
+    // Skip the comparison for classic members: their bytes make long JSON, and change with nearly every join.
     const hasBytes = next.kind === 'classic' || member.facts.kind === 'classic'
     if (!hasBytes && JSON.stringify(next) === JSON.stringify(member.facts)) return member
     const isOther = next.assignor !== member.facts.assignor
@@ -181,7 +181,7 @@ export class EpochMembership {
     return member
   }
 
-  /** Its partitions are free at once. A member with an instance id keeps its place until its session ends. */
+  /** Frees the member's partitions at once. A member with an instance id keeps its place until its session ends. */
   leave(member: Member): void {
     if (member.facts.instanceId === '') return this.remove(member)
     const freed = this.releaseAll(member)
@@ -192,7 +192,7 @@ export class EpochMembership {
     this.offer(freed)
   }
 
-  /** The member left, or is fenced: nothing that it sends counts from now on. */
+  /** Removes a member that left or was fenced. Nothing that it sends counts afterwards. */
   remove(member: Member): void {
     const freed = this.drop(member)
     this.forget(member)
@@ -219,7 +219,7 @@ export class EpochMembership {
     this.host.patterns.remove(member.facts)
   }
 
-  /** Takes the member and all that it has out of the maps; returns its partitions. */
+  /** Removes the member and everything it has from the maps, and returns its partitions. */
   private drop(member: Member): PartitionSet {
     const freed = this.releaseAll(member)
     member.target.forEach((topicId, partition) => {
@@ -239,7 +239,7 @@ export class EpochMembership {
     this.put({ kind: 'member', key, value: null })
   }
 
-  /** Members or their topics are others now. */
+  /** Records that the members or their topics have changed. */
   private change(): void {
     this.currentEpoch++
     this.isStale = true
@@ -254,7 +254,7 @@ export class EpochMembership {
     this.saveGroup()
   }
 
-  /** The group is deleted, or has another kind of membership from now on. */
+  /** Called when the group is deleted, or switches to another kind of membership. */
   delete(): void {
     for (const member of this.members.values()) {
       this.drop(member)
@@ -268,18 +268,18 @@ export class EpochMembership {
 
   // ---- targets
 
-  /** Topics or members may have changed: the target is made again. */
+  /** Marks the target for recomputing, because topics or members may have changed. */
   markStale(): void {
     this.isStale = true
   }
 
-  /** An assignment begins; what changes from here on needs another. */
+  /** Starts an assignment. Any later change needs another one. */
   beginAssignment(): number {
     this.isStale = false
     return this.currentEpoch
   }
 
-  /** Partitions that differ only: the epoch of a target that moves any is its own. */
+  /** A target that moves partitions needs its own epoch, even if only the partitions have changed. */
   nextTargetEpoch(startedAt: number): number {
     if (startedAt > this.assignedEpoch) return startedAt
     this.currentEpoch++
@@ -297,7 +297,7 @@ export class EpochMembership {
     this.saveTarget(member)
   }
 
-  /** `changed`: those that have another target now. */
+  /** `changed` lists the members whose target has changed. */
   finishTarget(epoch: number, changed: Iterable<Member> = []): void {
     // All members may have left meanwhile, or the group may be gone.
     if (epoch < this.assignedEpoch || this.currentEpoch === 0) return
@@ -306,12 +306,12 @@ export class EpochMembership {
     for (const member of changed) this.lookAt(member)
   }
 
-  /** Whose target has each partition of the topic. */
+  /** Returns the member whose target has each partition of the topic. */
   wantedOwners(topicId: Uuid): ReadonlyMap<number, Member> | undefined {
     return this.wanted.of(topicId)
   }
 
-  /** Tells a member that has to give something up, or could have more. */
+  /** Notifies the member if it must give up a partition, or could take more. */
   private lookAt(member: Member): void {
     if (this.members.get(member.id) !== member || member.isAway) return
     const hasSurplus = hasMore(member.assigned, member.target)
@@ -319,7 +319,7 @@ export class EpochMembership {
     if (hasSurplus || this.couldHaveMore(member)) this.host.notify(member)
   }
 
-  /** The member has something to give up, or could take more right now. */
+  /** Whether the member has something to give up, or could take more right now. */
   canMove(member: Member): boolean {
     const { assigned, revoking, target } = member
     if (revoking.size > 0 || hasMore(assigned, target)) return true
@@ -348,8 +348,8 @@ export class EpochMembership {
   // ---- partitions
 
   /**
-   * Brings a member closer to its target. `held`: what it says that it holds; undefined: it can't say, because it has
-   * not heard of its last assignment. `mayTake` is asked for each partition that it gets.
+   * Moves a member towards its target. `held` is what the member reports holding, or undefined if it has not received
+   * its last assignment. `mayTake` is called for each partition that it gets.
    */
   reconcile(
     member: Member,
@@ -359,7 +359,7 @@ export class EpochMembership {
   ): void {
     const { assigned, revoking } = member
     const freed: PartitionSet = new PartitionMap()
-    // Each change has an epoch of its own, so that a request from before it is recognized however late it comes.
+    // Each change gets its own epoch, so that a request from before the change is recognized however late it arrives.
     const nextEpoch = Math.max(this.assignedEpoch, member.epoch + 1)
     // To Kafka clients, epoch 0 means that they have not joined.
     let isChanged = member.epoch === 0 && member.facts.kind !== 'streambus'
@@ -391,7 +391,7 @@ export class EpochMembership {
       this.saveAssignment(member)
       this.offer(freed)
     }
-    // Whoever makes progress gets more time for the rest.
+    // A member that makes progress gets more time for the rest.
     if (revoking.size === 0 || freed.size > 0) member.giveUpByMs = never
     if (revoking.size > 0) this.expectRelease(member)
   }
@@ -415,7 +415,7 @@ export class EpochMembership {
     return freed
   }
 
-  /** Tells those whose target has the partitions. */
+  /** Notifies the members whose targets have the freed partitions. */
   private offer(freed: PartitionSet): void {
     freed.forEach((topicId, partition) => {
       const next = this.wanted.get(topicId, partition)
@@ -423,14 +423,14 @@ export class EpochMembership {
     })
   }
 
-  /** A commit counts from the epoch on in which the member got the partition. */
+  /** A commit is valid from the epoch in which the member got the partition. */
   mayCommit(member: Member, epoch: number, topicId: Uuid, partition: number): boolean {
     if (this.owners.get(topicId, partition) !== member) return false
     const since = member.assigned.get(topicId, partition) ?? member.revoking.get(topicId, partition)
     return since !== undefined && since <= epoch
   }
 
-  /** The member has everything that it is meant to have, and nothing else. */
+  /** Whether the member has exactly its target. */
   isSettled(member: Member): boolean {
     const { assigned, revoking, target } = member
     return revoking.size === 0 && assigned.size === target.size && !hasMore(assigned, target)
@@ -471,7 +471,7 @@ export class EpochMembership {
     this.put(assignmentRecord(this.groupId, member))
   }
 
-  /** Everything that rebuilds the members, as it is when each part is asked for. */
+  /** Yields the records that rebuild the members. Each part reflects the state at the time it is requested. */
   *liveRecords(): Generator<readonly GroupRecord[]> {
     if (this.currentEpoch === 0) return
     const { groupId } = this
@@ -481,7 +481,7 @@ export class EpochMembership {
     }
   }
 
-  /** From what `MembershipLoader` has read. Every member gets a whole session. */
+  /** Restores the group from what `MembershipLoader` has read. Every member gets a full session. */
   restore(group: LoadedGroup, members: readonly Member[]): void {
     this.currentEpoch = group.epoch
     this.assignedEpoch = group.targetEpoch

@@ -1,6 +1,6 @@
 /**
- * Deletes what nobody has needed for long: groups without members, and offsets of topics that are gone or that their
- * group does not read any more.
+ * Deletes what has long been unused: groups without members, and offsets of topics that are gone or that their group no
+ * longer reads.
  * Runs on: shard workers. Touches: the groups.
  */
 import type { TopicView } from '../common/machine.js'
@@ -36,7 +36,7 @@ function* isExpired(group: Group, { trustedMs, retentionMs }: Expiry): Generator
     lastUsedMs = Math.max(lastUsedMs, committedMs)
     if (pace.isDue(1)) yield
   }
-  // A member may have come while this looked.
+  // A member may have joined during the scan.
   return group.memberCount === 0 && lastUsedMs + retentionMs <= trustedMs
 }
 
@@ -49,7 +49,7 @@ function* deleteUnneeded(
   const pace = new Pace()
   const reads = group.readTopics()
   for (const [topic, partition, { topicId, committedMs, keptUntilMs = 0 }] of group.offsets.entries()) {
-    // Another broker may have heard of a new topic before this one, so young offsets stay.
+    // Another broker may have learned of a new topic before this one, so keep recent offsets.
     const isGone = committedMs + sweepIntervalMs <= trustedMs && topics.topicById(topicId) === undefined
     // Kafka's members may commit for topics that they have not subscribed to.
     const unusedSinceMs = Math.max(unreadSince(group, topic, reads(topicId, topic), trustedMs), committedMs)
@@ -62,8 +62,8 @@ function* deleteUnneeded(
 }
 
 /**
- * Since when the group has gone on without the topic, whose lag would grow for ever. Infinity: it still needs it. The
- * time starts again when the coordinator restarts.
+ * Returns when the group stopped reading the topic, whose lag would otherwise grow forever, or infinity if it still
+ * needs the topic. The time resets when the coordinator restarts.
  */
 function unreadSince(group: Group, topic: string, hasReader: boolean, trustedMs: number): number {
   const { unreadSinceMs } = group

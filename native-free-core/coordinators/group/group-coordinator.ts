@@ -2,8 +2,8 @@
  * The coordinator of consumer groups: turns requests into records, replies and events.
  * Runs on: shard workers, tests. Touches: nothing outside. coordinator/machine.ts has the contract with its host.
  *
- * Requests are checked before they change anything: what throws a StreamBusError has left no trace. Work that may take
- * long (new targets of large groups, deletions) is done in pieces, and goes on with each `tick`.
+ * Requests are checked before they change anything, so one that throws a StreamBusError leaves no trace. Long work (new
+ * targets of large groups, deletions) is done in pieces, and continues with each `tick`.
  *
  *   member-requests, offset-requests   what clients ask
  *   transaction-requests               offsets that are committed in transactions
@@ -73,7 +73,7 @@ export class GroupCoordinator implements Machine {
   private replies: MachineReply[] = []
   private nextSweepMs = never
 
-  /** `budget`: bytes of heap, roughly, which all coordinators of groups on a shard share. */
+  /** `budget` counts approximate heap bytes, and is shared by all group coordinators on a shard. */
   constructor(
     topics: TopicView,
     budget: SharedBudget,
@@ -113,9 +113,9 @@ export class GroupCoordinator implements Machine {
       const body = this.answer(request)
       if (body !== undefined) this.replies.push({ callId, code: 0, message: '', body })
     } catch (error) {
-      // Anything else is a mistake of ours that may have left half a change: the host must not go on.
+      // Any other error is a bug that may have left a change half done, so the host must not continue.
       if (!StreamBusError.is(error)) throw error
-      // Front ends have read the frame: only a body that some other program made up gets here malformed.
+      // Front ends have already parsed the frame, so a malformed body can only come from some other program.
       const { code } = error.name === 'MALFORMED_FRAME' ? errorTable.INVALID_REQUEST : error
       this.replies.push({ callId, code, message: error.message, body: nothing })
     }
@@ -128,7 +128,7 @@ export class GroupCoordinator implements Machine {
       const due = this.deadlines.takeDue(steadyMs)
       if (due === undefined) break
       const { subject: member, groupId } = due
-      // If it is still there, it learns that it is out.
+      // If the member is still alive, this notifies it that it was removed.
       this.notifier.markChanged(groupId, member)
       this.members.remove(this.store.get(groupId)!, member)
     }
@@ -139,7 +139,7 @@ export class GroupCoordinator implements Machine {
     this.work.goOn()
   }
 
-  /** One group in each call, because its record can be large. */
+  /** Expires one group per call, because its record can be large. */
   private expireClassic(steadyMs: number): void {
     const classic = this.classicDeadlines.takeDue(steadyMs)?.subject
     if (classic === undefined) return
@@ -212,7 +212,7 @@ export class GroupCoordinator implements Machine {
 
   // ---- requests
 
-  /** The encoded answer; undefined: it comes later. */
+  /** Returns the encoded response, or undefined if it is sent later. */
   private answer(request: MachineRequest): Uint8Array | undefined {
     const { members, offsets, transactions } = this
     const body = new ByteReader(request.body)

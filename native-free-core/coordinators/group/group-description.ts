@@ -27,7 +27,7 @@ export function stateOf({ membership, classic, memberCount }: Group): GroupState
   return 'Stable'
 }
 
-/** name: it serves one consumer at a time and never expires. */
+/** A group of kind `name` serves one consumer at a time and never expires. */
 export function kindOf({ membership, classic }: Group): 'consumer' | 'name' | 'offsets' | `classic ${string}` {
   if (classic !== undefined) return `classic ${classic.state.protocolType}`
   if (membership.neverExpires) return 'name'
@@ -51,7 +51,10 @@ function seesPattern({ principal, visible }: Viewer, { facts }: Member): boolean
   return facts.principal === principal || visible.allowsAll
 }
 
-/** In pieces: members that come or go meanwhile may be in it or not. Without a viewer, it shows everything. */
+/**
+ * Works in pieces, so members that join or leave meanwhile may or may not appear. Without a viewer, it shows
+ * everything.
+ */
 export function* describeGroup(
   group: Group,
   topics: TopicView,
@@ -99,7 +102,7 @@ export function* describeGroup(
   const members: string[] = []
   for (const member of membersOf(group, topics)) {
     members.push(JSON.stringify(described(member)))
-    // Some 4 µs for a short one.
+    // A member with little text takes about 4 µs.
     if (pace.isDue(20 + textBytesOf(member.facts) / 100 + Math.max(member.target.size, member.assigned.size))) yield
   }
   const facts = {
