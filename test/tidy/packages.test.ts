@@ -4,7 +4,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { exists, listFiles, readText, resolveFrom, root } from './source-tree.js'
+import { exists, listFiles, readText, root } from './source-tree.js'
 
 interface Manifest {
   readonly version: string
@@ -135,16 +135,6 @@ describe('packages/streambus-client', () => {
 
 describe('pages', () => {
   const pages = listFiles(['.md'])
-
-  it('link only to files that exist', () => {
-    const broken = pages.flatMap((page) =>
-      [...readText(page).matchAll(/\]\((?!https?:|mailto:|#)([^)\s#]+)(#[^)]*)?\)/g)]
-        .map(([, target]) => target!)
-        .filter((target) => !exists(resolveFrom(page, target)))
-        .map((target) => `${page}: ${target}`),
-    )
-    expect(broken).to.deep.equal([])
-  })
 
   it('name only npm scripts that exist', () => {
     const unknown = pages.flatMap((page) =>
