@@ -1,10 +1,10 @@
 /**
- * One WebSocket to a broker, opened again when it ends; everything a client does goes over it. In a cluster, the
- * folder cluster/ adds connections to other brokers.
+ * One WebSocket to a broker, reopened whenever it ends. It carries everything that a client does. In a cluster, the
+ * code in cluster/ adds connections to other brokers.
  * Runs on: main thread of clients, browsers. Touches: its socket and timer, the session of the core.
  *
- * Frames: what is written in one turn goes out as one frame. The session's buffer is free again when `send` returns:
- * every platform's socket promises that.
+ * Everything written in one event-loop turn is sent as one frame. Every platform's socket guarantees that the session's
+ * buffer can be reused once `send` returns.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -34,7 +34,7 @@ export interface ConnectionOptions {
   readonly platform: Platform
   /** HOST:PORT, tried in turn. */
   readonly servers: readonly string[]
-  /** Uses the other brokers of a cluster, too. */
+  /** Whether to use the other brokers of a cluster too. */
   readonly discover?: boolean
   readonly tls: TlsOptions | undefined
   /** Program and version, for the broker's log. */
@@ -42,9 +42,9 @@ export interface ConnectionOptions {
   readonly token: Token | undefined
   readonly connectTimeoutMs: number
   readonly strict?: boolean | undefined
-  /** The first connection is tried again and again, as later ones are. */
+  /** Whether to keep retrying the first connection, as the client does for later ones. */
   readonly waitForBroker?: boolean | undefined
-  /** A request unanswered for longer means that the connection is dead. */
+  /** The connection counts as dead when a request goes unanswered for longer than this. */
   readonly requestTimeoutMs: number
   readonly onStateChange?: ((state: ConnectionState, error?: StreamBusError) => void) | undefined
 }
@@ -56,10 +56,10 @@ export type ConnectionState = 'connected' | 'lost' | 'refused'
 export interface ConnectionUser {
   ready(isOtherCluster: boolean): void
   lost(error: StreamBusError): void
-  /** There will be no connection any more. */
+  /** Called when the broker has refused the client for good. */
   refused(error: StreamBusError): void
   tick(nowMs: number): void
-  /** The broker sent something that is not for subscriptions. The reader is valid during the call only. */
+  /** Receives pushes that are not for subscriptions. The reader is valid only during the call. */
   pushed?(api: number, body: ByteReader): void
 }
 
@@ -73,11 +73,11 @@ export interface Call<Response> {
   readonly api: number
   readonly write: (writer: ByteWriter) => void
   readonly read: (reader: ByteReader) => Response
-  /** Doing it twice does no harm, so it is sent again after a lost connection. */
+  /** Whether the request is safe to repeat, and so is resent after a lost connection. */
   readonly isRepeatable: boolean
 }
 
-/** The options of every call that waits. `signal` ends the waiting; the broker may still do what was asked. */
+/** The options of every call that waits. `signal` cancels the wait, but the broker may still carry out the request. */
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined
 }
@@ -86,14 +86,14 @@ const tickIntervalMs = 100
 /** After this time without an answer to Hello, the next server is tried as well. */
 const nextServerAfterMs = 750
 
-/** The broker did nothing, so any request may be sent again. */
+/** These errors mean that the broker did nothing, so any request may be resent. */
 const notDoneErrors: ReadonlySet<ErrorName> = new Set(['NOT_CONTROLLER', 'STARTING', 'TOO_MANY_CONNECTIONS'])
 const unknownOutcomeErrors: ReadonlySet<ErrorName> = new Set([
   'NETWORK_EXCEPTION',
   'REQUEST_TIMED_OUT',
   'SHUTTING_DOWN',
 ])
-/** In a cluster, these pass when a leader is elected. */
+/** In a cluster, these errors clear once a leader is elected. */
 const electionErrors: ReadonlySet<ErrorName> = new Set([
   'NOT_LEADER_OR_FOLLOWER',
   'NOT_ENOUGH_REPLICAS',
@@ -101,26 +101,26 @@ const electionErrors: ReadonlySet<ErrorName> = new Set([
   'COORDINATOR_NOT_AVAILABLE',
   'KAFKA_STORAGE_ERROR',
 ])
-/** Short pauses, which add little to an election. */
+/** The pauses are short, so that they add little delay after an election. */
 const electionBackoff = { firstMs: 50, maxMs: 200 }
 const longestElectionMs = 6000
 
 export class Connection {
   /** As of the last handshake. */
   isInCluster = false
-  /** The body of the last push Leaders on this socket. */
+  /** The body of the last Leaders push on this socket. */
   private leadersBody: Uint8Array | undefined
-  /** Frames received, on all its sockets. */
+  /** The number of frames received, across reconnects. */
   frameCount = 0
-  /** Deliveries and new subscriptions. */
+  /** Counts deliveries and new subscriptions. */
   deliveryCount = 0
   cluster: Cluster | undefined
   private loadingCluster: Promise<void> | undefined
   readonly platform: Platform
   readonly decompress: Decompress
-  /** Unknown options are errors. */
+  /** Whether unknown options are errors. */
   readonly isStrict: boolean | undefined
-  /** Private at run time, too: it holds the token and the key, which no log should show. */
+  /** Private at run time too, because it holds the token and the key, which must stay out of logs. */
   readonly #options: ConnectionOptions
   private readonly session: ClientSession
   private readonly users = new Set<ConnectionUser>()
@@ -128,7 +128,7 @@ export class Connection {
   private readonly waiters = new Set<Waiter>()
   readonly servers: ServerList
   private refusal: StreamBusError | undefined
-  /** Several only while they race for the first answer. */
+  /** There is more than one link only while they race for the first response. */
   private links: Link[] = []
   private raceTimer: ReturnType<typeof setTimeout> | undefined
   private timer: ReturnType<typeof setInterval> | undefined
@@ -169,13 +169,13 @@ export class Connection {
   }
 
   /**
-   * Resolves when a broker has answered; rejects when none does, unless it waits for one. Later it connects again by
-   * itself.
+   * Resolves when a broker has answered. Rejects if none does, unless `waitForBroker` is set. After that, the
+   * connection reconnects automatically.
    */
   static async open(options: ConnectionOptions, signal?: AbortSignal): Promise<Connection> {
     const connection = new Connection(options)
     signal?.throwIfAborted()
-    // Every attempt has its time limit, so that this ends.
+    // This wait needs no timeout, because every attempt has its own.
     const isReady = connection.whenReady(signal)
     if (options.waitForBroker) connection.startTimer()
     connection.connect()
@@ -194,13 +194,13 @@ export class Connection {
     this.leadersBody = body.copyRest()
     this.isInCluster = true
     if (!this.mayDiscover && this.servers.count === 1) return
-    // A page that can't load this part works on through its one broker.
+    // A page that can't load this module keeps working through its one broker.
     this.loadingCluster ??= import('./cluster/cluster.js').then(({ Cluster }) => {
       this.cluster = new Cluster(this)
     }, console.warn)
   }
 
-  /** Reads the last push Leaders. An import would give the part for clusters a copy of the reader's code. */
+  /** Returns a reader over the last Leaders push. Importing ByteReader would copy its code into the cluster bundle. */
   leaders(): ByteReader | undefined {
     return this.leadersBody && new ByteReader(this.leadersBody)
   }
@@ -215,13 +215,13 @@ export class Connection {
     return Connection.open({ ...this.#options, ...alone, ...credentials }, signal)
   }
 
-  /** Gives up this broker, or the attempt to reach it, and connects to another at once. */
+  /** Abandons the current broker or connection attempt, and connects to another broker at once. */
   moveTo(address: ServerAddress, reason: StreamBusError): void {
     this.drop(reason)
     this.servers.tryNext(address)
     if (this.session.state !== 'offline') return
     this.connect()
-    // The cluster watches this attempt, and knows better than the list which broker to try next.
+    // The cluster watches this attempt, and can choose the next broker better than the server list.
     clearTimeout(this.raceTimer)
   }
 
@@ -229,12 +229,12 @@ export class Connection {
     this.timer ??= setInterval(() => this.tick(), tickIntervalMs)
   }
 
-  /** Of the broker that is connected, or was last, or is tried now. */
+  /** The address of the broker that is connected, was last connected, or is being tried. */
   get address(): ServerAddress {
     return this.links[0]?.address ?? this.servers.current
   }
 
-  /** For people. */
+  /** The state for display. */
   get state(): ConnectionState | 'closed' {
     if (this.refusal !== undefined) return 'refused'
     if (this.session.state === 'closed') return 'closed'
@@ -250,7 +250,7 @@ export class Connection {
     return this.session.state === 'ready'
   }
 
-  /** An answer is due. */
+  /** Whether a response is outstanding. */
   get isWaiting(): boolean {
     return this.session.isWaiting
   }
@@ -267,7 +267,7 @@ export class Connection {
     return this.#options.clientName
   }
 
-  /** What another connection to the broker needs. Rejects if the program has no token now. */
+  /** Returns the credentials for another connection to the broker. Rejects if the program can't supply a token now. */
   async credentials(): Promise<{ tls: TlsOptions | undefined; token: string | undefined }> {
     const { tls, token } = this.#options
     return { tls, token: (typeof token === 'function' ? await token() : token)?.trim() }
@@ -277,7 +277,7 @@ export class Connection {
     return this.session.hello
   }
 
-  /** For the parts that pages load later: an import would give each a copy of that code. */
+  /** Exposed for lazily loaded modules, because an import would copy this code into each of their bundles. */
   checkOptions(call: string, options: object, names: object, isStrict = this.isStrict): void {
     checkOptions(call, options, names, isStrict)
   }
@@ -294,7 +294,7 @@ export class Connection {
     this.users.delete(user)
   }
 
-  /** Registers who gets a subscription's deliveries; returns its id. */
+  /** Registers the handler for a subscription's deliveries, and returns the subscription id. */
   addSubscription(handler: DeliveryHandler): number {
     const subscriptionId = this.nextSubscriptionId++
     this.deliveryCount++
@@ -312,11 +312,13 @@ export class Connection {
     this.dial()
   }
 
-  /** Starts an attempt at the current server, and later at the next. A slow attempt goes on, and may still win. */
+  /**
+   * Starts an attempt on the current server, and after a delay on the next. A slow attempt continues and may still win.
+   */
   private dial(): void {
     const { servers } = this
     this.raceTimer = setTimeout(() => {
-      // Without a timer, each server gets one attempt.
+      // Before the tick timer starts, each server gets only one attempt.
       if (this.timer === undefined && servers.failureCount + this.links.length >= servers.count) return
       servers.advance()
       this.dial()
@@ -357,7 +359,7 @@ export class Connection {
     }
   }
 
-  /** Ends the connection, or takes note that it has ended. It is opened again later. */
+  /** Closes the connection, or handles its loss. It is reopened later. */
   private drop(error: StreamBusError): void {
     if (this.links.length === 0) return
     this.dropLinks()
@@ -367,13 +369,13 @@ export class Connection {
     this.servers.advance()
     if (this.session.state === 'closed') return
     if (this.hello === undefined && this.timer !== undefined) return this.stillWaiting()
-    // Before the first handshake there is no timer that would try again.
+    // Before the first handshake, there is no timer to retry.
     if (this.timer !== undefined) return
     if (this.servers.isExhausted) this.failWaiters(this.servers.error!)
     else this.connect()
   }
 
-  /** No broker has answered yet. Reports why once, and stops if waiting can't help. */
+  /** Handles a failure before any broker has answered. Reports the reason once, and stops if waiting can't help. */
   private stillWaiting(): void {
     const { error, isExhausted } = this.servers
     if (error === undefined || !isExhausted) return
@@ -400,7 +402,7 @@ export class Connection {
     this.reportState('lost', error)
   }
 
-  /** What the program's own code throws there is no fault of the connection: it comes up as an uncaught error. */
+  /** An error from the program's callback is not a connection failure, so it is rethrown as an uncaught error. */
   private reportState(state: ConnectionState, error?: StreamBusError): void {
     try {
       this.#options.onStateChange?.(state, error)
@@ -411,7 +413,7 @@ export class Connection {
     }
   }
 
-  /** The broker does not want this client: whoever waits is told, and nothing is tried again. */
+  /** Handles the broker's rejection of this client: fails all waiters and stops retrying. */
   private refused(error: StreamBusError): void {
     this.refusal = error
     clearInterval(this.timer)
@@ -430,7 +432,7 @@ export class Connection {
     this.flush()
   }
 
-  /** Sends what was written; called by itself at the end of the turn. */
+  /** Sends the buffered messages. It runs automatically at the end of the turn. */
   flush(): void {
     const link = this.links[0]
     if (link === undefined || !link.isOpen) return
@@ -453,7 +455,7 @@ export class Connection {
     })
   }
 
-  /** Sends a request whose answer is handled at once, in the order of the frames. The connection must be ready. */
+  /** Sends a request whose response is handled synchronously, in frame order. The connection must be ready. */
   start(api: number, write: (writer: ByteWriter) => void, handler: ResponseHandler): void {
     const writer = this.session.begin(api, handler, Date.now())
     write(writer)
@@ -461,7 +463,7 @@ export class Connection {
     this.scheduleFlush()
   }
 
-  /** Sends a message that has no answer, if there is a connection. */
+  /** Sends a one-way message, if the connection is ready. */
   tell(api: number, write: (writer: ByteWriter) => void): void {
     if (!this.isReady) return
     write(this.session.beginOneway(api, Date.now()))
@@ -470,8 +472,8 @@ export class Connection {
   }
 
   /**
-   * Sends a record batch; call `flush` after the last. Returns false when the connection can't take it now. With acks 0
-   * the handler hears when the system has taken the bytes.
+   * Sends a record batch. Call `flush` after the last one. Returns false if the connection can't take the batch now.
+   * With acks 0, the handler is called when the system has accepted the bytes.
    */
   produce(partitionId: number, acks: number, batch: Uint8Array, handler: ResponseHandler): boolean {
     const { session } = this
@@ -486,7 +488,7 @@ export class Connection {
     return true
   }
 
-  /** One request and its answer; waits for a connection and tries again where that is safe. */
+  /** Sends a request and returns its response. Waits for a connection, and retries where that is safe. */
   async request<Response>(call: Call<Response>, options: CallOptions = {}): Promise<Response> {
     checkCallOptions(options, this.isStrict)
     try {
@@ -500,7 +502,7 @@ export class Connection {
     const startMs = Date.now()
     const deadlineMs = startMs + this.#options.requestTimeoutMs
     for (let attempt = 0; ; attempt++) {
-      // It may be lost again before this goes on.
+      // Loop, because the connection may be lost again before this resumes.
       while (!this.isReady) await this.whenReady(signal, this.#options.requestTimeoutMs)
       try {
         return await this.attempt(call, signal)
@@ -533,7 +535,7 @@ export class Connection {
     return response!
   }
 
-  /** Waits for a connection, for ever if no time is given. */
+  /** Waits for a connection, forever if no timeout is given. */
   private whenReady(signal: AbortSignal | undefined, timeoutMs?: number): Promise<void> {
     if (this.isReady) return Promise.resolve()
     if (this.session.state === 'closed') return Promise.reject(this.refusal ?? closedError())
@@ -589,5 +591,5 @@ function settleUnanswered(handler: ResponseHandler, error: Error | undefined): v
   else handler.failed(new StreamBusError('NETWORK_EXCEPTION', error.message, { cause: error }))
 }
 
-/** Handlers of acks 0 read nothing. */
+/** Handlers for acks 0 never read the body. */
 const noBody = undefined as unknown as ByteReader

@@ -1,5 +1,5 @@
 /**
- * A record batch as a consumer gets it; records are decoded when they are asked for.
+ * A record batch as a consumer receives it. Records are decoded on demand.
  * Runs on: main thread of clients, browsers. Touches: the bytes it is given.
  */
 import type { DeliveredBatch } from '#core/client/subscription.js'
@@ -16,7 +16,7 @@ export interface BatchTools {
 }
 
 /**
- * Consecutive records of one partition, as they were stored. You may keep a batch; it holds its whole delivery in
+ * Consecutive records of one partition, as they were stored. You may keep a batch, but it holds its whole delivery in
  * memory.
  */
 export class ConsumedBatch implements Iterable<ConsumedRecord> {
@@ -71,7 +71,7 @@ export class ConsumedBatch implements Iterable<ConsumedRecord> {
     return this.delivered.maxTimestampMs
   }
 
-  /** The whole batch as it is stored. It may begin before `baseOffset`. Throws for a batch that is damaged. */
+  /** The whole batch as it is stored. It may begin before `baseOffset`. Throws if the batch is damaged. */
   get bytes(): Uint8Array {
     const { bytes, position, sizeBytes, error } = this.delivered
     if (error !== undefined) throw error

@@ -1,10 +1,11 @@
 /**
- * One record as a consumer gets it: where it is and when it was made; key, value and headers are decoded when they are
- * touched.
+ * One record as a consumer receives it, with its offset and timestamp. The key, value and headers are decoded on
+ * access.
  * Runs on: main thread of clients, browsers. Touches: the bytes of its batch.
  *
- * A record is made of numbers and a reference to its batch's bytes, which nobody writes to again: it may be kept. What
- * it keeps is the whole delivery that it came in (up to the consumer's credit), so keep `copy()` of few among many.
+ * A record consists of numbers and a reference to its batch's bytes, which are never overwritten, so it may be kept. It
+ * retains the whole delivery that it came in (up to the consumer's credit), so use `copy()` to keep a few records out
+ * of many.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { readHeaders, type RecordHeader, type RecordReader } from '#core/storage/log/record-batch.js'
@@ -18,7 +19,7 @@ export interface RecordOrigin {
   readonly platform: Platform
 }
 
-/** Where a record lies: what a reader that stands on it says. */
+/** The location of a record, as given by a reader that is positioned on it. */
 export type RecordPlace = Pick<
   RecordReader,
   'offset' | 'timestamp' | 'bytes' | 'keyStart' | 'keyEnd' | 'valueStart' | 'valueEnd' | 'headersStart' | 'headerCount'
@@ -29,7 +30,7 @@ const inspect = Symbol.for('nodejs.util.inspect.custom')
 
 /** A record of a topic. Don't change the bytes of `key`, `value` and `headers`: other records share them. */
 export class ConsumedRecord {
-  /** The position in its partition. */
+  /** The record's offset in its partition. */
   readonly offset: number
   /** Milliseconds since 1970, set by the producer. */
   readonly timestampMs: number
@@ -130,7 +131,7 @@ export class ConsumedRecord {
   }
 
   /**
-   * Returns a copy with bytes of its own. Keep copies if you keep few records: the record itself holds its whole
+   * Returns a copy that owns its bytes. Use it when you keep only a few records, because the original holds its whole
    * delivery in memory.
    */
   copy(): ConsumedRecord {
@@ -142,7 +143,7 @@ export class ConsumedRecord {
     return new ConsumedRecord(this.origin, {
       offset: this.offset,
       timestamp: this.timestampMs,
-      // Not slice: that of a Buffer is a view.
+      // Avoid slice(), which returns a view for a Buffer.
       bytes: new Uint8Array(bytes.subarray(start, last)),
       keyStart: moved(keyStart),
       keyEnd: this.keyEnd - start,

@@ -1,15 +1,16 @@
 /**
- * What comes to a consumer: one subscription a partition, subscribed again when it ends, and the batches that wait.
+ * A consumer's input: one subscription per partition, renewed when it ends, and the queues of received batches.
  * Runs on: main thread of clients, browsers. Touches: the connection, its queues.
  *
- * `take` gives the batches of all partitions in turn, one batch of a partition at a time: the next of it comes when
- * the last is finished. Whoever takes a batch calls `finish`, which grants the broker its bytes again, or `putBack`.
+ * `take` returns batches from the partitions in rotation, one batch per partition at a time. A partition's next batch
+ * is available once the previous one is finished. The caller must call either `finish`, which returns the credit to the
+ * broker, or `putBack`.
  *
  *   delivered -> queue of its partition -> in turn -> take -> finish
  *                        ^                              |
  *                        +---------- putBack -----------+
  *
- * The program names the topics, or a driver adds partitions and lets go of them: a consumer group does.
+ * Either the program names the topics, or a driver, such as a consumer group, adds and releases partitions.
  */
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
 import { earliestOffset, latestOffset, outOfRangeError, Subscription } from '#core/client/subscription.js'
@@ -36,7 +37,7 @@ import { type OffsetLookUp, type StartPoint, startOffsets } from './start-point.
 import { listOffsetsCall, type Topics, type TopicWatcher, unknownPartition } from './topics.js'
 
 export interface FeedOptions {
-  /** Empty if a driver decides. */
+  /** Empty if a driver chooses the partitions. */
   readonly topics: readonly string[]
   readonly partitions: readonly number[] | undefined
   readonly from: StartPoint
@@ -47,27 +48,33 @@ export interface FeedOptions {
   readonly filter: string | undefined
 }
 
-/** Decides what is read where the program does not. */
+/** Chooses the partitions to read when the program doesn't. */
 export interface FeedDriver {
-  /** Where a run notes its calls, if they have a time limit. */
+  /** Where a run records its handler calls, if they have a time limit. */
   readonly callTimes?: CallTimes
-  /** The program takes a record or batch: it has finished what it had of that partition. */
+  /**
+   * Called when the program takes a record or batch, which means that it has finished the previous one of that
+   * partition.
+   */
   taking(): void
-  /** Whether the partitions are still ours. If not sure, it calls `hold` until it is. */
+  /** Whether we still own the partitions. While the driver is unsure, it stops the feed with `hold`. */
   isSure(): boolean
-  /** Stores the position behind a batch before its records are given out. */
+  /** Commits the offset after a batch before its records are handed out. */
   commitAhead?(taken: Taken): Promise<void>
-  /** Reads another topic, too. */
+  /** Adds another topic to read. */
   alsoRead?(topic: string): void
-  /** A topic was deleted, or the client may not read it any more. */
+  /** Called when a topic was deleted, or the client lost permission to read it. */
   topicGone(topic: string, error: StreamBusError): void
-  /** The partition has no record at its offset. The driver calls `continueAt`. Without this, the options decide. */
+  /**
+   * Called when the partition's offset is out of range. The driver then calls `continueAt`. If absent, the options
+   * decide.
+   */
   outOfRange?(part: FeedPart): void
-  /** From now on it stores no positions by itself. */
+  /** Stops the driver's automatic commits. */
   leaveCommitsToTransactions?(): TransactionalMember
 }
 
-/** A member of a group, as a transaction needs it to store its positions. */
+/** What a transaction needs from a group member to commit its offsets. */
 export interface TransactionalMember {
   identity(): { readonly group: string; readonly memberId: string; readonly memberEpoch: number }
   holds(part: FeedPart): boolean
@@ -80,49 +87,49 @@ export interface FeedPlace {
   readonly startOffset: number
 }
 
-/** One partition. */
+/** The feed's state for one partition. */
 export interface FeedPart {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
-  /** As the broker named it; -1: not known now. */
+  /** The id that the broker assigned, or -1 while it is unknown. */
   partitionId: number
   subscription: Subscription
-  /** Of this subscription; the next come when they are finished. */
+  /** The batches received on this subscription. The broker sends more as they are finished. */
   queue: ConsumedBatch[]
-  /** Where it began; -1: not known yet. */
+  /** The offset at which reading began, or -1 if it is not known yet. */
   firstOffset: number
-  /** Where `untilEnd` ends; -1: not known yet. */
+  /** The offset at which `untilEnd` stops, or -1 if it is not known yet. */
   endOffset: number
-  /** The offset after the last record that was given out; -1: none yet, and the first is not known. */
+  /** The offset after the last record handed out. -1 if there is none yet and the first offset is unknown. */
   position: number
-  /** The first offset that was given out and is not finished; -1: everything below `position` is finished. */
+  /** The first offset that was handed out and is unfinished, or -1 if everything below `position` is finished. */
   unfinishedOffset: number
-  /** The program works on something of it. */
+  /** Whether the program is processing records of this partition. */
   isInHand: boolean
-  /** The topic got it after the consumer had started. */
+  /** Whether the partition was added to the topic after the consumer started. */
   isAdded: boolean
-  /** A subscribe request is on its way. */
+  /** Whether a subscribe request is in flight. */
   isAsked: boolean
   isDone: boolean
   isPaused: boolean
-  /** Why it was stopped for good; a resume clears it. */
+  /** Why the partition was stopped. It stays stopped until `resume` clears this. */
   stopReason: string | undefined
-  /** Where to go on is being looked up. */
+  /** Whether a seek is still looking up its offset. */
   isSeeking: boolean
   isTaken: boolean
-  /** Among those whose turn comes. */
+  /** Whether the partition is in the `turn` queue. */
   isInTurn: boolean
   seekCount: number
-  /** Set when nothing more of it may be given out: called when the program is done with what it has. */
+  /** Set when the partition is being released. It is called once the program is done with the records that it has. */
   freed: (() => void) | undefined
-  /** Called when the rest of what was taken is not wanted any more: whoever waits to try again stops waiting. */
+  /** Called when the rest of the taken batch is no longer wanted, to cancel any wait for a retry. */
   readonly interrupts: Set<() => void>
-  /** Offsets beyond the first unfinished one whose records are finished. */
+  /** The offsets of finished records beyond the first unfinished one. */
   ahead: Set<number>
 }
 
-/** Everything below it is finished; -1: not known yet. */
+/** Returns the offset below which everything is finished, or -1 if it is not known yet. */
 export function finishedOffset({ position, unfinishedOffset }: FeedPart): number {
   return unfinishedOffset < 0 ? position : unfinishedOffset
 }
@@ -144,11 +151,11 @@ interface Waiter {
 
 export class ConsumerFeed {
   parts: readonly FeedPart[] = []
-  /** Resolves when the partitions are known; rejects with what made that impossible. */
+  /** Resolves when the partitions are known, or rejects with the error that prevented it. */
   readonly started: Promise<void>
-  /** Nothing more comes; what came before may still be given out. */
+  /** Whether receiving has stopped. Batches that were already received may still be handed out. */
   isClosed = false
-  /** It ends when all its partitions have: not while a driver may add more. */
+  /** Whether the feed ends once all its partitions have. False while a driver may add more. */
   private mayEnd = false
   driver: FeedDriver | undefined
   private readonly connection: Connection
@@ -161,7 +168,7 @@ export class ConsumerFeed {
   private waiter: Waiter | undefined
   private error: unknown
   private isStarted = false
-  /** Nothing more is given out. */
+  /** Whether the feed has stopped handing out batches. */
   private isOver = false
   private beforeStart: (() => void)[] = []
   private readonly askedAgain = new Set<string>()
@@ -207,7 +214,7 @@ export class ConsumerFeed {
 
   private async addTopics(): Promise<void> {
     const { topics, partitions, from } = this.options
-    // What is known may be of a topic that was deleted and recreated since.
+    // Refresh, because the cached metadata may describe a topic that has since been deleted and recreated.
     const infos = await Promise.all(topics.map((topic) => this.topics.refresh(topic)))
     const places = infos.flatMap((info) => {
       return (partitions ?? info.partitions.map((one) => one.partition)).map((partition) => {
@@ -230,7 +237,10 @@ export class ConsumerFeed {
     if (partitions === undefined && !this.options.untilEnd && !this.isClosed) this.topics.watchers.add(this.user)
   }
 
-  /** Every record of an added partition is new. A topic that is paused as a whole gets them after it is resumed. */
+  /**
+   * An added partition is read from the start, since all its records are new. A fully paused topic gets its new
+   * partitions after it is resumed.
+   */
   private addNewPartitions(info: TopicInfo): void {
     const parts = this.parts.filter(({ topicId }) => topicId === info.topicId)
     const added = info.partitions.slice(parts.length)
@@ -239,7 +249,7 @@ export class ConsumerFeed {
     for (const part of this.add(places)) part.isAdded = true
   }
 
-  /** Reads these, too. */
+  /** Adds partitions to read. */
   add(places: readonly FeedPlace[]): readonly FeedPart[] {
     if (this.isClosed) return []
     const added = places.map((place) => this.newPart(place))
@@ -249,8 +259,8 @@ export class ConsumerFeed {
   }
 
   /**
-   * Gives out nothing more of a partition. Resolves when the program is done with what it has of it, and forgets the
-   * partition.
+   * Stops handing out a partition's records. Once the program is done with those it has, removes the partition and
+   * resolves.
    */
   async letGo(part: FeedPart): Promise<void> {
     const isFree = new Promise<void>((resolve) => {
@@ -275,7 +285,7 @@ export class ConsumerFeed {
     else this.beforeStart.push(action)
   }
 
-  /** The partitions of one topic, which may be left out where there is one only. Throws USAGE. */
+  /** Returns the partitions of one topic. `topic` may be omitted if the feed reads only one. Throws USAGE. */
   partsOf(topic: string | undefined): readonly FeedPart[] {
     const [first] = this.parts
     const name = topic ?? first?.topic
@@ -286,7 +296,7 @@ export class ConsumerFeed {
     })
   }
 
-  /** Throws USAGE for one that is not read. */
+  /** Throws USAGE if the feed doesn't read that partition. */
   partOf(partition: number, topic: string | undefined): FeedPart {
     const parts = this.partsOf(topic)
     const part = parts.find((one) => one.partition === partition)
@@ -297,7 +307,7 @@ export class ConsumerFeed {
     })
   }
 
-  /** As `OffsetLookUp`, by partition id. */
+  /** Like `OffsetLookUp`, but takes a partition id. */
   lookUp(partitionId: number, timestampMs: number): Promise<ListOffsetsResponse> {
     return this.connection.request(listOffsetsCall({ partitionId, timestampMs }))
   }
@@ -337,7 +347,10 @@ export class ConsumerFeed {
     return subscription
   }
 
-  /** Subscribes what should be and is not: at the start, after a reconnect, and from time to time after an error. */
+  /**
+   * Subscribes the partitions that lack a subscription. Runs at the start, after a reconnect, and periodically after an
+   * error.
+   */
   private subscribeAll(): void {
     if (!this.isStarted || this.isClosed || !this.connection.isReady) return
     for (const part of this.parts) {
@@ -354,7 +367,7 @@ export class ConsumerFeed {
     const { filter } = this.options
     const write = (writer: ByteWriter) => {
       writeSubscribeRequest(writer, request)
-      // SubscribeFiltered has one field more.
+      // SubscribeFiltered has one extra field.
       if (filter !== undefined) writer.string(filter)
     }
     this.connection.start(filter === undefined ? Api.Subscribe : Api.SubscribeFiltered, write, {
@@ -377,7 +390,7 @@ export class ConsumerFeed {
     this.finishAtEnd(part)
   }
 
-  /** What came so far was all that was wanted. */
+  /** Ends the subscription once it has reached `endOffset`. */
   private finishAtEnd(part: FeedPart): void {
     if (part.endOffset < 0 || part.subscription.nextOffset < part.endOffset || part.isDone) return
     part.isDone = true
@@ -419,7 +432,10 @@ export class ConsumerFeed {
     this.wake()
   }
 
-  /** Offsets behind the last record that came are finished with it, if a filter or compaction left them out. */
+  /**
+   * Advances past offsets after the last received record that a filter or compaction left out. They finish with that
+   * record.
+   */
   private passLeftOut(part: FeedPart): void {
     if (this.isClosed || part.freed !== undefined) return
     if (part.queue.length > 0 || part.isTaken) return
@@ -449,7 +465,7 @@ export class ConsumerFeed {
 
   private outOfRange(part: FeedPart, error: StreamBusError): void {
     const { subscription, topic, partition } = part
-    // Retention took the first record between the answer that named it and its delivery.
+    // Retention may remove the first record between the subscribe response and its delivery.
     const whenOutOfRange = subscription.isAtEarliest ? 'earliest' : this.options.whenOutOfRange
     if (this.driver?.outOfRange !== undefined && !subscription.isAtEarliest) return this.driver.outOfRange(part)
     if (whenOutOfRange === 'fail') {
@@ -458,13 +474,16 @@ export class ConsumerFeed {
     this.continueAt(part, whenOutOfRange === 'earliest' ? earliestOffset : latestOffset)
   }
 
-  /** Reads on elsewhere, after what came before. */
+  /** Continues at another offset, after the batches that were already received. */
   continueAt(part: FeedPart, offset: number): void {
     part.subscription.nextOffset = offset
     if (part.queue.length === 0 && !part.isTaken) part.position = Math.max(-1, offset)
   }
 
-  /** The broker does not know a partition: only a topic of the same id may be read on. */
+  /**
+   * Refreshes a topic after the broker didn't recognize a partition. Reading continues only if the topic id is
+   * unchanged.
+   */
   private lookAgain(topic: string): void {
     if (this.askedAgain.has(topic)) return
     this.askedAgain.add(topic)
@@ -484,7 +503,7 @@ export class ConsumerFeed {
     for (const part of this.parts) {
       if (part.topic !== info.name) continue
       if (part.topicId !== info.topicId) return this.recreated(info.name)
-      // A broker that is behind doesn't know an added partition yet. Subscribing again leads back to here.
+      // A lagging broker may not know an added partition yet. The next subscribe attempt then leads back here.
       part.partitionId = info.partitions[part.partition]?.partitionId ?? part.partitionId
     }
     this.subscribeAll()
@@ -500,7 +519,7 @@ export class ConsumerFeed {
     else this.driver.topicGone(topic, error)
   }
 
-  // The connection.
+  // Connection events.
 
   private lost(): void {
     for (const part of this.parts) {
@@ -517,14 +536,14 @@ export class ConsumerFeed {
 
   // Taking.
 
-  /** The partition's turn comes if it has something to give. */
+  /** Queues the partition for its turn if it has a batch to hand out. */
   private enqueuePartition(part: FeedPart): void {
     if (part.isInTurn || part.isPaused || part.isTaken || part.queue.length === 0) return
     part.isInTurn = true
     this.turn.push(part)
   }
 
-  /** Undefined: nothing is there now. */
+  /** Returns undefined if no batch is available now. */
   tryTake(): Taken | undefined {
     if (!this.isSure()) return undefined
     for (let part = this.turn.shift(); part !== undefined; part = this.turn.shift()) {
@@ -538,7 +557,7 @@ export class ConsumerFeed {
     return undefined
   }
 
-  /** Waits for a batch; undefined: no more will come. Rejects with what ended the consumer. */
+  /** Waits for a batch. Resolves to undefined at the end, or rejects with the error that ended the consumer. */
   async next(): Promise<Taken | undefined> {
     try {
       return await this.take()
@@ -582,7 +601,7 @@ export class ConsumerFeed {
     return this.options.untilEnd
   }
 
-  /** Lets whoever waits go on if there is something. */
+  /** Wakes the waiter if there is a batch, an error or the end to report. */
   private wake(): void {
     const { waiter } = this
     if (waiter === undefined) return
@@ -591,7 +610,7 @@ export class ConsumerFeed {
     this.take().then(waiter.resolve, waiter.reject)
   }
 
-  /** Whether the rest of what was taken is still wanted: no seek, pause or end came since. */
+  /** Whether the rest of the taken batch is still wanted. A seek, a pause or the end of the feed cancels it. */
   isWanted({ part, subscription }: Taken): boolean {
     const isOn = part.subscription === subscription && !part.isPaused && part.freed === undefined && !this.isOver
     return isOn && this.isSure()
@@ -601,7 +620,7 @@ export class ConsumerFeed {
     return !this.isHeld && (this.driver === undefined || this.driver.isSure())
   }
 
-  /** Gives out nothing for the time being, or goes on. */
+  /** Suspends or resumes handing out batches. */
   hold(isHeld: boolean): void {
     if (isHeld === this.isHeld) return
     this.isHeld = isHeld
@@ -609,7 +628,7 @@ export class ConsumerFeed {
     else this.wake()
   }
 
-  /** The program gets the records from `offset` to `lastOffset`, and works on them until `workDone`. */
+  /** Marks the records from `offset` to `lastOffset` as being processed by the program, until `workDone`. */
   giveOut({ part, subscription }: Taken, offset: number, lastOffset: number): void {
     this.driver?.taking()
     part.isInHand = true
@@ -624,7 +643,10 @@ export class ConsumerFeed {
     this.freeIfDone(part)
   }
 
-  /** As `giveOut`, for a program that works on several records of a partition; -1: on none. */
+  /**
+   * Like `giveOut`, for a program that processes several records of a partition at once. `unfinishedOffset` is -1 if
+   * none is in progress.
+   */
   workOnSeveral({ part, subscription }: Taken, position: number, unfinishedOffset: number): void {
     this.driver?.taking()
     if (part.subscription !== subscription) return
@@ -638,7 +660,7 @@ export class ConsumerFeed {
     this.freeIfDone(part)
   }
 
-  /** What was given out from `offset` on comes again, without what was finished ahead. */
+  /** Redelivers the records from `offset` on, except those that were finished out of order. */
   readAgain(part: FeedPart, offset: number): void {
     if (this.isClosed || part.freed !== undefined) return
     const { ahead } = part
@@ -646,17 +668,17 @@ export class ConsumerFeed {
     part.ahead = ahead
   }
 
-  /** Nothing below `offset` is left to give out. */
+  /** Sets the position to `offset`, because nothing below it is left to hand out. */
   advance({ part, subscription }: Taken, offset: number): void {
     if (part.subscription === subscription) part.position = offset
   }
 
-  /** As `advance`, but never back. */
+  /** Like `advance`, but never moves backwards. */
   reach(taken: Taken, offset: number): void {
     if (offset > taken.part.position) this.advance(taken, offset)
   }
 
-  /** Nothing more is done with what was taken. */
+  /** Releases the taken batch for good. */
   finish({ part, subscription, batch }: Taken): void {
     part.isTaken = false
     if (part.subscription === subscription && !this.isClosed) {
@@ -668,7 +690,7 @@ export class ConsumerFeed {
     this.wake()
   }
 
-  /** The rest of what was taken, from the partition's position on, comes again later. */
+  /** Requeues the rest of the taken batch, from the partition's position on. */
   putBack(taken: Taken): void {
     const { part, subscription, batch } = taken
     const isLeft = part.subscription === subscription && part.position <= batch.lastOffset
@@ -686,7 +708,7 @@ export class ConsumerFeed {
     interrupt(part)
   }
 
-  /** Pauses it because the program can't get past a record. */
+  /** Pauses the partition because the program can't get past a record. */
   stop(part: FeedPart, reason: string): void {
     part.stopReason = reason
     this.pause(part)
@@ -699,7 +721,7 @@ export class ConsumerFeed {
     this.wake()
   }
 
-  /** Resolves when the place is known. Nothing from before it comes after this is called. */
+  /** Resolves when the new offset is known. No record from the old position is handed out after the call. */
   async seek(part: FeedPart, to: StartPoint): Promise<void> {
     this.end(part.subscription)
     interrupt(part)
@@ -720,7 +742,7 @@ export class ConsumerFeed {
       part.unfinishedOffset = -1
     } catch (error) {
       if (seekCount !== part.seekCount) return
-      // It goes on where it was.
+      // The seek failed, so continue from the previous position.
       part.subscription.nextOffset = part.position < 0 ? earliestOffset : part.position
       throw error
     } finally {
@@ -731,7 +753,7 @@ export class ConsumerFeed {
     }
   }
 
-  /** The partition's high watermark minus position, by a question to the broker. */
+  /** Asks the broker for the partition's high watermark, and returns it minus the position. */
   async lag(part: FeedPart, signal: AbortSignal | undefined): Promise<number> {
     const ask = (timestampMs: number) =>
       this.connection.request(listOffsetsCall({ partitionId: part.partitionId, timestampMs }), { signal })
@@ -743,7 +765,10 @@ export class ConsumerFeed {
 
   // Ending.
 
-  /** What came before is given out first; then `take` rejects. With a driver, what came before goes to others. */
+  /**
+   * Hands out the batches already received, and then `take` rejects. With a driver, those batches are left to other
+   * members.
+   */
   fail(error: unknown): void {
     if (this.isClosed) return
     if (this.driver !== undefined) return this.abort(error)
@@ -752,14 +777,14 @@ export class ConsumerFeed {
     this.wake()
   }
 
-  /** `take` rejects at once. */
+  /** Makes `take` reject at once. */
   abort(reason: unknown): void {
     if (this.isClosed) return
     this.error = reason
     this.close()
   }
 
-  /** Nothing more is given out. */
+  /** Stops handing out batches. */
   close(): void {
     this.isOver = true
     for (const part of this.parts) {

@@ -1,5 +1,5 @@
 /**
- * What a consumer is given: what to read, where to begin, and with whom to share the work. Options are checked here.
+ * Defines and checks a consumer's options: what to read, where to begin, and with whom to share the work.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -18,18 +18,21 @@ export interface ConsumedPlace extends TopicPartition {
   readonly nextOffset: number
 }
 
-/** The options of `client.consumer`: `topic` or `topics`, and what differs from the defaults. */
+/** The options of `client.consumer`. Give `topic` or `topics`; the rest is optional. */
 export interface ConsumerOptions extends GroupOptions {
   /** The topic to read. */
   readonly topic?: string | undefined
   /** Several topics: a list of names, or a pattern such as `/^orders\./`, which also finds topics created later. */
   readonly topics?: readonly string[] | RegExp | undefined
-  /** The partitions to read. Default: all, also those that are added later. */
+  /** The partitions to read. Default: all, including those added later. */
   readonly partitions?: readonly number[] | undefined
-  /** Where to begin. Default `earliest`. With a `group` or `name`: where to begin in topics that it never read. */
+  /**
+   * Where to begin. Default `earliest`. With a `group` or `name`, it applies only to topics that were never read under
+   * that name.
+   */
   readonly from?: StartPoint | undefined
   /**
-   * Only records that match, which the broker finds: words (`alice apples`), or an expression such as
+   * Receive only matching records. The broker applies the filter: words (`alice apples`), or an expression such as
    * `value.country == "DE" && value.total > 100`. docs/using/filters.md explains the language.
    */
   readonly filter?: string | undefined
@@ -39,29 +42,32 @@ export interface ConsumerOptions extends GroupOptions {
   readonly untilEnd?: boolean | undefined
   /**
    * What to do if the offset is not in the topic, for example because its record was deleted. Default `fail`. With a
-   * `group` or `name`, the consumer always continues with the next record that is there, and `onWarning` reports it.
+   * `group` or `name`, the consumer always continues with the next available record, and `onWarning` reports it.
    */
   readonly whenOutOfRange?: 'fail' | 'earliest' | 'latest' | undefined
   /**
-   * Decides what happens to records that can't be read, for example because their producer built a wrong batch: `skip`
-   * continues behind them, `stop` (default) ends the consumer with the error.
+   * Decides what happens to records that can't be read, for example because their producer built an invalid batch.
+   * `skip` continues after them, and `stop` (default) ends the consumer with the error.
    */
   readonly onError?: ((error: StreamBusError, at: FailedAt) => 'stop' | 'skip') | undefined
-  /** True: an unknown option, also of `run`, is an error. Default: as in `connect`. */
+  /** If true, an unknown option here or in `run` is an error. Default: as in `connect`. */
   readonly strict?: boolean | undefined
   /** Ends the consumer at once; the loop or `run` rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** The options of a consumer that shares its work with others, or continues where the last one was. */
+/** The options of a consumer that shares its work with others, or continues where the last one left off. */
 export interface GroupOptions {
   /** All consumers with the same group share the partitions. The group's positions are stored on the broker. */
   readonly group?: string | undefined
-  /** As `group`, for one consumer at a time. It reads everything, and continues where the last one of this name was. */
+  /**
+   * Like `group`, but for one consumer at a time. It reads every partition, and continues where the last consumer with
+   * this name left off.
+   */
   readonly name?: string | undefined
   /**
-   * When the position is stored. `finished` (default): when your code has finished a record, so that none is lost and
-   * some may come again after a crash. `taken`: before your code gets the records, so that none comes twice and some
+   * When the position is stored. `finished` (default): after your code has finished a record, so none is lost but some
+   * may be redelivered after a crash. `taken`: before your code gets the records, so none is delivered twice but some
    * may be lost; only with `run`. `manual`: when you call `commit()`.
    */
   readonly commit?: 'finished' | 'taken' | 'manual' | undefined
@@ -72,21 +78,21 @@ export interface GroupOptions {
   readonly instanceId?: string | undefined
   /** How the partitions are divided. `uniform` (default) moves few of them; `range` keeps neighbours together. */
   readonly assignor?: 'uniform' | 'range' | undefined
-  /** A consumer that the broker doesn't hear from for this long loses its partitions. Default 10,000; up to 30 min. */
+  /** A consumer that is silent for this long loses its partitions. Default 10,000; up to 30 min. */
   readonly sessionTimeoutMs?: number | undefined
   /**
    * A consumer that works on one record for this long, or does not hand over a partition in this time, loses its
    * partitions. Default 300,000.
    */
   readonly progressTimeoutMs?: number | undefined
-  /** Called with new partitions before the first record of them comes. The consumer waits for the promise. */
+  /** Called with newly assigned partitions before their first record arrives. The consumer waits for the promise. */
   readonly onAssigned?: ((partitions: readonly TopicPartition[]) => unknown) | undefined
   /**
    * Called when partitions go to another consumer, after your code has finished the records in progress. The other
    * consumer gets them when the promise resolves and the positions are stored.
    */
   readonly onRevoked?: ((partitions: readonly TopicPartition[]) => unknown) | undefined
-  /** Called when others may have these partitions already, because the broker did not hear from this consumer. */
+  /** Called when other consumers may already own these partitions, because the broker lost contact with this one. */
   readonly onLost?: ((partitions: readonly TopicPartition[]) => unknown) | undefined
   /** Called for problems that don't end the consumer. Default: `console.warn`. */
   readonly onWarning?: ((warning: StreamBusError) => void) | undefined
@@ -117,7 +123,7 @@ export const consumerOptionNames: OptionNames<ConsumerOptions> = {
   onWarning: 1,
 }
 
-/** Throws USAGE. Returns the topics' names; none: a pattern. What only groups have is checked by them. */
+/** Returns the topic names, or an empty list for a pattern. Throws USAGE. The group code checks the group options. */
 export function checkConsumerOptions(options: ConsumerOptions, isStrict: boolean | undefined): readonly string[] {
   checkOptions('consumer()', options, consumerOptionNames, isStrict)
   const { topic, topics, from = 'earliest', creditBytes = 1 } = options

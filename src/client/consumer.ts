@@ -1,5 +1,5 @@
 /**
- * Reads a topic: by record, by batch or through a callback; goes on exactly where it was after a lost connection.
+ * Reads a topic by record, by batch or through a callback. After a lost connection, it resumes exactly where it was.
  * Runs on: main thread of clients, browsers. Touches: its feed.
  */
 import { resumeTokenOf } from '#core/client/resume-token.js'
@@ -50,29 +50,30 @@ const ended: IteratorReturnResult<undefined> = { done: true, value: undefined }
  * Reads topics, from `client.consumer()`. Choose one way: by record (`records()`), by batch (`for await (const batch
  * of consumer)`), or with callbacks (`run`).
  *
- * You get the records of a partition in order and once, also after a lost connection. To continue after a restart, give
- * it a `group` or a `name`. Or store the `nextOffset` of each record with its result, and begin `from: { offsets }`.
+ * You get each record of a partition once and in order, even after a lost connection. To continue after a restart, give
+ * the consumer a `group` or a `name`. Or store the `nextOffset` of each record with its result, and begin `from: {
+ * offsets }`.
  *
  * Where a method takes a `topic`, you can leave it out if the consumer reads one topic only.
  */
 export class Consumer implements AsyncIterable<ConsumedBatch> {
-  /** The topic that it reads; of several, the first. */
+  /** The topic that the consumer reads, or the first if there are several. */
   readonly topic: string
   private readonly feed: ConsumerFeed
   private readonly client: DeadLetterClient
   private readonly options: ConsumerOptions
   private readonly platform: Platform
   private readonly isStrict: boolean | undefined
-  /** Of a group, a name or a pattern. */
+  /** Set if the consumer has a group, a name or a topic pattern. */
   private driver: ConsumerDriver | undefined
   private current: Taken | undefined
   private reader: BatchReader | undefined
-  /** The partition of what the loop got last, which is finished when the loop asks for more. */
+  /** The partition of the loop's current item, which is finished when the loop asks for the next. */
   private working: FeedPart | undefined
   private running: Promise<void> | undefined
   private left: Promise<void> | undefined
   private readonly onEnd: () => void
-  /** A loop has come to its end, or was left. */
+  /** Whether a loop has reached its end or was exited. */
   private wasRead = false
 
   /** @internal Made by `client.consumer`. Throws USAGE. */
@@ -106,12 +107,12 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
       { topics: names, partitions, from, creditBytes, untilEnd, whenOutOfRange, onError, filter },
       () => {
         signal?.removeEventListener('abort', onAbort)
-        // A run leaves when its calls have ended.
+        // A run leaves the group itself, once its handler calls have ended.
         if (this.running === undefined) void this.leave()
       },
       isDriven ? drive : undefined,
     )
-    // Not within the constructor: whoever makes it does not have it yet.
+    // Defer the abort, because the constructor's caller doesn't have the consumer yet.
     if (signal?.aborted) queueMicrotask(onAbort)
     else signal?.addEventListener('abort', onAbort, { once: true })
   }
@@ -175,7 +176,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     }
   }
 
-  /** The next record of the batch that was taken last, or of one that is there; undefined: none is there. */
+  /** Returns the next record of the current batch or of a queued one, or undefined if none is available. */
   private recordAtHand(): ConsumedRecord | undefined {
     for (;;) {
       this.current ??= this.feed.tryTake()
@@ -187,7 +188,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     }
   }
 
-  /** Undefined: the batch is finished, or its rest is for later. */
+  /** Returns undefined if the batch is finished or its rest was put back. */
   private recordOf(taken: Taken): ConsumedRecord | undefined {
     const { feed } = this
     const { batch } = taken
@@ -208,7 +209,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     return undefined
   }
 
-  /** Records that can't be read and are not skipped end the consumer; they are the next of their partition then. */
+  /** An unreadable record that is not skipped ends the consumer, with the partition's position pointing at it. */
   private hasNext(taken: Taken, reader: BatchReader): boolean {
     try {
       return reader.next()
@@ -298,7 +299,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     }
   }
 
-  // Flow and place.
+  // Flow control and positions.
 
   /** Stops reading these partitions, or all, until `resume`. */
   pause(partitions?: readonly number[], topic?: string): void {
@@ -343,17 +344,19 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     await this.feed.seek(this.feed.partOf(partition, topic), to)
   }
 
-  /** The partitions that the consumer reads; empty until it knows them. */
+  /** The partitions that the consumer reads. Empty until they are known. */
   get partitions(): number[] {
     return this.feed.parts.map(({ partition }) => partition)
   }
 
-  /** The same as `partitions`, with their topics. With a group: those that this consumer has now. */
+  /**
+   * Like `partitions`, but with their topics. In a group, these are the partitions that this consumer currently owns.
+   */
   assigned(): TopicPartition[] {
     return this.feed.parts.map(({ topic, partition }) => ({ topic, partition }))
   }
 
-  /** The position of one partition, as in `positions()`; -1: not known yet. */
+  /** The position of one partition, as in `positions()`, or -1 if it is not known yet. */
   position(partition: number, topic?: string): number {
     const part = this.feed.partsOf(topic).find((one) => one.partition === partition)
     return part === undefined ? -1 : finishedOffset(part)
@@ -378,7 +381,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
    */
   resumeToken(topic?: string): string | undefined {
     const parts = this.feed.partsOf(topic)
-    // A token that lacks a partition begins at its first record.
+    // Resuming from a token reads any partition that it lacks from the first record.
     if (parts.some((part) => finishedOffset(part) < 0 && !part.isAdded)) return undefined
     return parts[0] && resumeTokenOf(parts[0].topicId, this.positions(topic))
   }
@@ -398,8 +401,8 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
   }
 
   /**
-   * How far the consumer has come, in records of all its partitions: with a `filter`, those that the broker has looked
-   * at, of those that are there.
+   * The consumer's progress over all its partitions, as records scanned and records in total. With a `filter`,
+   * `scanned` counts the records that the broker has examined.
    */
   progress(): ConsumerProgress {
     let scanned = 0
@@ -431,7 +434,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
    */
   close(): Promise<void> {
     this.feed.close()
-    // It may be called within a run, which ends later.
+    // This may be called from within a run, which then leaves the group when it ends.
     return this.running === undefined ? this.leave() : Promise.resolve()
   }
 
@@ -449,7 +452,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     return inspectAs('Consumer', { topic, state, positions: Object.fromEntries(positions) }, how)
   }
 
-  /** `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

@@ -1,6 +1,6 @@
 /**
  * A client's connections to the brokers of its cluster, and the state that each broker last pushed.
- * Runs on: main thread of clients, browsers. Touches: its lines.
+ * Runs on: main thread of clients, browsers. Touches: its channels.
  */
 import { accuserCount, Fitness, fitnessOf, type KnownBroker } from '#core/client/broker-choice.js'
 import { type LeadersPush, readLeadersPush } from '#core/wire/protocol/codecs.generated.js'

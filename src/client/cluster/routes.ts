@@ -1,6 +1,6 @@
 /**
  * Chooses the connection for a partition's batches: to its leader, or else to a broker that knows the leader.
- * Runs on: main thread of clients, browsers. Touches: partition producers, lines.
+ * Runs on: main thread of clients, browsers. Touches: partition producers, channels.
  *
  * All of a partition's batches in flight use one connection, so none overtakes another. They are answered or abandoned
  * before the partition switches connections. Abandoned batches are resent with their sequence numbers, and late
