@@ -1,11 +1,11 @@
 /**
- * Reads the built console once, at the start. The single executable puts a file of its own in the place of this one.
+ * Reads the built console once, at startup. The single executable replaces this file with its own version.
  * Runs on: main. Touches: three files of the package.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
-/** The text of a file of dist/console; undefined: it was not built. */
+/** Returns the text of a file in dist/console, or undefined if it wasn't built. */
 export function readConsoleFile(name: string): string | undefined {
   for (const candidate of ['./console', '../console', '../../../dist/console']) {
     const path = fileURLToPath(new URL(`${candidate}/${name}`, import.meta.url))

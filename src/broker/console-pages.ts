@@ -33,8 +33,8 @@ function readPages(): ConsoleFiles {
 }
 
 /**
- * Begins with the first question, off this thread. Most brokers serve their console to few, and those that tests start
- * to nobody.
+ * Compresses the text on the first request, off this thread. Most consoles get few requests, and those in tests get
+ * none.
  */
 function gzippedOnce(text: string): () => Uint8Array | undefined {
   let isBegun = false

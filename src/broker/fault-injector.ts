@@ -21,14 +21,14 @@ import type { StartWorker } from './test-hooks.js'
 export interface FaultHost {
   readonly brokerId: number
   readonly log: Log
-  /** Of the whole cluster. */
+  /** Returns the ids of all brokers in the cluster. */
   brokerIds(): readonly number[]
-  /** Replaces all earlier ones. */
+  /** Replaces all earlier network faults. */
   disturb(disturbances: readonly NetworkFault[]): void
   fatal(error: StreamBusError): void
 }
 
-/** For the answer and the audit entry to leave before the process stops. */
+/** The time allowed for sending the response and the audit entry before the process stops. */
 const answerMs = 20
 const killedExitCode = 137
 const trueNow = Date.now.bind(Date)
@@ -46,7 +46,7 @@ export class FaultInjector {
     this.host = host
   }
 
-  /** Gives every worker the board. */
+  /** Wraps `startWorker` so that every worker gets the fault board. */
   around(startWorker: StartWorker): StartWorker {
     return (name, options) =>
       startWorker(name, { ...options, workerData: { ...options.workerData, faults: this.memory } })
@@ -75,7 +75,7 @@ export class FaultInjector {
     this.after(kind, durationMs, () => this.end(kind))
   }
 
-  /** The broker stops: no fault may hold that up. */
+  /** Ends all faults, so that none can delay the shutdown. */
   stop(): void {
     this.isStopped = true
     this.heal()
@@ -103,7 +103,10 @@ export class FaultInjector {
     this.host.disturb([...this.disturbances.values()])
   }
 
-  /** SIGSTOP would need another process to end it, and process 1 of a container ignores it. */
+  /**
+   * Doesn't use SIGSTOP, because another process would have to resume this one, and process 1 of a container ignores
+   * it.
+   */
   private freeze(fault: Fault): void {
     this.board.begin(fault)
     this.board.waitOut('freeze')

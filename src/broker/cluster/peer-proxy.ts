@@ -1,5 +1,5 @@
 /**
- * The peer worker as main sees it: which brokers are connected, and messages to and from them.
+ * The main thread's proxy for the peer worker: which brokers are connected, and messages to and from them.
  * Runs on: main. Touches: the peer worker's port, the files of the certificate.
  */
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
@@ -30,24 +30,27 @@ export interface PeerProxyOptions {
   readonly config: BrokerConfig
   readonly log: Log
   readonly startWorker: StartWorker
-  /** JSON of up to 30 KiB, which the other brokers' `admit` gets. */
+  /** Up to 30 KiB of JSON, which is passed to `admit` on the other brokers. */
   readonly identity: unknown
-  /** Returns the reason for a refusal. Called for each connection, and when a broker's identity changes. */
+  /**
+   * Returns a reason to refuse the peer, or undefined. Called for each connection, and when a broker's identity
+   * changes.
+   */
   admit(peer: PeerIdentity): string | undefined | Promise<string | undefined>
-  /** Called for each attempt. It is logged already. */
+  /** Called for each refused attempt, which has already been logged. */
   onRefused?(refusal: PeerRefusal): void
-  /** The result of `brokerAt` has changed. */
+  /** Called when the result of `brokerAt` changes. */
   onFound?(): void
-  /** The worker has ended unexpectedly. */
+  /** Called when the worker exits unexpectedly. */
   onFailure(error: StreamBusError): void
 }
 
 const shortestSecret = 16
-/** How long last frames may take to leave. */
+/** The time allowed for sending the last frames at shutdown. */
 const stopMs = 200
 
 export class PeerProxy implements Peers, PeerChannels {
-  /** The peer worker's, which shards ring. */
+  /** The peer worker's doorbell, which shards ring. */
   readonly doorbell = createDoorbell()
   /** To be transferred to the metadata worker. It carries MetadataPackets. */
   readonly metadataPort: MessagePort
@@ -66,7 +69,7 @@ export class PeerProxy implements Peers, PeerChannels {
   private tlsWatch: FileWatch | undefined
   private isStopped = false
 
-  /** Resolves when it listens. It dials nobody before `dial`. */
+  /** Resolves when the worker is listening. It opens no connections until `dial` is called. */
   static async start(options: PeerProxyOptions): Promise<PeerProxy> {
     const { config } = options
     refuseUnsafe(config)
@@ -116,7 +119,7 @@ export class PeerProxy implements Peers, PeerChannels {
     })
   }
 
-  /** Replaces the list of addresses, each HOST:PORT. `registered` tells whom to expect at them. */
+  /** Replaces the list of addresses, each HOST:PORT. `registered` lists the broker to expect at each. */
   dial(addresses: readonly string[], registered: readonly RegisteredBroker[] = []): void {
     const others = registered.filter(({ brokerId }) => brokerId !== this.options.config.brokerId)
     this.table.expect(addresses, others)
@@ -127,12 +130,12 @@ export class PeerProxy implements Peers, PeerChannels {
     this.post({ kind: 'identity', identity })
   }
 
-  /** The last one that was admitted. */
+  /** Returns the broker's most recently admitted identity. */
   identityOf(brokerId: number): unknown {
     return this.identities.get(brokerId)
   }
 
-  /** Who was last found at a dialled address. It may be this broker. */
+  /** Returns the broker last found at a dialled address, which may be this broker. */
   brokerAt(address: string): number | undefined {
     return this.table.brokerAt(address)
   }
@@ -166,7 +169,7 @@ export class PeerProxy implements Peers, PeerChannels {
     this.calls.send(brokerId, { subject, message })
   }
 
-  /** A broker may ask itself. */
+  /** `brokerId` may be this broker's own id. */
   async ask(brokerId: number, subject: string, message: unknown, timeoutMs: number): Promise<unknown> {
     const isUp = brokerId === this.options.config.brokerId || this.table.isUp(brokerId)
     if (!isUp || this.isStopped) throw new StreamBusError('NETWORK_EXCEPTION', `broker ${brokerId} can't be reached`)
@@ -251,7 +254,7 @@ export class PeerProxy implements Peers, PeerChannels {
   }
 
   private async reloadTls(): Promise<void> {
-    // Security reads the same files, and logs what is wrong with them.
+    // Security reads the same files, and logs any problem with them.
     const tls = await readPeerTls(this.options.config).catch(() => undefined)
     if (tls !== undefined) this.post({ kind: 'tls', tls })
   }

@@ -33,7 +33,7 @@ export class PlannerLoop {
       await this.options.propose(command)
       log.debug(`cluster: planned ${JSON.stringify(command.steps)}`)
     } catch (error) {
-      // Another change came first, or the lead was lost. The next step plans again.
+      // Another change came first, or this broker lost leadership. The next step plans again.
       log.debug(`cluster: a plan was dropped: ${StreamBusError.from(error).message}`)
     } finally {
       this.isProposing = false

@@ -1,5 +1,6 @@
 /**
- * Main's end of the metadata worker in a cluster: the data folder's identity, and the state of the quorum.
+ * The main thread's proxy for the metadata worker in a cluster: the data folder's identity, and the state of the
+ * quorum.
  * Runs on: main. Touches: the worker's port. Never: the disk.
  */
 import type { MessagePort } from 'node:worker_threads'
@@ -28,7 +29,7 @@ export class QuorumProxy {
     this.thread.send({ kind: 'quorum', message: { kind: 'connect', port } }, [port])
   }
 
-  /** Resolves when the change is on disk; never, if the worker fails. */
+  /** Resolves when the change is on disk. Never resolves if the worker fails. */
   changeFolder(message: Extract<ToQuorum, { kind: 'found' | 'join' | 'nextGeneration' }>): Promise<void> {
     this.thread.send({ kind: 'quorum', message })
     return new Promise((resolve) => this.waiting.push(resolve))

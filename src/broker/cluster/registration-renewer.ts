@@ -8,7 +8,7 @@ import type { QuorumProxy } from './quorum-proxy.js'
 const retryMs = 100
 
 export class RegistrationRenewer {
-  /** Since this start. */
+  /** Whether the broker has registered since it started. */
   isRegistered = false
   private readonly quorum: QuorumProxy
   private readonly propose: () => Promise<unknown>
@@ -28,7 +28,8 @@ export class RegistrationRenewer {
   }
 
   async renew(): Promise<boolean> {
-    // Only a folder that the leader has admitted counts on: an old copy must not catch up by being started often.
+    // Advance the generation only once the leader has admitted the folder: an old copy must not catch up through
+    // repeated restarts.
     if (!this.quorum.status.isCaughtUp) return false
     await this.quorum.changeFolder({ kind: 'nextGeneration' })
     try {

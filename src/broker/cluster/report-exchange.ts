@@ -19,13 +19,13 @@ export interface ExchangeOptions {
   readonly shardCount: number
   readonly peers: Peers
   nowMs(): number
-  /** `isUrgent`: a leader has changed, a move is ready, or a broker has come or gone. */
+  /** `isUrgent` is true if a leader has changed, a move is ready, or a broker has come up or gone down. */
   onReportsChanged(isUrgent: boolean): void
 }
 
 /** A broker or a shard that has been silent for this long counts as down. */
 const silenceMs = 2000
-/** A report that says nothing new is repeated this often. */
+/** An unchanged report is repeated at this interval. */
 const repeatMs = 900
 const subject = 'report'
 
@@ -37,7 +37,7 @@ export class ReportExchange {
   private pulled: { readonly atMs: number; readonly bytes: number; readonly perSecond: number }
   private tickedMs: number
   private sentMs = Number.NEGATIVE_INFINITY
-  /** By broker: its last report, without what changes by itself. */
+  /** Each broker's last report, without the fields that change on their own. */
   private readonly contents = new Map<number, string>()
   private hasChanges = true
   private hasOwnChanges = true
@@ -50,7 +50,8 @@ export class ReportExchange {
     this.pulled = { atMs: this.startedMs, bytes: 0, perSecond: 0 }
     options.peers.handle(subject, (message, from) => {
       if (!isBrokerReport(message) || from === options.brokerId) return
-      // A broker that is starting drops the report that greets its link. Its own first report shows that it listens.
+      // A starting broker drops the report sent when its link comes up. Its own first report shows that it is
+      // listening.
       if (this.sightings.get(from)?.report === undefined) options.peers.send(from, subject, this.ownReport())
       options.onReportsChanged(this.keep(from, message))
     })
@@ -90,7 +91,7 @@ export class ReportExchange {
    */
   tick(brokerIds: readonly number[]): boolean {
     const nowMs = this.options.nowMs()
-    // After a pause of this process, the others' silence says nothing about them.
+    // If this process was paused, the silence of other brokers doesn't mean that they are down.
     const wasPaused = nowMs - this.tickedMs > silenceMs
     this.tickedMs = nowMs
     for (const [brokerId, { report, seenMs }] of this.sightings) {
@@ -120,7 +121,7 @@ export class ReportExchange {
     this.hasChanges ||= known?.report !== undefined
   }
 
-  /** Returns whether the report has urgent news. */
+  /** Stores the report, and returns whether it contains an urgent change. */
   private keep(brokerId: number, report: BrokerReport): boolean {
     const before = this.sightings.get(brokerId)?.report
     this.sightings.set(brokerId, { report, seenMs: this.options.nowMs() })

@@ -34,7 +34,7 @@ export class SetRecovery {
     return { recoveries }
   }
 
-  /** `keys`: from the preview. Returns those that were carried out. */
+  /** `keys` come from the preview. Returns the keys of the recoveries that were carried out. */
   async run(keys: readonly string[]): Promise<{ recovered: string[] }> {
     this.requireMetadata()
     const confirmed = new Set(keys)
@@ -82,7 +82,7 @@ export class SetRecovery {
     }
   }
 
-  /** A broker that is cut off sees no majority anywhere, although all may be well. */
+  /** A broker that is cut off sees no majority in any set, even if the cluster is healthy. */
   private requireMetadata(): void {
     if (this.options.metadataLeader() >= 0) return
     throw new StreamBusError(

@@ -1,5 +1,5 @@
 /**
- * Connects this broker's figures to those of the other brokers, so that every console shows the whole cluster.
+ * Shares statistics between this broker and the others, so that every console shows the whole cluster.
  * Runs on: main. Touches: the peers.
  */
 import type { Peers } from '#core/cluster/reports/peers.js'

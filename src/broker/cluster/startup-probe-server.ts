@@ -1,6 +1,6 @@
 /**
- * While a broker waits for its cluster, which may take hours: logs what it waits for, and answers probes on the
- * clients' port, so that no supervisor takes it for dead.
+ * Runs while a broker waits for its cluster, which may take hours. It logs what the broker is waiting for, and answers
+ * probes on the client port so that supervisors don't consider it dead.
  * Runs on: main. Touches: the clients' port, until the gateway needs it.
  */
 import { once } from 'node:events'
@@ -63,7 +63,7 @@ export class StartupProbeServer {
   }
 }
 
-/** Nobody has authenticated, so the details stay in the log. */
+/** The caller is unauthenticated, so the details go only to the log. */
 function answer({ url = '' }: IncomingMessage, response: ServerResponse): void {
   const isLive = url.split('?')[0] === '/health/live'
   const { code, name, message, retriable } = new StreamBusError('STARTING', 'the broker is waiting for its cluster')

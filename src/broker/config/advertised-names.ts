@@ -1,5 +1,5 @@
 /**
- * The names to which a broker sends its clients.
+ * The host names that a broker advertises to its clients.
  * Runs on: main, the command line. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -10,7 +10,9 @@ export function isWildcard(host: string): boolean {
   return ['0.0.0.0', '::', '[::]'].includes(host)
 }
 
-/** Its certificate must be for all of them. A broker on its own sends only Kafka's clients anywhere. */
+/**
+ * The broker's certificate must cover all of these names. A standalone broker advertises a name only to Kafka clients.
+ */
 export function advertisedNames(config: BrokerConfig): string[] {
   const { host, advertisedHost, clusterPeers, kafkaPort, kafkaExternalPort } = config
   const hostOf = (address: string) => address.replace(/^\[|\]?(:\d+)?$/g, '')
@@ -22,7 +24,10 @@ export function advertisedNames(config: BrokerConfig): string[] {
   return [...new Set(names)].filter((name) => name !== '' && !isWildcard(name))
 }
 
-/** What to give to clients. `port`: the one that the broker listens on. Undefined: the address that it listens on. */
+/**
+ * Returns the URL to give to clients, or undefined if they should use the listening address. `port` is the listening
+ * port.
+ */
 export function advertisedUrlOf(config: BrokerConfig, port: number, tls: TlsMaterial | undefined): string | undefined {
   const certified = tls?.names.filter((name) => !name.includes('*')) ?? []
   const needsName = isWildcard(config.host) && !certified.includes('127.0.0.1')

@@ -1,5 +1,5 @@
 /**
- * The YAML file of a configuration: its values, and where each of them stands.
+ * A YAML configuration file: its values, and the position of each.
  * Runs on: main, the command line. Touches: the file.
  */
 import { readFileSync } from 'node:fs'
@@ -7,14 +7,14 @@ import { isMap, isSeq, LineCounter, parseDocument, type Document } from 'yaml'
 import { ConfigError, type ConfigProblem, type Excerpt } from './config-problems.js'
 import { configText, findLookalikeSpace } from './config-text.js'
 
-/** One key, or the keys and indexes that lead to a value within others. */
+/** A key, or the keys and indexes that lead to a nested value. */
 export type KeyPath = string | readonly (string | number)[]
 
 export interface ConfigFile {
   readonly values: Readonly<Record<string, unknown>>
-  /** What kept the file, or a part of it, from being read. */
+  /** The problems that prevented reading all or part of the file. */
   readonly problems: readonly ConfigProblem[]
-  /** Where a key or its value stands. */
+  /** Returns the position of a key or its value. */
   placeOf(key: KeyPath, part: 'key' | 'value'): Pick<ConfigProblem, 'place' | 'excerpt'>
 }
 
@@ -23,7 +23,7 @@ export function readConfigFile(file: string, remedy?: string): ConfigFile {
   return configFileOf(file, configText(readBytes(file, remedy), file))
 }
 
-/** The same of a text that stands in `file`. */
+/** Parses `text` as the contents of `file`. */
 export function configFileOf(file: string, text: string): ConfigFile {
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, uniqueKeys: true })
@@ -58,7 +58,7 @@ export function configFileOf(file: string, text: string): ConfigFile {
   }
 }
 
-/** A small file can mean a huge one by aliases of aliases. */
+/** Limits aliases, because nested ones can expand a small file into a huge value. */
 const maxAliases = 10
 
 function valuesOf(document: Document): Record<string, unknown> | undefined {
@@ -91,7 +91,7 @@ function rangeOf(document: Document, path: KeyPath, part: 'key' | 'value'): read
   )
 }
 
-/** The place comes first already. */
+/** Removes the position from the parser's message, because the report already starts with it. */
 function plain(message: string): string {
   const text = message.split('\n')[0]!.replace(/ at line \d+, column \d+:?$/, '')
   return text.startsWith('Invalid escape sequence') ? `${text}; put text with backslashes in single quotes` : text

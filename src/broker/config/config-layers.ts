@@ -1,8 +1,7 @@
 /**
- * A broker's configuration put together from layers, each checked on its own: defaults, a file, the environment,
- * options.
+ * Builds a broker's configuration from layers, each checked separately: defaults, a file, the environment, options.
  * Runs on: main, the command line. Touches: nothing. Never: YAML, which a broker in a program has no need to load.
- * All errors are found in one go; each names its place, value and what was expected.
+ * All errors are found in one pass. Each names its place, its value and what was expected.
  */
 import {
   type BrokerConfig,
@@ -38,19 +37,19 @@ function ruleOf(row: ConfigRow): Record<string, unknown> {
     case 'strings':
       return { type: 'array', items: 'string', optional: true }
     case 'string':
-      // Where nothing is the default, nothing may be said.
+      // An empty string is allowed only if it is the default.
       return { type: 'string', empty: row.defaultValue === '', optional: true }
   }
 }
 
 type Place = Pick<ConfigProblem, 'place' | 'excerpt'>
-/** Where a key or its value was given, for messages. */
+/** Returns where a key or its value was set, for error messages. */
 type PlaceOf = (key: string, part: 'key' | 'value') => Place
 
 /** The layer that a value came from. */
 export interface ConfigOrigin {
   readonly layer: 'default' | 'file' | 'environment' | 'option'
-  /** `config/broker.yaml:2`, `STREAMBUS_PORT`; the layer's name for the others. */
+  /** Such as `config/broker.yaml:2` or `STREAMBUS_PORT`. For the other layers it is the layer's name. */
   readonly text: string
 }
 
@@ -66,18 +65,18 @@ export interface Layer {
   readonly placeOf: PlaceOf
 }
 
-/** The configuration of a broker in a program: defaults and options. Throws INVALID_CONFIG with every problem. */
+/** Builds an embedded broker's configuration from defaults and options. Throws INVALID_CONFIG with every problem. */
 export function readOptions(options: Partial<BrokerConfig>): LoadedConfig {
   return combine(undefined, [optionLayer(options)], [])
 }
 
-/** The same of a process that was given no file: defaults, the environment, overrides. */
+/** Builds the configuration of a process that has no file, from defaults, the environment and overrides. */
 export function readConfigWithoutFile(environment: Variables, overrides: Partial<BrokerConfig> = {}): LoadedConfig {
   const problems: ConfigProblem[] = []
   return combine(undefined, [environmentLayer(environment, problems), optionLayer(overrides)], problems)
 }
 
-/** Later layers prevail. Throws INVALID_CONFIG with every problem, those that were found before too. */
+/** Later layers take precedence. Throws INVALID_CONFIG with every problem, including those already in `problems`. */
 export function combine(file: string | undefined, layers: readonly Layer[], problems: ConfigProblem[]): LoadedConfig {
   for (const { values, placeOf } of layers) check(values, placeOf, problems)
   if (problems.length > 0) throw new ConfigError(inOrder(problems))
@@ -91,13 +90,16 @@ export function combine(file: string | undefined, layers: readonly Layer[], prob
   return { config, origins: origins as LoadedConfig['origins'], file }
 }
 
-/** As they stand in the file; what is nowhere in it comes last. */
+/** Sorts problems by their line in the file. Problems from elsewhere come last. */
 function inOrder(problems: readonly ConfigProblem[]): ConfigProblem[] {
   const lineOf = ({ excerpt }: ConfigProblem): number => excerpt?.line ?? Number.MAX_SAFE_INTEGER
   return [...problems].sort((one, other) => lineOf(one) - lineOf(other))
 }
 
-/** 64MiB in a file is a text, and templates put quotes around numbers and booleans. Other texts stay as they are. */
+/**
+ * Converts strings such as 64MiB, and the numbers and booleans that templates put in quotes. Leaves other strings
+ * alone.
+ */
 export function withUnit(key: string, value: unknown): unknown {
   const row = rowOf(key)
   return typeof value !== 'string' || row === undefined || row.type === 'strings' ? value : valueOfText(value, row)
@@ -125,12 +127,12 @@ function originOf(key: string, giver: Layer | undefined): ConfigOrigin {
   return { layer, text: placeOf(key, 'key').place.replace(/(:\d+):\d+$/, '$1') }
 }
 
-/** Not a plain look-up: "constructor" is in every object. */
+/** Checks for an own property, because every object inherits "constructor". */
 function rowOf(key: string): ConfigRow | undefined {
   return Object.hasOwn(brokerConfigRows, key) ? brokerConfigRows[key as BrokerConfigKey] : undefined
 }
 
-/** What a text from the environment or the command line means; a text that means nothing stays as it is. */
+/** Parses a value from the environment or the command line. Returns the text unchanged if it can't be parsed. */
 export function valueOfText(text: string, row: ConfigRow): unknown {
   if (row.type === 'integer') {
     if (/^-?\d+$/.test(text)) return Number(text)
@@ -147,7 +149,7 @@ export function check(values: Values, placeOf: PlaceOf, problems: ConfigProblem[
   new FieldCheck(([key], part) => placeOf(String(key), part), problems).fields([], values, fields)
 }
 
-/** What single rows can't say. */
+/** Checks the constraints that a single row can't express. */
 export function checkTogether(
   config: BrokerConfig,
   placeOf: (key: BrokerConfigKey) => Place,

@@ -1,5 +1,5 @@
 /**
- * What is wrong with a configuration: each problem with its place, and for terminals the line itself with a mark.
+ * Configuration problems: each has its place and, for terminals, the offending line with a mark under it.
  * Runs on: main, the command line. Touches: nothing.
  *
  *   error: port is 70000; expected 0 to 65535
@@ -10,9 +10,9 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-/** Where in a file, and what stands there. */
+/** A position in a file, and the text of that line. */
 export interface Excerpt {
-  /** From 1, as editors count. */
+  /** Counted from 1, as in editors. */
   readonly line: number
   readonly column: number
   readonly lengthChars: number
@@ -22,14 +22,14 @@ export interface Excerpt {
 export interface ConfigProblem {
   /** `config/broker.yaml:2:7`, an environment variable, or an option; empty when the message names it. */
   readonly place: string
-  /** What is wrong, with the value. */
+  /** A description of the problem, including the value. */
   readonly message: string
-  /** What stands beside the mark. */
+  /** The text shown beside the mark. */
   readonly label?: string
   readonly excerpt?: Excerpt | undefined
 }
 
-/** A wrong start: a person has to change something, starting again does not help. */
+/** The exit code for a mistake that a person has to fix. Restarting doesn't help. */
 const wrongArguments = 2
 
 export class ConfigError extends StreamBusError {
@@ -51,7 +51,7 @@ export class ConfigError extends StreamBusError {
   }
 }
 
-/** Sorts problems as they stand in the file. What is nowhere in it comes last. */
+/** Sorts problems by their position in the file. Problems from elsewhere come last. */
 export function byPosition(problems: readonly ConfigProblem[]): ConfigProblem[] {
   const rank = ({ excerpt }: ConfigProblem): number => (excerpt?.line ?? 1e9) * 1e6 + (excerpt?.column ?? 0)
   return [...problems].sort((one, other) => rank(one) - rank(other))
@@ -65,7 +65,7 @@ function paint(text: string, colour: string, isColoured: boolean): string {
   return isColoured ? `\u001b[${colour}m${text}\u001b[0m` : text
 }
 
-/** A line that is too long for any screen is cut around the mark. */
+/** Longer lines are truncated. */
 const longestLine = 160
 
 function frameOf({ place, message, label, excerpt }: ConfigProblem, isColoured: boolean): string {
@@ -86,7 +86,10 @@ function frameOf({ place, message, label, excerpt }: ConfigProblem, isColoured: 
   ].join('\n')
 }
 
-/** What a file holds may be anything: nothing of it may steer the terminal. One character each, so that marks fit. */
+/**
+ * Replaces control characters, so that a file can't control the terminal. Each becomes one character, so marks stay
+ * aligned.
+ */
 function printable(text: string): string {
   let shown = ''
   for (const char of text) {

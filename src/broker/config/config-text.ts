@@ -1,5 +1,5 @@
 /**
- * The text of a file of settings, for those who report its mistakes as INVALID_CONFIG.
+ * Decodes a settings file, for callers that report errors as INVALID_CONFIG.
  * Runs on: main, the command line. Touches: the bytes it is given.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -16,7 +16,7 @@ export function configText(bytes: Uint8Array, file: string, fallback?: 'latin1')
   }
 }
 
-/** For YAML that can't be parsed: the first character that looks like a space, but isn't one to YAML. */
+/** Finds the first character that looks like a space but isn't one in YAML. Call it when parsing has failed. */
 export function findLookalikeSpace(text: string): { readonly position: number; readonly message: string } | undefined {
   const found = /^[ -]*\t(?=[ \t]*[^\s#])|^[^#"'\n]*?\u00a0/m.exec(text)
   if (found === null) return undefined

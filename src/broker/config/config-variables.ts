@@ -1,7 +1,7 @@
 /**
  * The environment as a layer of the configuration: STREAMBUS_DATA_FOLDER for dataFolder.
  * Runs on: main, the command line. Touches: nothing.
- * A variable that begins so and means nothing is refused: a misspelt setting must not be ignored in silence.
+ * An unknown variable with this prefix is rejected, so that a misspelt setting isn't silently ignored.
  */
 import type { BrokerConfigKey } from '#core/base/config/broker-config.js'
 import type { ConfigProblem } from './config-problems.js'
@@ -11,7 +11,7 @@ export type Variables = Readonly<Record<string, string | undefined>>
 
 const prefix = 'STREAMBUS_'
 
-/** Variables that are no keys of a broker: the command line's and the client's. */
+/** Variables of the command line and the client, which aren't broker settings. */
 const otherVariables: readonly string[] = [
   'STREAMBUS_CONTEXT',
   'STREAMBUS_SERVER',
@@ -22,12 +22,12 @@ const otherVariables: readonly string[] = [
   'STREAMBUS_TOKEN',
 ]
 
-/** Those of people who work on StreamBus itself: tests and tools. */
+/** Variables for the tests and tools of StreamBus itself. */
 const developmentVariables = /^STREAMBUS_(TEST_\w+|KAFKA_JARS|LONG|REWRITE|SEED)$/
 
 /**
- * Kubernetes gives every container such variables for a Service named "streambus"; STREAMBUS_PORT is among them, with
- * an address as its value.
+ * Kubernetes sets these variables in every container if a Service is named "streambus". It also sets STREAMBUS_PORT, to
+ * an address.
  */
 const serviceLink = /^STREAMBUS_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)$/
 const serviceLinkValue = /^(tcp|udp|sctp):\/\//
@@ -37,12 +37,12 @@ export function environmentNameOf(key: string): string {
 }
 
 export interface VariableTexts {
-  /** By key; what is not set is not there. */
+  /** The text of each key that is set. */
   readonly texts: ReadonlyMap<BrokerConfigKey, string>
   readonly problems: readonly ConfigProblem[]
 }
 
-/** The texts of all keys in the environment; a variable that begins like ours and is none is a problem. */
+/** Reads all settings from the environment. An unknown variable with our prefix is reported as a problem. */
 export function readVariables(environment: Variables, keys: readonly BrokerConfigKey[]): VariableTexts {
   const keyOf = new Map(keys.map((key) => [environmentNameOf(key), key]))
   const texts = new Map<BrokerConfigKey, string>()

@@ -1,15 +1,15 @@
 /**
- * Tells when files change, however they are replaced: written in place, renamed over, or behind a link that is turned.
+ * Reports when files change, whether they are written in place, renamed over, or reached through a retargeted symlink.
  * Runs on: main. Touches: what the system knows of the files, and of their folders.
- * The folder is watched, because a renamed file is another file. Where watching is not to be had (network file systems,
- * too many watches, links into other folders) the look every few seconds finds the change all the same.
+ * The folder is watched, because a rename replaces the file. Where watching doesn't work (network file systems, too
+ * many watches, links into other folders), a poll at this interval still finds the change.
  */
 import { type FSWatcher, watch } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 
 const pollIntervalMs = 5000
-/** Whoever writes two files is done with both by then. */
+/** Long enough for a program that writes two files to finish both. */
 const settleMs = 200
 
 export class FileWatch {
@@ -21,7 +21,7 @@ export class FileWatch {
   private isStopped = false
   private known: string
 
-  /** `known`: what signatureOf told before the files were read, so that no change since then is missed. */
+  /** `known` is the result of signatureOf from before the files were read, so that no later change is missed. */
   constructor(files: readonly string[], known: string, onChange: () => void, intervalMs = pollIntervalMs) {
     this.files = files
     this.known = known
@@ -37,7 +37,7 @@ export class FileWatch {
       watcher.on('error', () => watcher.close())
       this.watchers.push(watcher)
     } catch {
-      // Then the poll finds it.
+      // The poll will find the change.
     }
   }
 
@@ -61,7 +61,7 @@ export class FileWatch {
   }
 }
 
-/** Differs when one of the files was changed or replaced. */
+/** Returns a string that changes when any of the files is modified or replaced. */
 export async function signatureOf(files: readonly string[]): Promise<string> {
   return (await Promise.all(files.map(signatureOfOne))).join(' ')
 }

@@ -1,5 +1,5 @@
 /**
- * `host: '::'` means all addresses, of IPv6 and IPv4. So it works on a kernel without IPv6, too.
+ * `host: '::'` means all IPv6 and IPv4 addresses, so it must also work on a kernel without IPv6.
  * Runs on: main, the command line. Touches: /proc.
  */
 import { existsSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * A listener that others can reach is safe, or somebody has said that it need not be.
+ * Checks that a listener which other machines can reach is secure, unless `allowInsecure` is set.
  * Runs on: main, at the start. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -9,7 +9,7 @@ import { environmentNameOf } from './config-variables.js'
 
 const firstToken = 'streambus token create --name admin --roles admin --add-to tokens.yaml'
 
-/** What is missing for a listener to be safe, in words; empty: nothing. */
+/** Describes what the listener lacks to be secure. Empty if it lacks nothing. */
 function lacksOf(config: BrokerConfig): string[] {
   const lacks: string[] = []
   if (config.tlsCertificateFile === '') lacks.push('no TLS (tlsCertificateFile, tlsKeyFile)')
@@ -17,7 +17,7 @@ function lacksOf(config: BrokerConfig): string[] {
   return lacks
 }
 
-/** Throws INSECURE_LISTENER. Returns what is to be said at every start, where it was allowed to be unsafe. */
+/** Throws INSECURE_LISTENER. If an insecure listener is allowed, returns a warning to log at every start. */
 export function checkListener(config: BrokerConfig): string | undefined {
   const { host, allowInsecure } = config
   const lacks = lacksOf(config)

@@ -1,7 +1,7 @@
 /**
- * The configuration in force, and what may change it while the broker runs: AlterBrokerConfig, and a reload.
+ * The current configuration, and the two ways to change it while the broker runs: AlterBrokerConfig and a reload.
  * Runs on: main. Touches: the one object that everybody on main reads; those who keep a copy are told.
- * What is set while running holds until the next start, over what a reload reads.
+ * A value set at run time lasts until the next start, and overrides what a reload reads.
  */
 import { type BrokerConfig, type BrokerConfigKey, brokerConfigRows } from '#core/base/config/broker-config.js'
 import { type ConfigValue, hiddenValue, valueText } from '#core/base/config/config-row.js'
@@ -18,7 +18,7 @@ const setSource = 'set while running'
 const note = 'in force now, until the next start; put it into the configuration file to keep it'
 
 export class LiveConfig {
-  /** Read it anew where it matters: its values change. */
+  /** The values change in place, so read them when you need them. */
   readonly config: BrokerConfig
   private loaded: LoadedConfig
   private readonly atStart: LoadedConfig
@@ -38,7 +38,7 @@ export class LiveConfig {
     this.listeners.push(listener)
   }
 
-  /** Throws INVALID_CONFIG for a key that there is none of. */
+  /** Throws INVALID_CONFIG for an unknown key. */
   describe(keys: readonly string[]): BrokerConfigEntry[] {
     const problems: ConfigProblem[] = []
     const asked = Object.fromEntries(keys.map((key) => [key, undefined]))
@@ -59,7 +59,7 @@ export class LiveConfig {
     }
   }
 
-  /** All keys, or none: throws INVALID_CONFIG with every problem. */
+  /** Changes all keys or none. Throws INVALID_CONFIG with every problem. */
   alter({ configs, reset }: AlterBrokerConfigRequest, who: string): AlterBrokerConfigResponse {
     const given = Object.fromEntries(configs.map(({ name, value }) => [name, this.valueOf(name, value)]))
     const named = Object.fromEntries(reset.map((key) => [key, undefined]))
@@ -96,7 +96,7 @@ export class LiveConfig {
     return `put it into ${this.loaded.file ?? 'a configuration file (broker --config FILE)'}`
   }
 
-  /** What was read again: applies what may change, and says what waits for a restart. Returns what has changed. */
+  /** Applies the reloaded settings that can change live, and logs those that need a restart. Returns the changes. */
   reload(loaded: LoadedConfig): string[] {
     const before = this.loaded.config
     this.loaded = loaded
@@ -139,7 +139,7 @@ export class LiveConfig {
   }
 }
 
-/** For programs: no units. */
+/** Formats a value without units, for programs to read. */
 function plainText(value: ConfigValue): string {
   return typeof value === 'object' ? value.join(',') : String(value)
 }

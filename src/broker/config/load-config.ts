@@ -1,7 +1,7 @@
 /**
  * Reads a broker's configuration: defaults, then the YAML file, then the environment, then overrides.
  * Runs on: main, the command line. Touches: the configuration file, the environment.
- * All errors are found in one go; each names file, line, column, value and what was expected.
+ * All errors are found in one pass. Each names its file, line, column, value and what was expected.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { readConfigFile } from './config-file.js'
@@ -27,7 +27,7 @@ export function loadConfig(
   return readConfig(file, environment, overrides).config
 }
 
-/** The same, with where each value came from. */
+/** Like `loadConfig`, but also returns where each value came from. */
 export function readConfig(
   file: string | undefined,
   environment: Variables,

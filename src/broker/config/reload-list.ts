@@ -1,5 +1,6 @@
 /**
- * What is done again when the broker is told to reload (SIGHUP): configuration, and files that others keep up to date.
+ * The actions to run when the broker is asked to reload (SIGHUP): rereading its configuration and externally managed
+ * files.
  * Runs on: main. Touches: nothing itself.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -11,12 +12,15 @@ export class ReloadList {
   private readonly entries: { readonly name: string; readonly reload: Reload }[] = []
   private running: Promise<boolean> = Promise.resolve(true)
 
-  /** `name` is for the log: "certificates". A reload that throws leaves in force what was. */
+  /** `name` appears in the log, such as "certificates". If `reload` throws, the old values stay in effect. */
   add(name: string, reload: Reload): void {
     this.entries.push({ name, reload })
   }
 
-  /** All of them, in order, one round after the other; false when one failed. Each failure is logged, none ends it. */
+  /**
+   * Runs all entries in order, after any earlier run. A failure is logged and doesn't stop the rest. Resolves to false
+   * if any failed.
+   */
   run(log: Log): Promise<boolean> {
     this.running = this.running.then(() => this.runOnce(log))
     return this.running

@@ -7,12 +7,12 @@ import { availableParallelism } from 'node:os'
 
 const maxShards = 8
 
-/** The smaller of 8 and the allowed cores minus one, for main; at least one. */
+/** Returns the allowed cores minus one for the main thread, but at least 1 and at most 8. */
 export function defaultShardCount(allowedCores = availableParallelism()): number {
   return Math.max(1, Math.min(maxShards, allowedCores - 1))
 }
 
-/** Cores that this process may run on, in order; undefined where the system does not say. */
+/** Returns the cores that this process may run on, in order, or undefined if the system doesn't report them. */
 export function allowedCores(): number[] | undefined {
   const line = /^Cpus_allowed_list:\s*(.+)$/m.exec(readOrEmpty('/proc/self/status'))?.[1]
   if (line === undefined) return undefined
@@ -25,7 +25,7 @@ export function allowedCores(): number[] | undefined {
     })
 }
 
-/** Cores' worth of CPU time that this process's cgroup and those above it allow; undefined: no limit. */
+/** Returns the CPU quota of this process's cgroup and its ancestors, in cores, or undefined if there is no limit. */
 export function cpuQuota(read: (path: string) => string = readOrEmpty): number | undefined {
   const groups = read('/proc/self/cgroup')
   const unified = foldersOf('/sys/fs/cgroup', /^0::(.*)$/m.exec(groups)?.[1])
@@ -49,7 +49,10 @@ function hasQuota(): boolean {
   return cpuQuota() !== undefined
 }
 
-/** A core for each shard, the first core left to main; undefined when pinning would do harm or nothing. */
+/**
+ * Returns a core for each shard, leaving the first to the main thread. Returns undefined if pinning would hurt or not
+ * help.
+ */
 export function coresForShards(shardCount: number): number[] | undefined {
   const cores = allowedCores()
   if (cores === undefined || cores.length < 2 || shardCount > cores.length - 1 || hasQuota()) return undefined

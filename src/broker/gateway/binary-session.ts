@@ -33,11 +33,11 @@ const {
 } = codecs.Api
 const produceKind = kindOf(produceApi)
 
-/** Before the batches of a delivery: the message's head, then subscription, high watermark and length. */
+/** The bytes before a delivery's batches: the message header, then subscription, high watermark and length. */
 const deliveryHeadBytes = messageHeaderBytes + 4 + 8 + 4
-/** Produce requests of one frame between two looks at the clock. */
+/** How many produce requests of a frame are handled between two checks of the clock. */
 const producesPerLook = 64
-/** More than the heads of a message and of a batch take. */
+/** More than a message header and a batch header need together. */
 const frameHeadBytes = 1024
 /** A writer that has grown beyond this is not kept. */
 const keptWriterBytes = 64 * 1024
@@ -50,7 +50,7 @@ export class BinarySession extends Session {
   private knowsClusters = false
   private out = new FrameWriter(512)
 
-  /** Producers wait for a turn only behind their own requests. */
+  /** Produce requests wait for a turn only behind requests of their own connection. */
   protected isUrgent(frame: Uint8Array): boolean {
     return frame.length > 5 && frame[4]! * 256 + frame[5]! === produceApi
   }
@@ -104,7 +104,7 @@ export class BinarySession extends Session {
     reader.maxElements = fixedLimits.requestElements
     let request: unknown
     try {
-      // A body is read whole before anything happens: what can't be read ends the connection.
+      // Decode the whole body before acting on it. A body that can't be decoded closes the connection.
       request = operation.read(reader)
       reader.expectEnd(operation.name)
     } catch (error) {
@@ -139,7 +139,7 @@ export class BinarySession extends Session {
     this.context.router.flushLater(this)
   }
 
-  /** One frame with everything that was answered since the last. */
+  /** Sends all responses written since the last flush, in one frame. */
   flush(): void {
     if (this.out.messageCount === 0) return
     const { out } = this
@@ -159,7 +159,8 @@ export class BinarySession extends Session {
     if (this.isClosed) return
     write(this.out.begin(apiNumber, MessageFlag.response, correlationId))
     this.out.end()
-    // Small requests may have large answers: they don't pile up here, but where a peer that does not read is noticed.
+    // Small requests can have large responses. Flush them, so that they queue where a peer that doesn't read is
+    // detected.
     if (this.out.sizeBytes > keptWriterBytes) this.flush()
     this.context.metrics.answered(kindOf(apiNumber), performance.now() - startedMs, false)
     this.context.router.flushLater(this)
@@ -191,7 +192,7 @@ export class BinarySession extends Session {
     this.out.end()
   }
 
-  /** Carries out an operation, at once or later, and answers. */
+  /** Runs an operation, which may be synchronous or asynchronous, and sends the response. */
   private carryOut(
     operation: Operation,
     request: unknown,
@@ -208,7 +209,7 @@ export class BinarySession extends Session {
     }
     const refuse = (error: unknown): void => {
       if (operation.failed !== undefined) return operation.failed(this.services, this, request, error)
-      // Without a version that both sides speak, there is no connection.
+      // The connection can't continue without a protocol version that both sides support.
       if (apiNumber === helloApi) throw error
       const answer = (): void => this.answerError(apiNumber, correlationId, error, startedMs)
       if (apiNumber === authenticateApi) this.reject(StreamBusError.from(error), answer)
@@ -290,14 +291,14 @@ export class BinarySession extends Session {
       writeDelivery(block.view, at, subscription.id, highWatermark, to - from)
       return this.put(block.bytes.subarray(at, to))
     }
-    // Before these batches lie others, which the next subscriber may want.
+    // Copy the batches: a header written in place would overwrite earlier ones, which the next subscriber may need.
     const frame = new Uint8Array(deliveryHeadBytes + to - from)
     writeDelivery(new DataView(frame.buffer), 0, subscription.id, highWatermark, to - from)
     frame.set(block.bytes.subarray(from, to), deliveryHeadBytes)
     this.put(frame)
   }
 
-  // ---- batches for a client that lacks their codec. `unwrittenCount` keeps others back, so that they stay in order.
+  // ---- batches for a client that lacks their codec. `unwrittenCount` holds back later ones, to keep the order.
 
   private plainOf(batches: Uint8Array): PlainBatches {
     return new PlainBatches(batches, {
@@ -325,12 +326,12 @@ export class BinarySession extends Session {
     return this.inOrder(async () => {
       const plain = this.plainOf(batches)
       for (let part = await plain.next(); part !== undefined; part = await plain.next()) {
-        // It may have ended meanwhile.
+        // The subscription may have ended meanwhile.
         if (subscription.state === 'ended' || this.isClosed) return
         const frame = new Uint8Array(deliveryHeadBytes + part.sizeBytes)
         writeDelivery(new DataView(frame.buffer), 0, subscription.id, highWatermark, part.sizeBytes)
         joinInto(frame, deliveryHeadBytes, part.chunks)
-        // The size in the log was subtracted already; the client gives back what it got.
+        // Only the stored size has been subtracted so far, but the client returns credit for the size that it received.
         if (!subscription.isAutomatic) subscription.creditBytes -= part.sizeBytes - part.packedBytes
         this.flush()
         this.put(frame)
@@ -339,7 +340,7 @@ export class BinarySession extends Session {
     })
   }
 
-  /** With as many batches as a Fetch may return; the client asks for the others again. */
+  /** Sends as many batches as a Fetch may return. The client requests the rest again. */
   private sendFetchedPlain(
     packed: Uint8Array,
     correlationId: number,
@@ -405,7 +406,7 @@ function writeDelivery(
   view.setUint32(at + messageHeaderBytes + 12, length)
 }
 
-/** Whether a message may come from somebody who has not authenticated: Authenticate, or Hello right before it. */
+/** Whether an unauthenticated client may send this message: Authenticate, or a Hello directly before it. */
 function authenticates(apiNumber: number, view: DataView, end: number): boolean {
   if (apiNumber === authenticateApi) return true
   return (

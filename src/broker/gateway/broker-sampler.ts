@@ -1,5 +1,6 @@
 /**
- * Samples of the broker's figures: what the threads counted between two looks, as rates, shares and percentiles.
+ * Samples the broker's statistics: turns what the threads counted between two readings into rates, shares and
+ * percentiles.
  * Runs on: main. Touches: the metrics of all threads (reads), a monitor of main's event loop.
  */
 import type { BrokerSample } from '#core/frontend/figures/add-samples.js'
@@ -24,7 +25,7 @@ export interface SamplerSources {
   readonly nowMs: () => number
 }
 
-/** Everything that only grows, at one moment. */
+/** A snapshot of all cumulative counters. */
 interface Reading {
   readonly atMs: number
   readonly values: readonly ThreadValues[]
@@ -47,14 +48,14 @@ const maxSpanMs = 3500
 export class BrokerSampler {
   private readonly sources: SamplerSources
   private readonly delay = new LoopDelay()
-  /** At the last sample of the history, and at the one before. */
+  /** The readings at the last history sample and at the one before it. */
   private sampled: Reading
   private sampledBefore: Reading
-  /** At the last look of somebody who watches, and at those just before it, oldest first. */
+  /** The reading at the last live request, and those just before it, oldest first. */
   private looked: Reading
   private recent: Reading[] = []
   private latest: BrokerSample | undefined
-  /** Of the last sample, about: the upper bound of its bucket. 0: there was none. */
+  /** The slowest commit of the last sample, as the upper bound of its bucket. 0 if there was no commit. */
   slowestCommitMs = 0
 
   constructor(sources: SamplerSources) {
@@ -70,7 +71,7 @@ export class BrokerSampler {
     this.delay.disable()
   }
 
-  /** Since the last sample. */
+  /** Returns the statistics since the last sample. */
   take(): BrokerSample {
     const reading = this.read()
     const sample = this.between(this.sampled, reading, this.delay.percentileMs(99))
@@ -81,13 +82,13 @@ export class BrokerSampler {
     return sample
   }
 
-  /** The last few seconds, read once a second at most: however many ask, they get the same. */
+  /** Returns the statistics of the last few seconds. They are read at most once a second, and shared by all callers. */
   now(): BrokerSample {
     if (this.latest !== undefined && this.sources.nowMs() - this.looked.atMs < minSpanMs) return this.latest
     const reading = this.read()
     // Threads publish their counts ten times a second, so a rate over a short span would be wrong.
     const sampled = reading.atMs - this.sampled.atMs < minSpanMs ? this.sampledBefore : this.sampled
-    // Nobody has watched for a while: the sample is nearer.
+    // If there has been no live request for a while, the history sample is more recent.
     const last = this.looked.atMs < sampled.atMs ? sampled : this.looked
     this.recent = this.recent.filter(({ atMs }) => reading.atMs - atMs < maxSpanMs)
     const before = this.recent[0] ?? last
@@ -166,7 +167,7 @@ function slowestMs({ bounds, counts }: Histogram): number {
   return 0
 }
 
-/** Nothing was counted. */
+/** Returns -1 if nothing was counted. */
 function known(ms: number): number {
   return Number.isNaN(ms) ? -1 : ms
 }

@@ -13,7 +13,7 @@ export interface ChosenTransport {
   readonly reason: string
 }
 
-/** `wanted`: the configuration's frontEnd. Throws UNSUITABLE_RUNTIME when uws is wanted and can't be had. */
+/** `wanted` is the `frontEnd` setting. Throws UNSUITABLE_RUNTIME if it is uws and that is unavailable. */
 export function chooseTransport(
   wanted: 'auto' | 'uws' | 'ws',
   options: TransportOptions,

@@ -12,9 +12,12 @@ export type ConsoleFiles = ReadonlyMap<string, ConsoleFile>
 export interface ConsoleFile {
   readonly contentType: string
   readonly text: string
-  /** In quotes, as the header ETag has it. */
+  /** In quotes, as in the ETag header. */
   readonly tag: string
-  /** The text after gzip. Undefined while nobody has asked for it, and until it is ready: the text is sent then. */
+  /**
+   * Returns the gzipped text. From the first call until compression finishes it returns undefined, and the plain text
+   * is sent.
+   */
   gzipped?(): Uint8Array | undefined
 }
 
@@ -41,10 +44,10 @@ const headers = {
   'x-content-type-options': 'nosniff',
 }
 
-/** The page reads the rest of these addresses by itself. `console/frame/pages.ts` has the same ones. */
+/** The page routes these paths itself. `console/frame/pages.ts` has the same list. */
 const pagePaths = /^\/(topics|groups|queues|connections|cluster|settings)(\/|$)/
 
-/** Undefined: the console has no such path. */
+/** Returns undefined if the console has no such path. */
 export function consoleAnswer(request: HttpRequest, files: ConsoleFiles): HttpAnswer | undefined {
   const { path, ifNoneMatch, acceptEncoding } = request
   const file = files.get(pagePaths.test(path) ? '/' : path)
@@ -55,7 +58,7 @@ export function consoleAnswer(request: HttpRequest, files: ConsoleFiles): HttpAn
   if (isKnown) return { status: 304, contentType, body: '', headers: { ...vary, etag: tag } }
   const gzipped = /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/.test(acceptEncoding) ? file.gzipped?.() : undefined
   if (gzipped === undefined) return { status: 200, contentType, body: text, headers: { ...vary, etag: tag } }
-  // The bytes are others, and mean the same.
+  // The ETag is weak, because the bytes differ but the content is the same.
   const packed = { ...vary, etag: `W/${tag}`, 'content-encoding': 'gzip' }
   return { status: 200, contentType, body: gzipped, headers: packed }
 }

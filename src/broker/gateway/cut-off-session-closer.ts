@@ -1,13 +1,13 @@
 /**
- * Closes the connections that wait for records which a cut-off broker can't get. That moves clients which know only a
- * load balancer's address, or don't read the push Leaders. One that comes back still reads the local copies.
+ * Closes connections that are waiting for records which a cut-off broker can't get. This moves clients that know only a
+ * load balancer's address, or that ignore the Leaders push. A client that reconnects can still read the local copies.
  * Runs on: main, once a second. Touches: those connections.
  */
 import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
 import { noMajorityError } from '#core/frontend/requests/no-majority-error.js'
 import type { Session } from './session.js'
 
-/** For a client that connects during the cut. It may have nowhere better to go. */
+/** How long a client that connects while the broker is cut off may stay. It may have no better broker to use. */
 const stayMs = 10_000
 
 export class CutOffSessionCloser {

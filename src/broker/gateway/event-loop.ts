@@ -5,10 +5,10 @@
 import type { BrokerClock } from '#core/base/clock/broker-clock.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 
-/** Brokers in one process have one wall clock, so any of them knows how wrong it is. */
+/** Brokers in one process share a wall clock, so any of them can supply its correction. */
 let clocks: readonly BrokerClock[] = []
 
-/** Makes `timeMs` the time of a cluster's broker. Returns what undoes that. */
+/** Makes `timeMs` use the clock of a broker in a cluster. Returns a function that undoes this. */
 export function useBrokerClock(clock: BrokerClock): () => void {
   clocks = [...clocks, clock]
   return () => void (clocks = clocks.filter((other) => other !== clock))

@@ -1,5 +1,5 @@
 /**
- * When `frontEnd: auto` prefers `ws` to uWebSockets.js, although its binary fits.
+ * Decides when `frontEnd: auto` prefers `ws` to uWebSockets.js, even though a matching binary exists.
  * Runs on: main. Touches: nothing.
  *
  * uWebSockets.js is faster, but its binary is from June 2023: it contains an unpatched TLS library, and nobody can
@@ -21,14 +21,14 @@ export function exposureOf(config: BrokerConfig): Exposure {
   return { host, hasTls: tlsCertificateFile !== '', hasTokens: tokensFile !== '' || tokenEntries !== '' }
 }
 
-/** Undefined: uWebSockets.js is the better choice. */
+/** Returns undefined if uWebSockets.js is the better choice. */
 export function whyPreferWs({ host, hasTls, hasTokens }: Exposure): string | undefined {
   if (hasTls) return 'TLS is on'
   if (!isLoopbackAddress(host)) return `other machines can reach ${host}`
   return hasTokens ? 'clients need a token' : undefined
 }
 
-/** uWebSockets.js asks for a client's certificate, goes on without one, and doesn't report which one it got. */
+/** uWebSockets.js asks for a client certificate, but continues without one and doesn't report which one it received. */
 export const whyNoClientCertificates = 'tlsClientCaFile is set, and uWebSockets.js does not enforce client certificates'
 
 export function uwsRefusal(): StreamBusError {

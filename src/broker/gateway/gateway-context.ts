@@ -14,6 +14,6 @@ export interface GatewayContext extends OperationContext {
   /** Logs a warning. */
   warn(message: string): void
   readonly turns: TimeSlicer
-  /** Undefined: the broker is on its own. */
+  /** Undefined for a standalone broker. */
   readonly leaderPushes: LeaderPushes | undefined
 }

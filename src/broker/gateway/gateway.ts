@@ -64,33 +64,33 @@ export interface GatewayOptions {
   readonly config: BrokerConfig
   readonly cluster: ClusterAccess
   readonly shards: readonly ShardChannel[]
-  /** Main's own bell, which shards and the read thread ring. */
+  /** The main thread's doorbell, which shards and the read thread ring. */
   readonly doorbell: SharedArrayBuffer
   /** Starts the read thread, at the first read that needs it. */
   readonly startReader: () => ReadRings
   /** Starts the thread that runs filters, when there is one. */
   readonly startFilters: (listener: FilterListener, router: Router) => FilterPort
   readonly localKeys?: KeyTarget
-  /** In a cluster: called before the first request. */
+  /** In a cluster, called before the first request. */
   readonly startForwarding?: (services: FrontEndServices) => void
   readonly log: GatewayLog
-  /** How many files the system lets this process have open; undefined: any number. */
+  /** The process's limit on open files, or undefined if there is none. */
   readonly openFiles?: number | undefined
-  /** In place of `authorizeByRole`; tests only. It does not reach front ends in workers. */
+  /** Replaces `authorizeByRole` in tests. It doesn't affect front ends in workers. */
   readonly authorize?: Authorize
-  /** Who may connect; undefined: everybody, as an admin. */
+  /** The tokens that may connect. If undefined, everybody connects as an admin. */
   readonly tokens?: TokenTable | undefined
-  /** The least time that the answer to a failed authentication waits. */
+  /** The minimum delay before a failed authentication is answered. */
   readonly firstFailureDelayMs?: number | undefined
-  /** Undefined: no TLS. */
+  /** Undefined if TLS is off. */
   readonly tls?: TlsMaterial | undefined
-  /** What browsers get at `/`; undefined: nothing. */
+  /** The files that browsers get at `/`, if any. */
   readonly consoleFiles?: ConsoleFiles | undefined
-  /** Stands in for the WebSocket server; tests only. */
+  /** Replaces the WebSocket server in tests. */
   readonly makeTransport?: ((options: TransportOptions) => Transport) | undefined
-  /** Metrics of front ends in threads of their own. */
+  /** Returns the metrics of the front ends that run in other threads. */
   readonly otherFrontEnds?: () => readonly ThreadMetrics[]
-  /** In place of 20 seconds; tests only. */
+  /** Replaces the interval of 20 seconds in tests. */
   readonly historyIntervalMs?: number | undefined
 }
 
@@ -105,17 +105,17 @@ const sessionClasses = {
   [tunnelSubprotocol]: TunnelSession,
 }
 const sweepIntervalMs = 1000
-/** Above maxFrameBytes: a frame that is a little too large still gets a typed error. */
+/** Added to maxFrameBytes, so that a slightly oversized frame still gets a typed error. */
 const payloadSlackBytes = 64 * 1024
-/** For answers and failure messages to leave before sockets are cut off. */
+/** The time allowed for sending responses and failure messages before sockets are closed. */
 const gonePollMs = 10
 
 export class Gateway {
   readonly metrics: FrontEndMetrics
   readonly health: Health
-  /** The broker's jobs, and the calls of front ends in workers, use them too. */
+  /** Also used by the broker's jobs, and for calls from front ends in workers. */
   readonly services: FrontEndServices
-  /** How many the limit of open files leaves to this listener. The one for Kafka clients gets as many. */
+  /** The number of sockets that the open file limit allows this listener. The Kafka listener gets the same number. */
   readonly maxSockets: number
   /** Writes an entry to the audit log and the history. */
   readonly audited: (entry: AuditEntry) => void
@@ -304,7 +304,7 @@ export class Gateway {
       host: config.host,
       port: config.port,
       maxPayloadBytes: config.maxFrameBytes + payloadSlackBytes,
-      // Sessions stop well before: what uWS drops here would be a mistake of theirs.
+      // Sessions stop sending well below this limit, so uWS drops data only if a session has a bug.
       maxBackpressureBytes: 2 * (config.maxSendBufferBytes + config.maxFrameBytes),
       maxUnprovenBytes: fixedLimits.unauthenticatedBytes,
       maxUntrustedSockets,
@@ -344,22 +344,22 @@ export class Gateway {
     return this.listeningPort
   }
 
-  /** For the history: what the values are now. */
+  /** Records the changed settings in the history. */
   noteReload(changes: readonly string[]): void {
     this.observer.reconfigured(changes)
   }
 
-  /** For the history. */
+  /** Records the start in the history. */
   noteStart(isAfterCrash: boolean): void {
     this.observer.started(isAfterCrash)
   }
 
-  /** The high watermark of a partition, by this broker's copy if it has one. */
+  /** Returns a partition's high watermark, from this broker's copy if it has one. */
   async endOf(partitionId: number): Promise<number> {
     return (await this.services.questions.describe(partitionId)).highWatermark
   }
 
-  /** The values of the configuration, which everybody here shares, have changed. */
+  /** Call it after the values of the shared configuration have changed. */
   reconfigure(): void {
     this.originPolicy.reconfigure()
     this.router.reconfigure()
@@ -386,18 +386,21 @@ export class Gateway {
     }
   }
 
-  /** For the history: call it before `beginStop`. */
+  /** Records the stop in the history. Call it before `beginStop`. */
   noteStop(): Promise<void> {
     return this.observer.stopping()
   }
 
-  /** Accepts nothing new and answers SHUTTING_DOWN to what would change anything; what is under way goes on. */
+  /**
+   * Stops accepting connections, and answers SHUTTING_DOWN to requests that change anything. Requests in progress
+   * continue.
+   */
   beginStop(): void {
     this.isStopping = true
     this.transport.stopListening()
   }
 
-  /** Sends what the shards have answered, tells every connection why it ends, and closes it. */
+  /** Sends the shards' remaining responses, then closes every connection with the reason. */
   async close(): Promise<void> {
     this.beginStop()
     this.router.kick()
@@ -443,7 +446,10 @@ export class Gateway {
     return session
   }
 
-  /** uWebSockets.js keeps a frame of each until it is whole: there they are limited by the memory that this takes. */
+  /**
+   * uWebSockets.js buffers one frame per connection until it is complete, so that memory also limits unauthenticated
+   * connections.
+   */
   private maxUnauthenticated(): number {
     const { maxUnauthenticatedConnections, maxFrameBytes } = this.config
     if (this.frontEnd === 'ws') return maxUnauthenticatedConnections
@@ -461,7 +467,10 @@ export class Gateway {
 
   // ---- security that changes while connections are open
 
-  /** Connections whose token or certificate is not in the table any more end; the others have its rights. */
+  /**
+   * Closes connections whose token or certificate is missing from the new table. The others get the rights that it
+   * lists.
+   */
   replaceTokens(table: TokenTable): void {
     this.authenticator.replace(table)
     this.api.loaded?.reauthorize()
@@ -472,7 +481,7 @@ export class Gateway {
     }
   }
 
-  /** For new connections; those that are open live on. Throws INVALID_CERTIFICATE. */
+  /** Applies to new connections only; open ones are unaffected. Throws INVALID_CERTIFICATE. */
   async replaceTls(material: TlsMaterial): Promise<void> {
     await this.transport.replaceTls(material)
     this.health.tlsExpiresAtMs = material.expiresAtMs
@@ -485,7 +494,7 @@ export class Gateway {
   }
 }
 
-/** Sockets and files share their numbers: what connections take, segments can't have. */
+/** Sockets and files share the limit on descriptors, so segments can't use those that connections take. */
 function socketsWithin(openFiles = Number.POSITIVE_INFINITY): number {
   return Math.max(4 * fixedLimits.adminConnections, Math.floor(openFiles / 2) - fixedLimits.ownFiles)
 }

@@ -1,5 +1,5 @@
 /**
- * What a broker says about itself: whether it is ready, its status document, and its metrics.
+ * A broker's readiness, status document and metrics.
  * Runs on: main, when it is asked. Touches: the metrics of all threads (reads).
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -19,25 +19,25 @@ export interface HealthSources {
   readonly gauges: MainGauges
   readonly router: Router
   readonly sessions: ReadonlySet<Session>
-  /** Main's and the shards'. */
+  /** The metrics of the main thread and the shards. */
   readonly threads: readonly ThreadMetrics[]
-  /** Of front ends in threads of their own, as many as there are now. */
+  /** Returns the metrics of the front ends currently running in other threads. */
   readonly frontEnds: () => readonly ThreadMetrics[]
   readonly isStopping: () => boolean
-  /** The groups that are furthest behind, so many at most. */
+  /** Returns at most `limit` groups, those with the highest lag. */
   readonly worstGroups: (limit: number) => readonly GroupLagSummary[]
   readonly worstPartitions: (summary: GroupLagSummary) => readonly PartitionLag[]
 }
 
-/** Each is a time series, whose number must not grow with that of the groups. */
+/** Each group adds time series, whose number must not grow with the number of groups. */
 const groupsInMetrics = 20
 
 export class Health {
-  /** That the last scrub found. */
+  /** The number that the last scrub found. */
   damagedSegments = 0
   tlsExpiresAtMs: number | undefined
   kafkaAddresses: readonly string[] | undefined
-  /** In a cluster: why the broker has not caught up since its start, or has lost its majority. */
+  /** In a cluster, returns an error if the broker hasn't caught up since it started, or has lost its majority. */
   catchingUp: (() => StreamBusError | undefined) | undefined
   clusterSamples: (() => readonly ScrapedSample[]) | undefined
   private readonly sources: HealthSources
@@ -53,18 +53,24 @@ export class Health {
     this.isReady = true
   }
 
-  /** A shard takes no writes any more. */
+  /** Call it when a shard stops accepting writes. */
   becomeUnready(error: StreamBusError, shard: number): void {
     this.failure = error
     this.offlineShards.add(shard)
   }
 
-  /** The brokers of a cluster fill their disks at the same time, so the reserve is no reason to avoid this one. */
+  /**
+   * A cluster's brokers fill their disks at the same time, so reaching the disk reserve doesn't make one of them
+   * unready.
+   */
   notReady(): StreamBusError | undefined {
     return this.catchingUp === undefined ? this.problem() : this.notServing()
   }
 
-  /** Why clients should stay away. Reads, and the commands that free space, work at the disk's reserve. */
+  /**
+   * Returns why clients should avoid this broker. The disk reserve doesn't count: reads and commands that free space
+   * still work.
+   */
   notServing(): StreamBusError | undefined {
     if (this.sources.isStopping()) return new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped')
     if (this.failure !== undefined) return this.failure
@@ -72,7 +78,7 @@ export class Health {
     return this.catchingUp?.()
   }
 
-  /** Why the broker takes no writes. */
+  /** Returns why the broker accepts no writes, if it doesn't. */
   problem(): StreamBusError | undefined {
     const reason = this.notServing()
     if (reason !== undefined && reason.name !== 'STARTING') return reason
@@ -101,7 +107,7 @@ export class Health {
     })
   }
 
-  /** In the format of Prometheus. */
+  /** Returns the metrics in the Prometheus format. */
   metricsText(): string {
     const { metrics, gauges, router, threads, frontEnds } = this.sources
     metrics.setLevels(router.subscriptions.count, router.subscriptions.feedCount, router.waitingBudget.usedBytes)

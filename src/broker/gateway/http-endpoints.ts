@@ -1,5 +1,5 @@
 /**
- * HTTP outside /v1: the console's files, health and metrics; nothing that changes anything.
+ * The read-only HTTP endpoints outside /v1: the console's files, health and metrics.
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -20,14 +20,14 @@ export interface HttpSources {
   readonly failures: AuthenticationFailures
   /** Throws CLUSTER_AUTHORIZATION_FAILED. */
   requireStatusRight(requester: Requester): void
-  /** Why the broker is not ready; undefined: it is. */
+  /** Returns why the broker is not ready, or undefined if it is. */
   notReady(): StreamBusError | undefined
-  /** The same, except that a disk at its reserve never counts. */
+  /** Like `notReady`, but ignores a disk that has reached its reserve. */
   notServing(): StreamBusError | undefined
-  /** They keep nobody but their own readers from anything: the broker is ready all the same. */
+  /** Damaged segments affect only their own readers, so the broker stays ready. */
   damagedSegments(): number
   metrics(): string
-  /** Undefined: the console is turned off. */
+  /** Returns undefined if the console is turned off. */
   console(): ConsoleFiles | undefined
 }
 
@@ -61,7 +61,7 @@ function requestOf(exchange: Exchange): HttpRequest {
 
 function answerHttp(request: HttpRequest, sources: HttpSources): HttpAnswer {
   const { originPolicy } = sources
-  // Probes ask by address, and a foreign page may know that a broker is up.
+  // Health paths skip the Host check: probes connect by address, and a foreign page may learn that a broker is up.
   const isHealth = request.path.startsWith('/health/')
   if (!isHealth && !originPolicy.isAllowedHost(request.host))
     return errorAnswer(403, originPolicy.hostError(request.host))
@@ -90,7 +90,7 @@ function pageAnswer(request: HttpRequest, sources: HttpSources): HttpAnswer {
   const files = sources.console()
   const page = files === undefined ? undefined : consoleAnswer(request, files)
   if (page !== undefined) return page
-  // Somebody mistyped an address: the console says so, and leads on.
+  // For a mistyped address, serve the console, which explains the error and links onward.
   if (files !== undefined && request.accept.includes('text/html')) {
     return { ...consoleAnswer({ ...request, path: '/', ifNoneMatch: '' }, files)!, status: 404 }
   }
@@ -102,7 +102,7 @@ function pageAnswer(request: HttpRequest, sources: HttpSources): HttpAnswer {
   return errorAnswer(404, new StreamBusError('INVALID_REQUEST', message, { remedy }))
 }
 
-/** Tells as much of the broker as ClusterStatus does, so it needs the same right. */
+/** Metrics reveal as much about the broker as ClusterStatus does, so they need the same right. */
 function metricsAnswer(request: HttpRequest, sources: HttpSources): HttpAnswer {
   try {
     const principal = principalOf(request, sources.authenticator)

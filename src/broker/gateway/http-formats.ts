@@ -30,7 +30,7 @@ function textsOf(records: JsonRecords, partition: number): RecordTexts {
     },
     next: async (limit) =>
       (await records.nextRecords(limit)).map(({ offset, nextOffset, timestampMs, text }) => {
-        // In JSON a line break can only be white space.
+        // In JSON text, a line break can only be white space, so replacing it is safe.
         const fields = text.slice(1).replace(/[\r\n]/g, ' ')
         return { partition, offset, nextOffset, timestampMs, text: `{"partition":${partition},${fields}` }
       }),

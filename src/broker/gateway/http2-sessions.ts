@@ -15,7 +15,7 @@ interface Served {
   readonly connection: NodeConnection
   readonly socket: TLSSocket
   openCount: number
-  /** Requests outside /v1. They need no token, and each answer may be a copy of the console. */
+  /** The number of open requests outside /v1. They need no token, and each response may hold a copy of the console. */
   pageCount: number
 }
 

@@ -1,5 +1,5 @@
 /**
- * The records of a JSON produce request as a batch. JSON values are stored as the text that was sent, byte for byte.
+ * Builds a batch from the records of a JSON produce request. JSON values are stored exactly as sent, byte for byte.
  * Runs on: main. Touches: the frame; one builder that all sessions share.
  */
 import { isUtf8 } from 'node:buffer'
@@ -17,7 +17,7 @@ const keptBuilderBytes = 2 << 20
 
 const quote = 34
 const backslash = 92
-/** Only null begins with it. */
+/** The only JSON value that begins with this letter is null. */
 const letterN = 110
 
 const [keyAt, keyEncodingAt, valueAt, encodingAt, headersAt, timestampAt, headerEncodingsAt] = [0, 1, 2, 3, 4, 5, 6]
@@ -30,7 +30,7 @@ const sharedScanner = new JsonScanner(maxFrameLevels)
 export interface ProducedBatch {
   /** Valid until the next request. */
   readonly bytes: Uint8Array
-  /** Of the first record: it chooses the partition. */
+  /** The first record's key, which selects the partition. */
   readonly firstKey: Uint8Array | null
 }
 
@@ -47,7 +47,7 @@ export function readRecords(frame: RequestFrame, nowMs: number, maxBytes: number
   return { bytes: builder.finish(), firstKey }
 }
 
-/** One record or an array of them, as HTTP sends them. Throws INVALID_REQUEST. */
+/** Parses an HTTP body that holds one record or an array of them. Throws INVALID_REQUEST. */
 export function parseRecords(json: Uint8Array, nowMs: number): NewRecord[] {
   const text = new JsonBytes(json)
   if (!isUtf8(json)) {
@@ -75,10 +75,10 @@ class RecordsReader {
   private readonly nowMs: number
   private readonly take: (record: NewRecord) => void
   private readonly scanner = sharedScanner
-  /** Where the fields of the current record lie, in the order of recordFields; -1: there is none. */
+  /** The positions of the current record's fields, in the order of recordFields. -1 for a missing field. */
   private readonly starts = new Int32Array(recordFields.length)
   private readonly ends = new Int32Array(recordFields.length)
-  /** Of the current record in `records`; -1: its fields are those of the request. */
+  /** The index of the current record in `records`, or -1 if its fields are at the top level of the request. */
   private index = -1
   private firstTimestampMs: number | undefined
 
@@ -176,7 +176,7 @@ class RecordsReader {
   private value(): Uint8Array | null {
     if (this.isMissing(valueAt)) throw this.refusal('value', 'is missing; null makes a tombstone')
     const encoding = this.choice(encodingAt, ['json', 'text', 'base64'])
-    // The JSON text null is stored only for those who ask for it.
+    // Null is stored as JSON text only if the request explicitly sets the encoding json.
     if (this.isNull(valueAt) && (encoding !== 'json' || this.isMissing(encodingAt))) return null
     if (encoding !== 'json') return this.stringBytes(valueAt, encoding === 'base64')
     return this.frame.bytes.subarray(this.starts[valueAt], this.ends[valueAt])
@@ -200,7 +200,7 @@ class RecordsReader {
       headers.push({ key: name, value: this.headerValue(start, scanner.position) })
     }
     if (!this.isMissing(headerEncodingsAt)) this.decodeHeaders(headers)
-    // Back to the list of records.
+    // Resume scanning the list of records.
     scanner.over(frame.bytes, position, frame.bytes.length)
     return headers
   }
@@ -253,7 +253,7 @@ class RecordsReader {
     return this.frame.bytes[this.starts[field]!] === letterN
   }
 
-  /** The first one where the field is missing. */
+  /** Returns the first of `names` if the field is missing. */
   private choice<Name extends string>(field: number, names: readonly Name[]): Name {
     if (this.isMissing(field)) return names[0]!
     const [start, end] = [this.starts[field]!, this.ends[field]!]
@@ -276,7 +276,7 @@ class RecordsReader {
     throw this.wrong(field, 'base64')
   }
 
-  /** A JSON string as UTF-8: a view on the frame unless it holds escapes. */
+  /** Returns a JSON string as UTF-8. The result is a view on the frame, unless the string contains escapes. */
   private bytesOf(field: number, start: number, end: number): Uint8Array {
     const plain = this.frame.bytes.subarray(start + 1, end - 1)
     if (plain.indexOf(backslash) < 0) return plain

@@ -20,43 +20,43 @@ import type { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import type { RecordText } from '#core/frontend/http/record-formats.js'
 import { unpackerOf } from './unpackers.js'
 
-/** A part is handed out when it has grown to this. */
+/** A part is returned once it reaches this size. */
 const partBytes = 256 * 1024
-/** Between two looks at the clock. */
+/** The amount of work between two checks of the clock. */
 const workBytes = 64 * 1024
-/** What a record costs besides its bytes. */
+/** The work counted for each record in addition to its bytes. */
 const recordWorkBytes = 100
-/** Longer strings are looked through for what has to be escaped, before memory is taken for them. */
+/** For longer strings, the escaped size is computed before memory is allocated. */
 const plainBytes = 64 * 1024
 const scanner = new JsonScanner(fixedLimits.jsonValueLevels)
 
-/** What a batch unpacks to is assumed until it is known: gzip packs no better than this. */
+/** The expansion assumed until a batch's unpacked size is known. It is the highest ratio that gzip can reach. */
 const usualRatio = 1032
-/** Of all readers together. */
+/** The total for all readers. */
 let unpackedBytes = 0
 
 export interface ReadOptions {
-  /** Records before it are left out. */
+  /** Records before this offset are skipped. */
   readonly offset: number
   readonly encoding: ReadEncoding
-  /** How large a record's text may be. */
+  /** The maximum size of a record's text. */
   readonly maxBytes: number
   readonly maxUnpackedBytes: number
   readonly turns: Pick<TimeSlicer, 'isOver' | 'next'>
-  /** Whose turns it takes. */
+  /** The sender whose time slices the reader uses. */
   readonly sender: unknown
 }
 
 export type JsonRecord = Omit<RecordText, 'partition'>
 
 export class JsonRecords {
-  /** The offset after the last record that was handed out. */
+  /** The offset after the last record returned. */
   nextOffset: number
   private readonly options: ReadOptions
   private readonly bytes: Uint8Array
   private readonly batch = new RecordBatchView()
   private reader = new RecordReader()
-  /** Of the batch at hand. */
+  /** The position of the current batch. */
   private position = 0
   private isOpen = false
   private unpackedBytes = 0
@@ -70,13 +70,15 @@ export class JsonRecords {
     this.nextOffset = options.offset
   }
 
-  /** The next records, with commas between them; undefined: there are no more. A promise when it takes longer. */
+  /**
+   * Returns the next records, separated by commas, or undefined at the end. Returns a promise if the work takes longer.
+   */
   next(): string | undefined | Promise<string | undefined> {
     const records = this.nextRecords(Number.POSITIVE_INFINITY)
     return records instanceof Promise ? records.then(joined) : joined(records)
   }
 
-  /** The same one by one, and at most `limit` of them. */
+  /** Like `next`, but returns an array of at most `limit` records. */
   nextRecords(limit: number): JsonRecord[] | Promise<JsonRecord[]> {
     const { turns, sender } = this.options
     while (this.hasRoom(limit) && this.position < this.bytes.length) {
@@ -105,7 +107,7 @@ export class JsonRecords {
     const { batch, bytes, reader } = this
     batch.over(bytes, this.position)
     if (batch.isControl) return this.close()
-    // Others check it themselves; a reader of JSON never sees the batch, and would take a damaged value for good.
+    // Other clients check the CRC themselves. A JSON reader never sees the batch, and would accept a damaged value.
     if (!batch.crcMatches()) return this.giveUp(batchError('crc', `the batch at offset ${batch.baseOffset}`))
     if (batch.codec === 0) {
       reader.over(batch)
@@ -138,7 +140,7 @@ export class JsonRecords {
     this.isOpen = false
   }
 
-  /** To be called before a wait for the client. Those who wait keep at most half of the memory from the others. */
+  /** Call it before waiting for the client, so that waiting readers hold at most half of the memory. */
   rest(): void {
     if (unpackedBytes > fixedLimits.jsonUnpackedBytes / 2) this.release()
   }
@@ -150,7 +152,7 @@ export class JsonRecords {
     this.position += this.batch.sizeBytes
   }
 
-  /** Puts an error in the place of the records that are left of the batch. */
+  /** Replaces the batch's remaining records with an error. */
   private giveUp(error: unknown): undefined {
     const { baseOffset, lastOffset } = this.batch
     const offset = Math.max(this.nextOffset, baseOffset)
@@ -232,7 +234,7 @@ function headersText(reader: RecordReader, maxBytes: number): string {
   if (reader.headerCount > maxRecordHeaders) {
     throw new StreamBusError('MESSAGE_TOO_LARGE', `${reader.headerCount} headers; JSON readers get ${maxRecordHeaders}`)
   }
-  // By name: of several with one name, the last one stays.
+  // If several headers have the same name, the last one wins.
   const texts = new Map<string, string>()
   let binaryNames: Set<string> | undefined
   let sizeBytes = 0
@@ -251,7 +253,7 @@ function headersText(reader: RecordReader, maxBytes: number): string {
   return `${headers},"headerEncodings":{${encodings.join(',')}}`
 }
 
-/** The fields `value` and `encoding`: what was asked for, where the value allows it. */
+/** Returns the fields `value` and `encoding`, in the requested encoding if the value allows it. */
 function valueText(value: Uint8Array | null, encoding: ReadEncoding, maxBytes: number): string {
   if (value === null) return `"value":null,"encoding":"${encoding === 'base64' ? 'base64' : 'text'}"`
   if (encoding === 'base64' || !isUtf8(value)) return `"value":${base64(value, maxBytes)},"encoding":"base64"`
@@ -261,7 +263,7 @@ function valueText(value: Uint8Array | null, encoding: ReadEncoding, maxBytes: n
   return isTooLong ? valueText(value, 'base64', maxBytes) : `"value":${JSON.stringify(textOf(value))},"encoding":"text"`
 }
 
-/** Whether it can stand in an answer as it is. */
+/** Whether the value can be embedded in a response unchanged. */
 function isJson(value: Uint8Array): boolean {
   return scanner.over(value, 0, value.length).skipValue() && scanner.isAtEnd()
 }
@@ -271,7 +273,7 @@ function quoted(bytes: Uint8Array, maxBytes: number): string {
   return JSON.stringify(textOf(bytes))
 }
 
-/** The size of the text in a JSON string, at most. */
+/** Returns an upper bound on the size of the text as a JSON string. */
 function escapedBytes(bytes: Uint8Array): number {
   let size = bytes.length
   for (let index = 0; index < bytes.length; index++) {

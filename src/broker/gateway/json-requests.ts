@@ -1,5 +1,5 @@
 /**
- * Requests of streambus.json.v1: where the fields of a frame lie, and what each operation's fields may hold.
+ * Requests of streambus.json.v1: locates the fields in a frame, and checks them against the operation's rules.
  * Runs on: main. Touches: the frame. Nothing is parsed before its size and its name are known to be right.
  */
 import { isUtf8 } from 'node:buffer'
@@ -20,9 +20,9 @@ export interface JsonRequest {
 const safe = Number.MAX_SAFE_INTEGER
 /** More fields than any operation has. */
 const maxFields = 32
-/** An id, each of its characters written as an escape. */
+/** Enough for an id in which every character is escaped. */
 const maxIdBytes = 2000
-/** Above jsonValueLevels: the answer to a value with too many can name it. */
+/** Higher than jsonValueLevels, so that the error for a value that is nested too deeply can name it. */
 export const maxFrameLevels = 1000
 const idRule = either(string(0, 200), integer(-safe, safe))
 
@@ -52,21 +52,23 @@ export class JsonBytes {
     this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
 
-  /** A JSON string with its quotes, as what it means. */
+  /** Decodes a JSON string. The range includes its quotes. */
   stringAt(start: number, end: number): string {
     const isPlain = this.bytes.subarray(start, end).indexOf(92) < 0
     if (isPlain) return this.bytes.toString('utf8', start + 1, end - 1)
     return JSON.parse(this.bytes.toString('utf8', start, end)) as string
   }
 
-  /** For messages: the beginning of a part of the frame. */
+  /** Returns the start of a range of the frame, for error messages. */
   shown(start: number, end: number): string {
     const text = this.bytes.toString('utf8', start, Math.min(end, start + 80))
     return end - start > 80 ? `${text}...` : text
   }
 }
 
-/** A frame that holds one JSON object, and where its fields lie. Valid as long as the frame's bytes are. */
+/**
+ * A frame that holds one JSON object, with the positions of its fields. It is valid as long as the frame's bytes are.
+ */
 export class RequestFrame extends JsonBytes {
   readonly names: string[] = []
   private readonly starts: number[] = []
@@ -74,7 +76,7 @@ export class RequestFrame extends JsonBytes {
   private readonly levels: number[] = []
   private fieldCount = 0
 
-  /** Throws MALFORMED_FRAME when it holds anything else. */
+  /** Throws MALFORMED_FRAME if the frame holds anything else. */
   constructor(frame: Uint8Array) {
     super(frame)
     if (!isUtf8(frame)) throw new StreamBusError('MALFORMED_FRAME', 'the frame is not UTF-8')
@@ -101,7 +103,7 @@ export class RequestFrame extends JsonBytes {
     return malformed(`the frame is not JSON at byte ${position}: ${found}`)
   }
 
-  /** What answers are matched by; undefined: there is none, or none that is allowed. */
+  /** The id that matches a response to its request, or undefined if it is missing or invalid. */
   get id(): JsonId {
     const id = this.parsed('id', maxIdBytes)
     return idRule.matches(id) ? (id as JsonId) : undefined
@@ -111,7 +113,7 @@ export class RequestFrame extends JsonBytes {
     return this.parsed('op', maxIdBytes)
   }
 
-  /** Where a field's value begins; -1: there is no such field. */
+  /** Returns where a field's value begins, or -1 if there is no such field. */
   startOf(name: string): number {
     return this.starts[this.names.indexOf(name)] ?? -1
   }
@@ -120,7 +122,7 @@ export class RequestFrame extends JsonBytes {
     return this.ends[this.names.indexOf(name)] ?? -1
   }
 
-  /** How many arrays and objects of a field's value lie in each other. */
+  /** Returns how deeply arrays and objects are nested in a field's value. */
   levelsOf(name: string): number {
     return this.levels[this.names.indexOf(name)] ?? 0
   }
@@ -128,7 +130,7 @@ export class RequestFrame extends JsonBytes {
   private parsed(name: string, maxBytes = fixedLimits.requestBytes): unknown {
     const start = this.startOf(name)
     const end = this.endOf(name)
-    // No field is more than a list of strings, or an object of them: millions of small objects are not made.
+    // No field is deeper than a list or object of strings. The check avoids creating millions of small objects.
     if (start < 0 || end - start > maxBytes || this.levelsOf(name) > 1) return undefined
     return JSON.parse(this.bytes.toString('utf8', start, end))
   }

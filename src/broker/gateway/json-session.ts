@@ -33,12 +33,12 @@ interface Produced {
   readonly partition: number
 }
 
-/** Of an answer, besides its records. */
+/** The space reserved in a response for everything except its records. */
 const answerHeadBytes = 1024
 
 export class JsonSession extends Session {
   readonly isJson = true
-  /** There is nothing to agree on: Hello is optional. */
+  /** Always true: there is nothing to negotiate, so Hello is optional. */
   readonly isGreeted = true
   private readonly produces = new RequestsByNumber<Produced>()
   private nextToken = 1
@@ -48,7 +48,7 @@ export class JsonSession extends Session {
     return Math.min(jsonBytesOfAny(this.context.cluster.image()), super.maxFrameBytes)
   }
 
-  /** One larger record of a topic that allows it has a frame to itself. */
+  /** A larger record, if its topic allows one, is sent in a frame of its own. */
   private get answerBytes(): number {
     return Math.min(fixedLimits.jsonFrameBytes, this.context.config.maxFrameBytes) - answerHeadBytes
   }
@@ -78,7 +78,7 @@ export class JsonSession extends Session {
     if (!this.isRejected) this.execute(request, text, startedMs)
   }
 
-  /** Rejects a client that has not authenticated. Hello may bring the token along. */
+  /** Rejects a client that hasn't authenticated. A Hello may carry the token. */
   private mayAsk(request: JsonRequest, startedMs: number): void {
     const token = request['token'] as string | undefined
     try {
@@ -179,7 +179,7 @@ export class JsonSession extends Session {
     if (acks !== 0) this.produces.add(token, { id: request.id, topic: topic.name, partition })
   }
 
-  /** That of the first record's key, or the next in turn. */
+  /** Chooses the partition by the first record's key, or round-robin if it has none. */
   private partitionFor({ partitions }: TopicImage, firstKey: Uint8Array | null): PartitionImage {
     if (firstKey !== null) return partitions[partitionForKey(firstKey, partitions.length)]!
     return partitions[this.nextPartition++ % partitions.length]!
@@ -226,7 +226,7 @@ export class JsonSession extends Session {
     })
   }
 
-  /** One frame with as many records as it may hold. */
+  /** Sends one frame with as many records as fit. */
   private writeFetched(id: JsonId, head: object, records: JsonRecords, startedMs: number): void {
     const parts: string[] = []
     let sizeBytes = 0
@@ -248,8 +248,8 @@ export class JsonSession extends Session {
   }
 
   /**
-   * Calls `onPart` with one part of the records after another until it returns false, then `onEnd`; in later turns what
-   * takes long, and no faster than the socket takes it. Nothing is called when the connection has ended.
+   * Calls `onPart` with each part of the records until it returns false, then calls `onEnd`. Slow work is spread over
+   * later turns, and paced by the socket. Neither is called once the connection has closed.
    */
   private async eachPart(
     records: JsonRecords,
@@ -266,7 +266,7 @@ export class JsonSession extends Session {
           isLater = true
           part = await part
         }
-        // Another reader may have filled the socket meanwhile, and there is no room for two such parts.
+        // Another reader may have filled the socket meanwhile, and its buffer can't hold two such large parts.
         hasLargePart ||= part !== undefined && part.length > fixedLimits.jsonFrameBytes
         while (hasLargePart && this.isFull && !this.isClosed) {
           isLater = true
@@ -301,7 +301,7 @@ export class JsonSession extends Session {
     const records = this.recordsOf(block, from, to, subscription.nextOffset, subscription.label!)
     const head = { op: 'delivery', subscription: subscription.id, topic, partition, highWatermark }
     void this.eachPart(records, (part) => {
-      // It may have ended meanwhile.
+      // The subscription may have ended meanwhile.
       if (subscription.state === 'ended') return false
       const fields = JSON.stringify({ ...head, nextOffset: records.nextOffset }).slice(0, -1)
       this.putText(`${fields},"records":[${part}]}`)
@@ -309,7 +309,7 @@ export class JsonSession extends Session {
     })
   }
 
-  /** Nobody joins groups here. */
+  /** JSON clients don't join groups. */
   groupChanged(): void {}
 
   protected sendEnd(subscription: Subscription, code: number, logStartOffset: number): void {
@@ -328,7 +328,7 @@ export class JsonSession extends Session {
   }
 }
 
-/** The last frame of a connection on which JSON, or nothing that this broker knows, is spoken. */
+/** Returns the last frame for a connection that uses JSON or an unknown subprotocol. */
 export function failureText(error: StreamBusError): string {
   return JSON.stringify({ op: 'failure', error: errorOf(error) })
 }

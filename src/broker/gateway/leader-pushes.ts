@@ -1,5 +1,5 @@
 /**
- * Sends the push Leaders to connections: when they begin, and whenever it changes. It is encoded once for all.
+ * Sends the Leaders push to each new connection, and to all whenever it changes. It is encoded once for all of them.
  * Runs on: main. Touches: a timer, connections.
  */
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -13,7 +13,7 @@ export interface LeaderWatcher {
   flush(): void
 }
 
-/** What the table of leaders announces is pushed at once. Other changes wait for the next look. */
+/** Changes that the leader table announces are pushed at once. Other changes wait for the next poll. */
 const lookIntervalMs = 1000
 
 export class LeaderPushes {
@@ -38,7 +38,7 @@ export class LeaderPushes {
     this.timer ??= setInterval(() => this.pushIfChanged(), lookIntervalMs).unref()
   }
 
-  /** Any connection that has ended. */
+  /** Accepts any closed connection, whether or not it was added. */
   delete(connection: object): void {
     this.watchers.delete(connection)
     if (this.watchers.size > 0) return

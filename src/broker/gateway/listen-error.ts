@@ -1,5 +1,5 @@
 /**
- * Why a port can't be listened on, as errors that say what to do.
+ * Turns a failure to listen on a port into an error that says what to do.
  * Runs on: main. Touches: a listening socket, for a moment.
  */
 import { createServer } from 'node:net'
@@ -32,8 +32,8 @@ export function listenError(error: unknown, host: string, port: number): StreamB
 }
 
 /**
- * The port to listen on: `port`, or a free one for 0. Throws ADDRESS_IN_USE. For servers that share ports without
- * being asked (SO_REUSEPORT): two brokers would each get a part of the connections.
+ * Returns `port`, or a free port if it is 0. Throws ADDRESS_IN_USE. This is for servers that always set SO_REUSEPORT,
+ * where two brokers on one port would each get some of the connections.
  */
 export function probePort(host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * Measures how late main's timers fire: 50 times a second, but only twice while main has next to nothing to do. Node's
- * own monitor can't slow down, and would be most of what an idle broker does.
+ * Measures how late the main thread's timers fire: 50 times a second, or twice a second when it is nearly idle. Node's
+ * own monitor can't slow down, and would be most of an idle broker's work.
  * Runs on: main. Touches: one timer, while a histogram is being filled.
  */
 import { createHistogram, performance, type RecordableHistogram } from 'node:perf_hooks'

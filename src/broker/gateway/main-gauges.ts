@@ -1,5 +1,5 @@
 /**
- * What main knows of itself: delay of its event loop, garbage collection, memory, CPU.
+ * Gauges of the main thread: event loop delay, garbage collection, memory and CPU.
  * Runs on: main. Touches: its metrics.
  */
 import { type EventLoopUtilization, performance, PerformanceObserver } from 'node:perf_hooks'
@@ -10,12 +10,12 @@ import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { LoopDelay } from './loop-delay.js'
 
-/** How long what `recent` tells is of. */
+/** The period that `recent` covers. */
 const windowMs = 1000
 
-/** Of about the last second. */
+/** Values for roughly the last second. */
 export interface RecentGauges {
-  /** When these were taken, on a clock that only grows: for rates between two answers. */
+  /** When the values were read, on a monotonic clock, for computing rates between two responses. */
   readonly atMs: number
   readonly eventLoopDelayP50Ms: number
   readonly eventLoopDelayP99Ms: number
@@ -35,7 +35,7 @@ export class MainGauges {
   private readonly pauseAt: number
   private readonly allocatedAt: number
   private utilisation: EventLoopUtilization = performance.eventLoopUtilization()
-  // A histogram of its own: the other counts since the last scrape, whoever asks for the status meanwhile.
+  // A separate histogram, because the other must cover the time since the last scrape, regardless of status requests.
   private readonly recentDelay = new LoopDelay()
   private recentUtilisation: EventLoopUtilization = performance.eventLoopUtilization()
   private windowStartMs = Number.NEGATIVE_INFINITY
@@ -58,7 +58,7 @@ export class MainGauges {
     this.collections.disconnect()
   }
 
-  /** Now and then, the more often the more is allocated. */
+  /** Samples the heap from time to time. The more is allocated, the more often it should be called. */
   lookAtHeap(nowMs: number): void {
     if (nowMs < this.nextHeapLookMs) return
     this.nextHeapLookMs = nowMs + heapSampleIntervalMs
@@ -69,7 +69,7 @@ export class MainGauges {
     this.writer.add(this.allocatedAt, this.heap.look(getHeapStatistics().used_heap_size))
   }
 
-  /** Writes what is known since the last call, and what is true now. */
+  /** Records the statistics since the last call, and the current values. */
   scrape(): ScrapedSample[] {
     this.noteHeap()
     const delayAt = this.writer.index('streambus_event_loop_delay_seconds')
@@ -89,7 +89,10 @@ export class MainGauges {
     ]
   }
 
-  /** Costs nothing until it is called first; what is of a window is new once a second, however many ask. */
+  /**
+   * Costs nothing until the first call. The windowed values change at most once a second, however many callers there
+   * are.
+   */
   recent(): RecentGauges {
     const atMs = performance.now()
     if (atMs - this.windowStartMs >= windowMs) this.closeWindow(atMs)

@@ -14,7 +14,7 @@ export class NodeConnection implements HttpConnection {
   readonly remoteAddress: string
   readonly certificateName: string | undefined
   isRetired = false
-  /** Undefined: it speaks HTTP/1. */
+  /** Undefined for HTTP/1. */
   session: Http2Session | undefined
   private readonly socket: Socket
   private readonly onTrust: (socket: Socket) => void
@@ -27,7 +27,7 @@ export class NodeConnection implements HttpConnection {
     this.remoteAddress = plainAddress(socket.remoteAddress ?? '')
     const name: unknown =
       socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate().subject?.CN : ''
-    // A certificate with several names is nobody's in particular.
+    // A certificate with several names identifies no single client.
     this.certificateName = typeof name === 'string' && name !== '' ? name : undefined
   }
 
@@ -38,7 +38,7 @@ export class NodeConnection implements HttpConnection {
     this.onTrust(this.socket)
   }
 
-  /** It has become a WebSocket, which is counted as one. */
+  /** Call it when the connection becomes a WebSocket, which is counted separately. */
   upgraded(): void {
     this.onClose?.()
   }
@@ -52,7 +52,9 @@ export class NodeConnection implements HttpConnection {
     this.socket.destroy()
   }
 
-  /** Serves a pipelined request after those before it: until then it wouldn't notice the socket's end. */
+  /**
+   * Serves a pipelined request only after the earlier ones, because until then it wouldn't notice the socket closing.
+   */
   serveInOrder(response: ServerResponse, serve: () => void): void {
     if (response.socket !== null) return serve()
     if (++this.pipelinedCount > fixedLimits.httpRequestsPerSocket) return void this.socket.destroy()

@@ -33,7 +33,7 @@ export class NodeExchange implements Exchange {
     this.path = queryAt < 0 ? url : url.slice(0, queryAt)
     this.query = queryAt < 0 ? '' : url.slice(queryAt + 1)
     this.body = new RequestBody(request)
-    // The request's own `close` only says that its body was read.
+    // The request's own `close` event only means that its body was read.
     const closing = 'stream' in response ? response.stream : response
     closing.on('close', () => this.over())
     if ('stream' in request ? !request.stream.endAfterHeaders : announcesBody(this)) this.readBody()
@@ -60,7 +60,7 @@ export class NodeExchange implements Exchange {
   private readBody(): void {
     const { request, body } = this
     request.on('data', (chunk: Buffer) => body.push(chunk))
-    // HTTP/2 also emits `end` for a body that was broken off.
+    // HTTP/2 also emits `end` for an aborted body.
     request.on('end', () => (request.aborted ? this.over() : body.end()))
   }
 
@@ -95,7 +95,7 @@ export class NodeExchange implements Exchange {
     if (this.isOver) return
     const { request } = this
     if ('stream' in request) request.stream.destroy(new Error('the answer was broken off'))
-    // HTTP/1.0, which nginx speaks by default, takes an orderly close for the end of a complete answer.
+    // Reset the socket: in HTTP/1.0, which nginx uses by default, an orderly close marks a complete response.
     else if (request.httpVersion === '1.0' && !('encrypted' in request.socket)) request.socket.resetAndDestroy()
     else request.socket.destroy()
     this.over()
@@ -111,7 +111,7 @@ export class NodeExchange implements Exchange {
     else response.writeHead(status, this.connection.isRetired ? { ...headers, connection: 'close' } : headers)
   }
 
-  /** Drops the rest of a body for a moment, and then stops a client that is still sending. */
+  /** Discards the rest of the body for a short time, and then stops a client that is still sending. */
   private linger(): void {
     const { request, body } = this
     if (body.isComplete) return

@@ -1,8 +1,8 @@
 /**
- * Keeps the figures of the broker and its cluster for people to look at: topics, the last hour, what happened.
+ * Keeps the statistics of the broker and its cluster for display: topics, the last hour, and events.
  * Runs on: main. Touches: timers; boards and metrics of all threads (reads); the topic of the history.
  *
- * While nobody looks it works every 20 seconds, for the history.
+ * While nobody is watching, it runs every 20 seconds to update the history.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ClusterEvents } from '#core/cluster/status/cluster-events.js'
@@ -38,29 +38,29 @@ import type { Session } from './session.js'
 
 export interface ObserverOptions extends Omit<SamplerSources, 'connectionCount' | 'nowMs'> {
   readonly cluster: ClusterAccess
-  /** Between two samples, which are kept on disk from the first on; tests only. */
+  /** For tests only: the time between samples, which are then stored on disk from the first one. */
   readonly intervalMs: number | undefined
-  /** Of the shards. */
+  /** The shards' boards. */
   readonly boards: readonly SharedArrayBuffer[]
   readonly reads: ReadCounters
-  /** By error. */
+  /** The count for each error. */
   readonly refusedWrites: Map<string, number>
   readonly sessions: ReadonlySet<Session>
   readonly router: Router
   readonly questions: () => ShardQueries
   readonly turns: TimeSlicer
-  /** Why the broker is not ready; undefined: it is. */
+  /** Returns why the broker is not ready, or undefined if it is. */
   readonly problem: () => StreamBusError | undefined
   readonly warn: (message: string) => void
 }
 
-/** A broker that lives for a moment leaves no topic behind. */
+/** The history's topic is created after this delay, so that a short-lived broker leaves none behind. */
 const keptAfterMs = 60_000
-/** Events that come together are written together. */
+/** Events within this delay are written together. */
 const eventDelayMs = 1000
-/** A shard that takes longer keeps the broker from stopping anyway. */
+/** How long a shutdown waits for the last write. A slower shard would block the shutdown anyway. */
 const lastWriteMs = 5000
-/** Of the interval: all brokers take their samples at the same moment, and ask for each other's this much later. */
+/** All brokers sample at the same moment, and request each other's samples this fraction of the interval later. */
 const askAfterShare = 0.05
 
 export class Observer implements Figures {
@@ -80,11 +80,11 @@ export class Observer implements Figures {
   private readonly log: HistoryLog
   private recalled: Promise<void> | undefined
   private inherited: Promise<void> | undefined
-  /** The history has what happened from then on. */
+  /** The history covers everything from this time on. */
   private knownSinceMs = this.startedMs
-  /** The cluster had no topics at the start. */
+  /** Whether the cluster had no topics when the broker started. */
   private readonly wasEmpty: boolean
-  /** They are about to be written. */
+  /** The events waiting to be written. */
   private events: BrokerEvent[] = []
   private hasFailed = false
   private isStopped = false
@@ -150,7 +150,7 @@ export class Observer implements Figures {
 
   // ---- events
 
-  /** Somebody changed something, or tried to. */
+  /** Records that somebody changed something, or tried to. */
   audited(entry: AuditEntry): void {
     this.history.audited(entry)
   }
@@ -160,7 +160,7 @@ export class Observer implements Figures {
     this.addEvent('good', `The broker ${how}, version ${releaseVersion}`)
   }
 
-  /** Call it while the shards still take records. Resolves when they have the last events, or after a moment. */
+  /** Call it while the shards still accept records. Resolves when the last events are written, or after a timeout. */
   async stopping(): Promise<void> {
     this.addEvent('change', 'The broker stops')
     this.keepEvents()
@@ -168,7 +168,7 @@ export class Observer implements Figures {
     await Promise.race([this.log.written(), delay(lastWriteMs, undefined, { ref: false })])
   }
 
-  /** The configuration was read again, and values in force have changed. */
+  /** Records the settings that a reload has changed. */
   reconfigured(changes: readonly string[]): void {
     if (changes.length > 0) this.addEvent('change', `The configuration was read again: ${changes.join(', ')}`, false)
   }
@@ -179,7 +179,7 @@ export class Observer implements Figures {
 
   // ---- samples
 
-  /** At the next whole multiple of the interval, but for one that is near. */
+  /** Schedules a sample at the next multiple of the interval, skipping one that is less than half an interval away. */
   private sampleLater(): void {
     if (this.isStopped) return
     const { intervalMs = sampleIntervalMs } = this.options
@@ -194,7 +194,7 @@ export class Observer implements Figures {
 
   private async sample(): Promise<void> {
     await this.topics.refresh()
-    // Whoever looks at the connections next sees rates of the last seconds, not of hours.
+    // Sample each connection's traffic, so that the next viewer sees rates over seconds rather than hours.
     for (const { traffic } of this.options.sessions) traffic.look(eventLoop.nowMs())
     const sample = this.sampler.take()
     this.totals.keepSample(sample)
@@ -213,7 +213,7 @@ export class Observer implements Figures {
 
   // ---- before the start, and on disk
 
-  /** What happened before the start is read when somebody asks for the first time. */
+  /** Loads the history from before the start, on the first call. */
   recall(): Promise<void> {
     this.recalled ??= this.readBack().catch((error: unknown) => this.failed(error))
     return this.recalled
@@ -226,7 +226,7 @@ export class Observer implements Figures {
     if (holder === brokerId || leaders?.isUp(holder) !== false) this.restore(await this.log.read())
   }
 
-  /** A broker never sees its own outage, so it gets the history of the broker that has been up for longest. */
+  /** A broker can't observe its own outage, so it copies the history of the broker that has been up longest. */
   private inherit(): Promise<void> {
     const { others } = this
     const { brokerId, leaders } = this.options.cluster
@@ -240,7 +240,7 @@ export class Observer implements Figures {
     return this.inherited
   }
 
-  /** Takes what is older than all that the history has, and the end of this broker's own outage. */
+  /** Adds the entries that are older than the current history, and the end of this broker's own outage. */
   private restore(past: Past): void {
     const isOlder = ({ timeMs }: { readonly timeMs: number }): boolean => timeMs < this.knownSinceMs
     const beganEarlier = ({ timeMs, outage }: BrokerEvent): boolean =>
@@ -267,8 +267,8 @@ export class Observer implements Figures {
   }
 
   /**
-   * Older releases can't open a folder with topics of the broker's own. So after an upgrade, which may have to be
-   * undone, there is none until somebody looks at the history.
+   * Older releases can't open a folder that has internal topics. An upgrade may have to be rolled back, so after one
+   * the topic isn't created until somebody views the history.
    */
   private mayCreate(): boolean {
     if (this.recalled !== undefined || this.options.intervalMs !== undefined) return true
@@ -290,14 +290,14 @@ export class Observer implements Figures {
     }
   }
 
-  /** Logged once: the history goes on in memory. */
+  /** Logs only the first failure. The history continues in memory. */
   private failed(error: unknown): void {
     if (!this.hasFailed) this.options.warn(`the history is not kept on disk: ${StreamBusError.from(error).message}`)
     this.hasFailed = true
   }
 }
 
-/** For those who watch a connection. */
+/** Returns the names of partitions and subscriptions, for display to somebody who watches a connection. */
 function namesFor(watched: Watched, image: () => MetadataImage): Names {
   const partition = (partitionId: number): string => {
     const place = image().partitionById(partitionId)

@@ -1,5 +1,5 @@
 /**
- * Who may come in: Host against DNS rebinding, Origin against foreign web pages, the subprotocol.
+ * Decides who may connect. It checks Host against DNS rebinding, Origin against foreign web pages, and the subprotocol.
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -19,7 +19,9 @@ export type Verdict =
       readonly reason: 'host' | 'origin' | 'subprotocol'
       readonly error: StreamBusError
       readonly closeCode: number
-      /** What the answer to the upgrade names: a page sees the error only when one that it offered is taken. */
+      /**
+       * The subprotocol for the upgrade response. A page sees the error only if the broker accepts one that it offered.
+       */
       readonly protocol: string | undefined
     }
 
@@ -45,7 +47,7 @@ export class OriginPolicy {
   private readonly isOpenToAll: () => boolean
   private hosts: ReadonlySet<string> = new Set()
   private origins: ReadonlySet<string> = new Set()
-  /** Of the certificate: a foreign page can't have it, so these names are no way in for one. */
+  /** The certificate's names. They are safe to allow, because a foreign page can't have the certificate. */
   private certificateNames: readonly string[] = []
 
   /** `isOpenToAll`: whether clients need neither a token nor a certificate. */
@@ -55,7 +57,7 @@ export class OriginPolicy {
     this.reconfigure()
   }
 
-  /** The configuration has changed. Who is in stays in. */
+  /** Applies a changed configuration. Existing connections stay open. */
   reconfigure(): void {
     const { config } = this
     const hosts = [...config.allowedHosts, config.host, config.advertisedHost || config.host]
@@ -79,7 +81,7 @@ export class OriginPolicy {
     return { allowed: false, reason: 'subprotocol', error, closeCode: closeCodes.subprotocol, protocol }
   }
 
-  /** Undefined: a request with these headers may come in. */
+  /** Returns undefined if a request with these headers is allowed. */
   refusalOf(
     host: string,
     origin: string | undefined,
@@ -89,7 +91,7 @@ export class OriginPolicy {
     return { reason: 'origin', error: originError(origin) }
   }
 
-  /** `host` as in the header, with or without port. */
+  /** `host` is the header's value, with or without a port. */
   isAllowedHost(host: string): boolean {
     const name = hostNameOf(host)
     if (isLoopbackName(name) || this.hosts.has(name)) return true
@@ -105,9 +107,9 @@ export class OriginPolicy {
   }
 
   /**
-   * Whether programs of this machine connect freely: then its web pages may, too. A page from elsewhere can't have a
-   * loopback origin, whatever its name resolves to. The Host header is checked because a proxy may bring connections
-   * from other machines, where a loopback origin means a page of theirs.
+   * Whether local programs can connect freely, in which case local web pages may too. A remote page can't have a
+   * loopback origin, whatever its name resolves to. The Host header is checked because a proxy may forward connections
+   * from other machines, where a loopback origin means one of their pages.
    */
   private isForThisMachine(host: string): boolean {
     return isLoopbackAddress(this.config.host) && isLoopbackName(hostNameOf(host)) && this.isOpenToAll()
@@ -142,14 +144,14 @@ const loopbackOrigin = /^http:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d{1,5})?$/
 /** An IPv6 address in brackets, or a name without colons, with or without a port. */
 const hostForm = /^(?:\[([\da-f:.]+)\]|([^:[\]]+))(?::\d{1,5})?$/
 
-/** Without port and brackets, in lower case. An IPv6 address without brackets stays as it is. */
+/** Returns the host in lower case, without port and brackets. An IPv6 address without brackets is kept whole. */
 function hostNameOf(host: string): string {
   const text = host.trim().toLowerCase()
   const parts = hostForm.exec(text)
   return parts?.[1] ?? parts?.[2] ?? text
 }
 
-/** `*.example.org` stands for one label. */
+/** The wildcard in `*.example.org` matches exactly one label. */
 function isCovered(name: string, pattern: string): boolean {
   return pattern.startsWith('*.') && name.includes('.') && name.slice(name.indexOf('.')) === pattern.slice(1)
 }

@@ -1,5 +1,5 @@
 /**
- * Turns a connection away with the reason: it is let in only to hear why it may not stay, because a page can't read the
+ * Rejects a connection with a reason. The upgrade is accepted only to send that reason, because a page can't read the
  * status of a refused upgrade.
  * Runs on: main. Touches: the socket.
  */

@@ -1,5 +1,5 @@
 /**
- * Ends connections that say nothing: no Hello, no token, or nothing at all for too long.
+ * Closes silent connections: those that send no Hello, no token, or nothing at all for too long.
  * Runs on: main, once a second. Touches: the connections that have to go.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
