@@ -29,10 +29,11 @@ export interface Part {
 
 const manifests = ['package.json', 'package-lock.json', '.npmrc']
 const build = [...manifests, 'tools/build.mjs', 'tools/prepare.mjs', 'tools/bundle']
+const support = ['test/support/', 'bench/support/', 'tools/runs/']
 /** These paths affect every ordinary part. */
-const product = [...build, 'native-free-core/', 'workers/', 'src/', 'bin/', 'config/', 'test/support/', 'tools/runs/']
+const product = [...build, 'native-free-core/', 'workers/', 'src/', 'bin/', 'config/', ...support]
 /** Test folders borrow helpers from these. A test of this table checks the paths against the imports. */
-const helpers = ['test/chaos/', 'test/fuzz/', 'test/vectors/', 'bench/support/', 'test/tidy/source-tree.ts']
+const helpers = ['test/chaos/', 'test/fuzz/', 'test/vectors/', 'test/tidy/source-tree.ts']
 const mocha = ['tools/test.mjs', 'tools/run-mocha.mjs', 'tools/mocha-', '.mocharc.json']
 
 export const parts: readonly Part[] = [
