@@ -27,7 +27,7 @@ import { nobody, Routes } from './routes.js'
 
 const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
 const heldIntervalMs = 50
-/** Thousands of fetches may be waiting, so only changes and timeouts are worth a look at them all. */
+/** Thousands of fetches may be waiting, so all of them are reviewed only for changes and timeouts. */
 const reviewIntervalMs = 5000
 /** In election timeouts: an election takes up to two. */
 const holdTimeouts = 3
@@ -39,14 +39,14 @@ export class Forwarding implements Forwarder {
   private readonly peers: PeerChannels
   private readonly routes: Routes
   private readonly dispatcher: Dispatcher
-  /** By the peer worker's numbers. */
+  /** Keyed by the peer worker's channel number. */
   private readonly channels = new Map<number, { readonly channel: Channel; readonly adapter: ChannelAdapter }>()
-  /** By broker: the channel that takes its requests. It stays the same while it works, which keeps them in order. */
+  /** The channel that carries requests to each broker. It stays the same while it works, which keeps them in order. */
   private readonly chosen = new Map<number, Channel>()
   private stopWatchingHeld: (() => void) | undefined
   private placementVersion: number | undefined
 
-  /** From now on the guard's router forwards. */
+  /** Installs itself as the forwarder of the front end's router. */
   constructor(services: FrontEndServices, leaders: Leaders, peers: PeerChannels) {
     const { cluster, config, loop, router } = services.context
     this.services = services

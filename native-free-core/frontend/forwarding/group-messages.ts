@@ -1,5 +1,6 @@
 /**
- * Requests for coordinators and events for members, between brokers. Second: the number of the client's connection.
+ * Encodes requests for coordinators and events for members, between brokers. `second` is the number of the client's
+ * connection.
  * Runs on: main. Touches: nothing.
  *
  * The bytes begin with a line of JSON, a list of strings. A request's body follows it.

@@ -10,31 +10,31 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export const MessageType = {
-  /** The sender serves requests. First: 1 if this answers the other's hello. */
+  /** The sender is ready to serve requests. `first` is 1 if this answers the other side's hello. */
   hello: 1,
-  /** First: how many more bytes of packets the sender has taken. */
+  /** `first` is how many more bytes of packets the sender has consumed. */
   taken: 2,
   answer: 3,
-  /** First: acks. Bytes: the batch. Answer: base offset and log start offset. */
+  /** `first` is acks and `bytes` is the batch. The answer has the base offset and the log start offset. */
   produce: 4,
-  /** First: a RequestType. Bytes: the shard's request frame. Answer: its reply frame. */
+  /** `first` is a RequestType and `bytes` is the shard's request frame. The answer is its reply frame. */
   question: 5,
   /** See fetch-message.ts. Answer: high watermark, log start offset, and batches. */
   fetch: 6,
-  /** Of the fetch with the same id. */
+  /** Cancels the fetch with the same id. */
   cancel: 7,
-  /** Bytes: a request of streams/stream-messages.ts. Answer: the reply, or the error's message. */
+  /** `bytes` is a request from streams/stream-messages.ts. The answer is the reply, or the error's message. */
   stream: 20,
   /** See group-messages.ts. Answer: the response's body, or the error's message. */
   coordinate: 8,
   groupChanged: 9,
-  /** Bytes: a KeyQuery. Answer: a KeyAnswer, or the error's message. It can be cancelled like a fetch. */
+  /** `bytes` is a KeyQuery. The answer is a KeyAnswer, or the error's message. It can be cancelled like a fetch. */
   keys: 16,
 } as const
 
 export interface Message {
   readonly type: number
-  /** Of a request: the partition id. Of an answer: the error code. */
+  /** The partition id in a request, and the error code in an answer. */
   readonly subject: number
   readonly first: number
   readonly second: number

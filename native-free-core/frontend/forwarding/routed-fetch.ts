@@ -23,7 +23,7 @@ export class RoutedFetch implements RemoteFetch, RoutedRequest {
   private readonly fetch: Fetch
   private readonly dispatcher: Dispatcher
   private readonly nowMs: () => number
-  /** What this broker's own copy has brought. */
+  /** The block read from this broker's own copy. */
   private block: Block | undefined
 
   constructor(fetch: Fetch, dispatcher: Dispatcher, nowMs: () => number) {
@@ -67,8 +67,8 @@ export class RoutedFetch implements RemoteFetch, RoutedRequest {
   }
 
   /**
-   * A copy may lack records that this broker has acknowledged or delivered. A client should find them all the same, and
-   * a subscription that catches up would ask for them in a tight loop.
+   * A copy may lack records that this broker has acknowledged or delivered, so wait briefly for them. A client should
+   * still find them, and a subscription that is catching up would otherwise ask for them in a tight loop.
    */
   private options(): FetchOptions {
     const { options, deadlineMs, service } = this.fetch

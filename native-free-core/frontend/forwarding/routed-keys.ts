@@ -1,6 +1,6 @@
 /**
- * A query of the key index in a cluster. Only the leader knows all that was acknowledged; a query that names the offset
- * it needs can do with any copy while there is no leader.
+ * Routes a key index query in a cluster. Only the leader has everything that was acknowledged. While there is no
+ * leader, any copy can serve a query that names the offset it needs.
  * Runs on: main. Touches: channels, the keys worker.
  */
 import { assert } from '#core/base/errors/assert.js'
@@ -12,7 +12,7 @@ import type { Dispatcher } from './dispatcher.js'
 import { answerOf, type Message, type OnAnswer } from './message.js'
 import { nobody } from './routes.js'
 
-/** Returns how to cancel it. */
+/** Returns a function that cancels the query. */
 export function routeKeyQuery(
   services: FrontEndServices,
   dispatcher: Dispatcher,

@@ -20,7 +20,7 @@ export class RoutedProduce implements RoutedRequest {
   private readonly owner: ProduceOwner
   private readonly batch: ProducedBatch
 
-  /** `bytes`: exactly the batch. They must stay valid until it runs. */
+  /** `bytes` is exactly the batch, and must stay valid until the request runs. */
   constructor(router: Router, owner: ProduceOwner, batch: ProducedBatch, bytes: Uint8Array) {
     this.router = router
     this.owner = owner
@@ -50,7 +50,7 @@ export class RoutedProduce implements RoutedRequest {
     const { router, batch } = this
     const produced = ({ code, baseOffset, logStartOffset }: ProduceOutcome): void =>
       onAnswer(answerOf(code, baseOffset, logStartOffset))
-    // It waits in its owner's line if the ring is full, so that the owner's next batch can't pass it.
+    // If the ring is full, the batch waits in its owner's queue, so that the owner's next batch can't overtake it.
     const code = router.shardFor(batch.partitionId).proxy.produce({ produced }, batch, this.owner)
     batch.bytes = noBytes
     router.flushShards()

@@ -21,7 +21,7 @@ export interface RouteSources {
   readonly brokerId: number
   readonly leaders: Pick<Leaders, 'of' | 'minority'>
   image(): MetadataImage
-  /** Of another broker. */
+  /** Only for brokers other than this one. */
   isReachable(brokerId: number): boolean
 }
 

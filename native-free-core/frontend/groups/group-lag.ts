@@ -1,6 +1,6 @@
 /**
- * How far behind a group is. Its coordinator knows the committed offsets, the shards of the topics know where the logs
- * end and when the first unread record was produced; a front end asks both.
+ * Computes a group's lag. The front end asks the coordinator for the committed offsets, and the topics' shards for the
+ * log ends and the time of the first unread record.
  * Runs on: front-end threads. Touches: the rings through proxies.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -33,7 +33,7 @@ interface Standing {
 
 type AskShard = (services: FrontEndServices, some: readonly Progress[]) => Promise<Standing[]>
 
-/** The broker itself, when it looks at its groups. */
+/** The broker itself, when it inspects its groups. */
 export const watcher: CoordinatorCaller = {
   principal: theBroker,
   remoteAddress: '',
@@ -41,7 +41,7 @@ export const watcher: CoordinatorCaller = {
   groupChanged: () => undefined,
 }
 
-/** To one shard. */
+/** The limit applies to each shard. */
 const maxRequestsAtOnce = 16
 
 const unreachable: Standing = { logStartOffset: -1, endOffset: -1, firstUnreadMs: -1 }
@@ -92,7 +92,7 @@ function lagOfPartition(
   return { ...of, committedOffset, logStartOffset, endOffset, lagRecords, lagMs }
 }
 
-/** In order of topics and partitions; without topics that the caller may not see. */
+/** Sorted by topic and partition. Omits topics that the caller may not see. */
 async function progressOf(services: FrontEndServices, caller: CoordinatorCaller, group: string): Promise<Progress[]> {
   const writer = new ByteWriter()
   codecs.writeDescribeGroupRequest(writer, { group })
@@ -122,7 +122,7 @@ class ProgressByPartition {
     this.image = image
   }
 
-  /** Nothing happens for a partition that is no more. */
+  /** Does nothing if the partition no longer exists. */
   of(topicId: string, partition: number, change: (one: Progress) => void): void {
     const topic = this.image.topicById(topicId)
     const partitionId = topic?.partitions[partition]?.partitionId
@@ -142,7 +142,10 @@ class ProgressByPartition {
   }
 }
 
-/** In the order of `progress`. Each shard is asked for a few partitions at a time: it has other work. */
+/**
+ * Results are in the order of `progress`. Each shard is asked for a few partitions at a time, because it has other
+ * work.
+ */
 async function standingsOf(
   services: FrontEndServices,
   progress: readonly Progress[],
@@ -195,7 +198,7 @@ async function askIfReachable(services: FrontEndServices, some: readonly Progres
   return askUnread(services, some).catch(unknown)
 }
 
-/** All are partitions of one shard. */
+/** All of `some` must be on one shard. */
 function askUnread(services: FrontEndServices, some: readonly Progress[]): Promise<Standing[]> {
   const { countAt, offsetsAt, offsetBytes, partitionIdAt } = UnreadRequest
   const { statesAt, stateBytes } = UnreadReply

@@ -1,6 +1,6 @@
 /**
- * The lag of all groups, a few seconds old: for lists that are sorted by it, and for metrics. While somebody asks, one
- * group after another is looked at, at a pace that costs about a hundredth of a core.
+ * The lag of all groups, a few seconds old, for metrics and for lists sorted by lag. While there is demand, the groups
+ * are sampled one after another, at a pace that costs about a hundredth of a core.
  * Runs on: front-end threads. Touches: the coordinators and shards through the guard.
  */
 import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.generated.js'
@@ -8,18 +8,18 @@ import { lagOf, watcher } from './group-lag.js'
 import { listPage } from './group-list.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 
-/** Between two groups. */
+/** The pause between two groups. */
 const pauseMs = 20
-/** Rounds begin no more often. */
+/** The shortest time between the starts of two rounds. */
 const roundMs = 5000
-/** Nobody has asked for so long: the next one to ask waits for a new round. */
+/** Sampling stops after this long without a request. The next caller then waits for a new round. */
 const interestMs = 300_000
 
-/** What a member has not committed after so long is worth a word about its connection. */
+/** A member whose uncommitted records are this old is reported on its connection. */
 const lateMs = 10_000
-/** Members that one connection is known as; a client has one for each of its consumers. */
+/** The most members remembered for one connection. A client has one for each of its consumers. */
 const maxMembers = 32
-/** Partitions that are kept of each group, for metrics. */
+/** How many partitions of each group are kept for metrics. */
 const maxPartitions = 5
 
 type Lag = Pick<PartitionLag, 'lagMs' | 'lagRecords'>
@@ -38,7 +38,7 @@ export interface MemberLag {
   readonly lagMs: number
 }
 
-/** Groups of one list: their answers are short, and looking at them takes a second or two. */
+/** Groups per page of the list. Their answers are short, and sampling them takes a second or two. */
 const listedGroups = 100
 
 export class GroupLags {
@@ -47,20 +47,20 @@ export class GroupLags {
   private readonly partitions = new WeakMap<GroupLagSummary, readonly PartitionLag[]>()
   /** The lag in each topic in which a group is behind. */
   private readonly topics = new WeakMap<GroupLagSummary, ReadonlyMap<string, Lag>>()
-  /** Those that are late, by their id. */
+  /** The members that are late, by member id. */
   private late = new Map<string, MemberLag>()
-  /** Members that connections speak for. */
+  /** The member ids that each connection has sent requests for. */
   private readonly members = new WeakMap<object, Set<string>>()
   private askedMs = Number.NEGATIVE_INFINITY
   private isWatching = false
-  /** Every group has been looked at since somebody began to ask. */
+  /** Whether every group has been sampled since the first request. */
   isWhole = false
 
   constructor(services: FrontEndServices) {
     this.services = services
   }
 
-  /** Those that `isWanted` accepts, the furthest behind first. Only topics that `isVisible` accepts count. */
+  /** Returns the groups that `isWanted` accepts, furthest behind first. Only topics that `isVisible` accepts count. */
   worst(
     limit: number,
     isWanted: (group: string) => boolean = () => true,
@@ -85,7 +85,7 @@ export class GroupLags {
     return this.partitions.get(summary) ?? []
   }
 
-  /** The coordinator has taken a request of the member from the connection. */
+  /** Records that the coordinator accepted a request for this member from this connection. */
   spokeFor(connection: object, memberId: string): void {
     let members = this.members.get(connection)
     if (members === undefined) this.members.set(connection, (members = new Set()))
@@ -93,7 +93,7 @@ export class GroupLags {
     members.add(memberId)
   }
 
-  /** Of the connection's members, the one that is furthest behind; undefined: none is late. */
+  /** Returns the lag of the connection's member that is furthest behind, or undefined if none is late. */
   lagOf(connection: object): MemberLag | undefined {
     const members = this.members.get(connection)
     if (members === undefined) return undefined
@@ -121,7 +121,7 @@ export class GroupLags {
     const { loop } = this.services.context
     while (this.isWanted) {
       const startedMs = loop.nowMs()
-      // A coordinator that loads or a topic that is being deleted: the next round will tell.
+      // A coordinator may be loading, or a topic being deleted. The next round tries again.
       await this.round().catch(() => undefined)
       await this.pause(Math.max(pauseMs, startedMs + roundMs - loop.nowMs()))
     }

@@ -13,8 +13,8 @@ export type GroupSource = Pick<GroupProxy, 'isEmpty' | 'askAll'>
 const maxListed = 1000
 
 /**
- * A page of the groups that the asker has rights to, by name. No others are looked at: `next` is the name of a group as
- * well, and a page that left some out would tell how many there are.
+ * Returns a page of the groups that the caller has rights to, by name. Other groups are never scanned, because `next`
+ * is a group name too, and a page with gaps would reveal how many there are.
  */
 export async function listPage(
   proxy: GroupSource,
@@ -34,7 +34,7 @@ export async function listPage(
   return { groups, next: '' }
 }
 
-/** The names of all groups that begin with the prefix, and that the asker has rights to. */
+/** Returns the names of all groups that begin with the prefix and that the caller has rights to. */
 export async function groupNames(proxy: GroupSource, caller: CoordinatorCaller, prefix: string): Promise<string[]> {
   const names: string[] = []
   let after = ''
@@ -58,7 +58,10 @@ async function pageOf(
   return mergedPage(parts, request.limit)
 }
 
-/** Each coordinator has listed its own groups, in order: together they are known up to where the first one stopped. */
+/**
+ * Each coordinator has listed its own groups in order, so the merged list is complete up to the earliest point where
+ * one stopped.
+ */
 function mergedPage(parts: readonly codecs.ListGroupsResponse[], limit: number): codecs.ListGroupsResponse {
   const ends = parts.flatMap(({ next }) => (next === '' ? [] : next)).sort(byUnits)
   const end = ends[0]

@@ -1,5 +1,5 @@
 /**
- * The way to the coordinators of consumer groups: requests to the shard that has a group, answers of any length, and
+ * The proxy for group coordinators. It carries requests to the shard that has a group, answers of any length, and
  * events for members.
  * Runs on: front-end threads. Touches: the rings through proxies, metadata through TopicAccess.
  */
@@ -18,13 +18,13 @@ import type { Router } from '../shards/router.js'
 import type { ShardProxy } from '../shards/shard-proxy.js'
 
 const topicName = '__consumer_offsets'
-/** Connections that have ended are forgotten when there are this many more than at the last look. */
+/** Closed connections are dropped once there are this many more than at the last sweep. */
 const sweepAfter = 256
 
-/** What coordinators hear of a connection. */
+/** What coordinators need to know about a connection. */
 export type CoordinatorCaller = Pick<Caller, 'principal' | 'remoteAddress' | 'isClosed' | 'groupChanged'>
 
-/** The same of a connection to any broker. */
+/** Like `CoordinatorCaller`, for a connection to any broker. */
 export interface GroupSender extends Omit<CoordinatorCaller, 'principal'> {
   readonly principal: Pick<Principal, 'name' | 'readable'>
 }
@@ -43,13 +43,15 @@ export class GroupProxy {
   private isReady = false
   /** Shards that have a request of ours which waits for events. */
   private readonly awaited = new Set<ShardProxy>()
-  /** Those that joined groups, by the number that shards know them by. */
+  /** Connections that joined groups, by the number that shards know them by. */
   private readonly connections = new Map<number, GroupSender>()
   private readonly numbers = new WeakMap<GroupSender, number>()
-  /** Of connections whose last request waits for a check: resolves when it has been sent or refused. */
+  /**
+   * For each connection whose last request waits for a check, a promise that resolves once it has been sent or refused.
+   */
   private readonly held = new WeakMap<CoordinatorCaller, Promise<undefined>>()
   private readonly identities = new WeakMap<GroupSender, Identity>()
-  /** Requests that wait for the topic share one promise, which keeps them in order. Later ones line up behind them. */
+  /** Requests that wait for the topic share one promise, which keeps them in order. Later ones queue behind them. */
   private line: { readonly topic: Promise<TopicImage>; count: number } | undefined
   private nextNumber = 1
   private sweepAt = sweepAfter
@@ -66,8 +68,8 @@ export class GroupProxy {
   }
 
   /**
-   * The answer of the group's coordinator to a message, both encoded as on the wire. Rejects with its error. Whoever
-   * calls wakes the shards, as sessions do after each frame.
+   * Sends a message to the group's coordinator and resolves with its answer, both in wire format. Rejects with its
+   * error. The caller must wake the shards, as sessions do after each frame.
    */
   ask(caller: CoordinatorCaller, api: number, group: string, body: Uint8Array): Promise<Uint8Array> {
     const send = ({ partitions }: TopicImage): Promise<Uint8Array> =>
@@ -85,8 +87,8 @@ export class GroupProxy {
   }
 
   /**
-   * `ask` for a request that may have to wait until `check` resolves; if it rejects, so does this. Later requests of
-   * the connection wait as well: a commit that came second would otherwise be overwritten by the first.
+   * Like `ask`, but waits until `check` resolves, and rejects if that rejects. The connection's later requests wait
+   * too, or a second commit could be overwritten by the first.
    */
   askInOrder(
     caller: CoordinatorCaller,
@@ -121,7 +123,7 @@ export class GroupProxy {
     return answer
   }
 
-  /** Creates it on first need. Rejects with COORDINATOR_NOT_AVAILABLE. */
+  /** Returns the state topic, and creates it on first use. Rejects with COORDINATOR_NOT_AVAILABLE. */
   async stateTopic(): Promise<TopicImage> {
     try {
       const topic = await this.topics.ensure(topicName)
@@ -133,14 +135,14 @@ export class GroupProxy {
     }
   }
 
-  /** To the coordinator whose state is in the partition, wherever it is. */
+  /** Sends to the coordinator whose state is in the partition, on whichever broker it is. */
   send(caller: CoordinatorCaller, partitionId: number, api: number, body: Uint8Array): Promise<Uint8Array> {
     const { forwarder } = this.context.router
     if (forwarder === undefined) return this.sendHere(caller, partitionId, api, body)
     return forwarder.coordinate({ caller, connection: this.numberOf(caller), partitionId, api, body })
   }
 
-  /** To the coordinator on this broker, whether it leads or not. */
+  /** Sends to the coordinator on this broker, whether it leads or not. */
   sendHere(caller: GroupSender, partitionId: number, api: number, body: Uint8Array): Promise<Uint8Array> {
     const { proxy } = this.context.router.shardFor(partitionId)
     this.awaitEvents(proxy)
@@ -165,7 +167,10 @@ export class GroupProxy {
     })
   }
 
-  /** What each request says of who asks: encoded once for a connection, as long as it is the same principal's. */
+  /**
+   * Returns the caller's identity, which every request carries. It is encoded once per connection, until the principal
+   * changes.
+   */
   private identityOf(caller: GroupSender): Identity {
     const { principal, remoteAddress } = caller
     const known = this.identities.get(caller)
@@ -212,7 +217,7 @@ export class GroupProxy {
     this.sweepAt = this.connections.size * 2 + sweepAfter
   }
 
-  /** One request waits on each shard that has groups of ours: a shard can only answer. */
+  /** Keeps one request waiting on each shard that has our groups, because a shard can only reply. */
   private awaitEvents(proxy: ShardProxy): void {
     if (this.awaited.has(proxy)) return
     this.awaited.add(proxy)

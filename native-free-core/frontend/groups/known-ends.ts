@@ -1,5 +1,5 @@
 /**
- * Where logs end at least, as far as this thread has seen: fetches and subscriptions tell with each answer.
+ * Lower bounds on where logs end, from the answers to this thread's fetches and subscriptions.
  * Runs on: front-end threads. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

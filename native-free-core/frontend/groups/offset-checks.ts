@@ -1,5 +1,5 @@
 /**
- * What a front end checks of offsets before they are committed: that they are of topics that the caller may read.
+ * Checks that the offsets in a commit belong to topics that the caller may read.
  * Runs on: front-end threads. Touches: the rings through the guard.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -12,7 +12,10 @@ import { checkLogEnds } from '../admission/commit-rules.js'
 
 const subscribeRow = rowOf('Subscribe')
 
-/** Offsets of topics that the caller may not read; undefined: it may read them all, as nearly always. */
+/**
+ * Returns the offsets of topics that the caller may not read, or undefined if it may read them all, which is the usual
+ * case.
+ */
 export function unauthorizedOffsets(
   services: FrontEndServices,
   caller: Caller,
@@ -25,7 +28,7 @@ export function unauthorizedOffsets(
   for (const one of offsets) {
     const topic = image.topicById(one.topicId)
     if (topic === undefined || authorize(caller.principal, operation, resource, topic.name)) continue
-    // Once for a request, which may name thousands.
+    // Log once per request, because it may name thousands.
     if (hidden === undefined) services.admission.rights.logRefusal(caller, subscribeRow, topic.name)
     hidden ??= new Set()
     hidden.add(one)

@@ -1,5 +1,6 @@
 /**
- * Memory that many clients hold together. At the limit, the sender with the most loses its oldest request or socket.
+ * Limits the memory that all clients hold together. At the limit, the sender that holds the most loses its oldest
+ * request or socket.
  * Runs on: front-end threads. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

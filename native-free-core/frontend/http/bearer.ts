@@ -1,5 +1,5 @@
 /**
- * Who an HTTP request is from: by its bearer token, or else its client certificate.
+ * Identifies the sender of an HTTP request by its bearer token, or else its client certificate.
  * Runs on: front-end threads. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

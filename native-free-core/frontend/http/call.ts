@@ -10,7 +10,7 @@ import type { RecordFormats } from './record-formats.js'
 /** Names are in lower case. Values are printable ASCII: encode whatever came from a client. */
 export type Headers = Readonly<Record<string, string>>
 
-/** Bytes belong to the socket from then on: pass a copy of memory that is reused, such as a block's. */
+/** The socket takes ownership of bytes, so pass a copy of any memory that is reused, such as a block's. */
 export type Content = string | Uint8Array
 
 /** What the router writes into a streamed answer by itself. */
@@ -35,7 +35,10 @@ export interface Call extends Caller {
   readonly params: Readonly<Record<string, string>>
   /** The fields of the query that the route declares. Integers and booleans are converted. */
   readonly query: Readonly<Record<string, string | number | boolean | undefined>>
-  /** What it waits for besides its subscriptions. The call fails if the broker is cut off from that partition. */
+  /**
+   * The partition that it waits for besides its subscriptions. The call fails if the broker is cut off from that
+   * partition.
+   */
   following?: { readonly partitionId: number } | undefined
   /** `name` is in lower case. */
   header(name: string): string | undefined
@@ -43,8 +46,8 @@ export interface Call extends Caller {
   /** The whole body. Rejects with MESSAGE_TOO_LARGE above `maxBytes`, and when the call closes first. */
   body(maxBytes: number): Promise<Uint8Array>
   /**
-   * What has arrived of the body since the last call, at most `maxBytes`; undefined at its end. The client is slowed
-   * down while nobody asks. Rejects when the call closes first. You may answer before the body has ended.
+   * Returns up to `maxBytes` of the body that arrived since the last call, or undefined at its end. The client gets
+   * back pressure between calls. Rejects if the call closes first. You may answer before the body has ended.
    * `keptBytes` is how much of the earlier chunks you still hold in memory.
    */
   nextChunk(maxBytes: number, keptBytes?: number): Promise<Uint8Array | undefined>
@@ -57,13 +60,16 @@ export interface Call extends Caller {
 
   /** Starts a streamed answer. Without `framing`, a failure cuts the connection, so that the client notices. */
   begin(status: number, headers: Headers, framing?: Framing): void
-  /** Always takes the piece. Write no more while `hasRoom()` is false. */
+  /** Always accepts the piece. Stop writing while `hasRoom()` is false. */
   write(piece: Content): void
-  /** Resolves when there is room again, or the call has closed. */
+  /** Resolves when more can be written, or the call has closed. */
   drained(): Promise<void>
   end(): void
 
-  /** Called once, for any reason: answered, client gone, token ended, broker stopping. At once if that is past. */
+  /**
+   * The listener runs once, whatever closed the call: an answer, a lost client, an ended token or a shutdown. It runs
+   * at once if the call is already closed.
+   */
   onClose(listener: () => void): void
   /** Runs the task after the delay, at most 250 ms late, unless the call has closed. Replaces an earlier one. */
   setDeadline(delayMs: number, task: () => void): void
@@ -72,7 +78,7 @@ export interface Call extends Caller {
   produce(partitionId: number, batch: Uint8Array): Promise<number>
   /** Gets what the call's subscriptions deliver. They resume when the socket drains, and end with the call. */
   receiver: Receiver | undefined
-  /** Call it when the receiver has room again. */
+  /** Call this when the receiver can take more again. */
   resumeSubscriptions(): void
   closeSubscriptions(): void
 }

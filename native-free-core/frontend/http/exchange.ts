@@ -7,7 +7,7 @@ import type { RequestBody } from './request-body.js'
 
 /** A socket that may carry many requests. */
 export interface HttpConnection {
-  /** It has authenticated, so newcomers can't crowd it out. Called once. */
+  /** Marks it as authenticated, so that unauthenticated connections can't evict it. Called once. */
   trust(onClose: () => void): void
   /** Takes no more requests, and closes after the open ones. */
   retire(): void
@@ -15,9 +15,9 @@ export interface HttpConnection {
 }
 
 export interface ExchangeListener {
-  /** There is room for more. */
+  /** Called when more can be written. */
   onDrain(): void
-  /** The last call: the answer has left, the client has, or `abort` was called. */
+  /** The final callback: the answer was sent, the client left, or `abort` was called. */
   onOver(): void
 }
 
@@ -30,7 +30,7 @@ export interface Exchange {
   readonly remoteAddress: string
   /** The common name of a client certificate that was verified. */
   readonly certificateName: string | undefined
-  /** Undefined: the transport can't tell its sockets apart. */
+  /** Undefined if the transport can't distinguish its sockets. */
   readonly connection: HttpConnection | undefined
   readonly body: RequestBody
   readonly isOver: boolean
@@ -42,7 +42,7 @@ export interface Exchange {
   answer(status: number, headers: Headers, body: Content): void
   /** `filler` means nothing to the client. It is for transports that can't send a head without a piece of the body. */
   begin(status: number, headers: Headers, filler: string): void
-  /** Always takes the piece. False: wait for `onDrain` before the next. */
+  /** Always accepts the piece. If it returns false, wait for `onDrain` before the next. */
   write(piece: Content): boolean
   end(): void
   /** Breaks the answer off in a way that the client notices. */

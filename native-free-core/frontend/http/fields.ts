@@ -47,7 +47,10 @@ function converted(text: string, { type }: Schema): string | number | boolean {
   return (type === 'integer' || type === 'number') && /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text
 }
 
-/** The body, which fits the schema. `Body` is the type that the schema describes. No body counts as `{}`. */
+/**
+ * Returns the body, validated against the schema. `Body` is the type that the schema describes. An empty body counts as
+ * `{}`.
+ */
 export async function readJson<Body>(call: Call, schema: Schema): Promise<Body> {
   const bytes = utf8Of(await call.body(fixedLimits.requestBytes), 'the body', charsetOf(call))
   if (!isUtf8(bytes, 0, bytes.length)) throw invalid("the JSON isn't UTF-8")
@@ -80,7 +83,7 @@ function checkFields(value: Readonly<Record<string, unknown>>, schema: Schema, n
   }
 }
 
-/** What the schema expects, if the value isn't that. */
+/** Returns what the schema expects, or undefined if the value matches. */
 function unmet(value: unknown, schema: Schema): string | undefined {
   const { type, minimum = Number.MIN_SAFE_INTEGER, maximum = Number.MAX_SAFE_INTEGER, maxLength } = schema
   if (schema.enum !== undefined) return schema.enum.some((one) => one === value) ? undefined : schema.enum.join(' or ')

@@ -1,5 +1,6 @@
 /**
- * The way of a request under /v1: Host and Origin, route, token, limits, fields, right, and then the handler.
+ * Takes a request under /v1 through its steps: Host and Origin, route, token, limits, fields, authorization, and then
+ * the handler.
  * Runs on: front-end threads. Touches: open requests, the audit log, counters.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -29,7 +30,7 @@ export interface HttpApiOptions {
   readonly authenticator: Authenticator
   readonly failures: AuthenticationFailures
   readonly connections: SlotCounter
-  /** Why this Host or Origin may not come in; undefined: they may. */
+  /** Returns why this Host or Origin is refused, or undefined if it is allowed. */
   originRefusal(host: string, origin: string | undefined, remoteAddress: string): StreamBusError | undefined
   warn(message: string): void
 }
@@ -96,7 +97,7 @@ export class HttpApi implements CallOwner {
     this.connectionSlots.release(call.exchange, this.services.context.loop.nowMs())
   }
 
-  /** The tokens have changed: requests end that have lost their token or their right. */
+  /** Call this after the tokens change. It ends requests that have lost their token or their right. */
   reauthorize(): void {
     for (const call of this.calls) {
       const { route } = call
@@ -143,7 +144,7 @@ export class HttpApi implements CallOwner {
     return refusal ?? embeddingRefusal(call.exchange)
   }
 
-  /** False: it failed, and gets its answer after a delay. */
+  /** Returns false on failure, in which case the request is answered after a delay. */
   private authenticate(call: OpenCall): boolean {
     try {
       call.become(

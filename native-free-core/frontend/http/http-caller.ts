@@ -30,7 +30,7 @@ export abstract class HttpCaller implements Caller {
   inFlightRequests = 0
   isClosed = false
   receiver: Call['receiver']
-  // Made on first use: most requests that wait need none of them.
+  // Created on first use, because most waiting requests need none of them.
   private ownTraffic: ConnectionTraffic | undefined
   private ownSubscriptions: Map<number, Subscription> | undefined
   private produces: Map<number, (outcome: ProduceOutcome) => void> | undefined

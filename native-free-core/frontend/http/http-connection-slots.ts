@@ -12,7 +12,7 @@ import type { Exchange, HttpConnection } from './exchange.js'
 export type SlotCounter = Pick<Connections<Connection>, 'takeSlot' | 'releaseSlot'>
 
 interface CountedSocket {
-  /** The request that has the socket's seat. */
+  /** The request that occupies the socket's own slot. */
   holder: Exchange | undefined
   /** All of its authenticated requests. */
   readonly open: Set<Exchange>
@@ -45,7 +45,7 @@ export class HttpConnectionSlots {
       this.idle.delete(connection)
       return usage
     } catch (error) {
-      // It may have been trusted as another principal's, and now nothing counts it.
+      // The socket may have been trusted under another principal, and nothing counts it any more.
       if (isFree) connection.retire()
       throw error
     }
@@ -59,7 +59,7 @@ export class HttpConnectionSlots {
     if (socket?.open.delete(exchange) && socket.open.size === 0) this.idle.set(connection!, nowMs)
   }
 
-  /** Otherwise requests that need no token would let a revoked token keep its seats for ever. */
+  /** Closes idle sockets. Otherwise requests that need no token would let a revoked token keep its slots forever. */
   tick(nowMs: number, idleTimeoutMs: number): void {
     for (const [connection, sinceMs] of this.idle) {
       if (nowMs - sinceMs <= fixedLimits.httpStallMs) return

@@ -29,7 +29,7 @@ export interface CallOwner {
   readonly backlog: Backlog
   readonly bodies: Backlog
   warn(message: string): void
-  /** The call holds nothing any more. */
+  /** Called once the call holds no more resources. */
   release(call: OpenCall): void
 }
 
@@ -37,7 +37,7 @@ const none = {}
 const never = Number.POSITIVE_INFINITY
 /** Proxies commonly cut an answer that has been quiet for 30 or 60 seconds. */
 const keepAliveMs = 15_000
-/** Of the path and of the User-Agent, in lists of connections. */
+/** How much of the path and of the User-Agent is shown in lists of connections. */
 const listedCharacters = 200
 const unprintable = /[^\t -~]/g
 
@@ -92,7 +92,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     return this.exchange.header(name)
   }
 
-  /** Live readers, long polls and long uploads are listed as connections. Undefined: it is none of these. */
+  /** Lists live readers, long polls and long uploads as connections. Returns undefined for any other call. */
   listed(nowMs: number): ListedConnection | undefined {
     const staysOpen = this.isStreaming || this.task !== undefined || nowMs - this.openedMs > patienceMs
     if (!staysOpen || this.isClosed || !this.isAdmitted) return undefined
@@ -174,7 +174,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     this.end()
   }
 
-  /** The addresses of the brokers that this one is cut off from. Undefined: it has a majority. */
+  /** Returns the addresses of the brokers that this one is cut off from, or undefined if it has a majority. */
   private otherBrokers(): string[] | undefined {
     const { cluster } = this.services.context
     const minority = cluster.leaders?.minority?.brokers
@@ -202,7 +202,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     if (this.isClosed || this.isStreaming || this.method === 'HEAD') return this.answer(status, headers)
     this.isStreaming = true
     this.framing = framing
-    // Or nginx would hold the pieces back until its buffer is full.
+    // Otherwise nginx would hold the pieces back until its buffer is full.
     const head = this.headOf(status, { 'x-accel-buffering': 'no', ...headers })
     this.exchange.begin(status, head, framing?.keepAlive ?? '')
   }
@@ -297,7 +297,7 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     this.close()
   }
 
-  /** The route is done with it. The answer may still be on its way. */
+  /** Marks the route as done with the call. The answer may still be in transit. */
   private close(): void {
     if (this.isClosed) return
     this.isClosed = true

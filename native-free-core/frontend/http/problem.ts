@@ -8,7 +8,7 @@ import type { Headers } from './call.js'
 
 export const problemType = 'application/problem+json'
 
-/** `brokers`: where else the client can try. */
+/** `brokers` lists where else the client can try. */
 export function problemText(error: StreamBusError, status: number, brokers?: readonly string[]): string {
   const { name, code, message: detail, remedy, retriable } = error
   const title = errorTable[name].meaning
@@ -25,7 +25,7 @@ export function invalid(what: string): StreamBusError {
   return new StreamBusError('INVALID_REQUEST', what)
 }
 
-/** A value from a client, for a message. */
+/** Formats a value from a client for an error message. */
 export function shown(value: unknown): string {
   if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object'
   const text = JSON.stringify(value) ?? 'missing'

@@ -26,7 +26,7 @@ export interface RecordText {
 export interface RecordTexts {
   /** The offset after everything that was returned or skipped. */
   readonly nextOffset: number
-  /** At most so many, and about 256 KiB. Empty: there are no more. */
+  /** Returns at most `limit` records and about 256 KiB, or none at the end. */
   next(limit: number): Promise<RecordText[]>
   /** Call it before waiting for the client. */
   rest(): void
@@ -44,7 +44,7 @@ export interface TextOptions {
 export interface RecordFormats {
   /** Copies the batches. */
   read(call: Call, batches: Uint8Array, options: TextOptions): RecordTexts
-  /** One record, or an array of them. They may be views on `json`. Throws INVALID_REQUEST. */
+  /** Parses one record or an array of them. The results may be views on `json`. Throws INVALID_REQUEST. */
   parse(json: Uint8Array, nowMs: number): NewRecord[]
   /** Await it before long work: it lets others go first if this turn's time is used up. */
   turn(caller: Caller): Promise<void> | undefined

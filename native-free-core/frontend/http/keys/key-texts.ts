@@ -13,7 +13,7 @@ export interface PlacedRecord {
   readonly record: KeyRecord
 }
 
-/** One by one, because their offsets don't ascend. */
+/** Converts the records one by one, because their offsets don't ascend. */
 export async function textsOf(call: Call, records: readonly PlacedRecord[], encoding: ReadEncoding = 'auto') {
   const all: string[] = []
   for (const { partition, record } of records) {

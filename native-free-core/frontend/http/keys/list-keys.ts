@@ -40,7 +40,7 @@ export class KeyListing {
   private readonly topic: TopicImage
   private readonly partitions: readonly number[]
   private readonly hasStreams: boolean
-  /** By partition: how far its last page was valid. */
+  /** For each partition, the offset up to which its last page was valid. */
   private readonly endOffsets = new Map<number, number>()
 
   constructor(call: Call, fields: ListFields) {
@@ -77,7 +77,7 @@ export class KeyListing {
     }
   }
 
-  /** Undefined: the reader needs a snapshot, because it is new or the log no longer has its place. */
+  /** Returns undefined if the reader needs a snapshot, because it is new or its offsets are no longer in the log. */
   private resumedOffsets(ends: readonly Place[]): Offsets | undefined {
     const token = this.call.header('last-event-id') || this.fields.after
     if (!token) return undefined
@@ -87,7 +87,7 @@ export class KeyListing {
     return isInLog ? offsetsOf(places) : undefined
   }
 
-  /** Leaves out the keys that have changed since `ends`: the tail brings them. */
+  /** Omits the keys that have changed since `ends`, because the tail delivers them. */
   private async sendSnapshot(form: 'sse' | 'body', ends: Offsets): Promise<LiveAnswer> {
     const list: ListPartition = (partition, page) => this.list(partition, { ...page, belowOffset: ends[partition]! })
     const pageFrom = (place: ListPlace) => listTopicKeys(this.partitions, list, place, fixedLimits.keyPageRecords)

@@ -22,7 +22,7 @@ export interface ReadKeyFields extends KeyFields {
   readonly limit?: number
 }
 
-/** Larger values aren't looked at to choose their type. */
+/** Larger values aren't inspected to choose their content type. */
 const maxSniffedBytes = 64 * 1024
 
 export async function readKey(call: Call, fields: ReadKeyFields): Promise<void> {

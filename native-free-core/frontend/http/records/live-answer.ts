@@ -35,7 +35,7 @@ export async function sendLive(call: Call, tail: TopicTail, form: 'sse' | 'body'
   try {
     if (form === 'sse') {
       beginSse(call)
-      // Gives a reader that starts at `latest` its place, in case the connection is lost before the first record.
+      // Gives a reader that starts at `latest` a resume token, in case the connection is lost before the first record.
       call.write(eventOf([]))
     } else call.begin(200, { 'content-type': ndjsonType }, ndjsonFraming)
     while (!call.isClosed) {

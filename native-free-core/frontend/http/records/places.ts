@@ -93,7 +93,7 @@ export function offsetsOf(places: readonly Place[]): Record<number, number> {
   return Object.fromEntries(places.map(({ partition, offset }) => [partition, offset]))
 }
 
-/** Asks about some at a time, so that a topic with thousands of partitions leaves room in the rings. */
+/** Handles a limited number at a time, so that a topic with thousands of partitions doesn't fill the rings. */
 export async function eachOf<Item, Result>(
   items: readonly Item[],
   ask: (item: Item) => Promise<Result>,

@@ -20,7 +20,10 @@ export interface Producer {
 
 export const lastProducerSeq = 32_767
 
-/** With a checksum: an invented id, or one from another cluster, would be some other program's. */
+/**
+ * The name includes a checksum, because an invented id, or one from another cluster, would belong to some other
+ * program.
+ */
 export function producerName(call: Call, producerId: number): string {
   const { clusterId } = call.services.context.cluster.image()
   return `${producerId}-${crc32cOf(encodeUtf8(`${clusterId} ${producerId}`), 0).toString(36)}`
@@ -42,7 +45,7 @@ export function producerOf(call: Call): Producer | undefined {
   return { producerId, producerEpoch: Number(seq), baseSequence: 0 }
 }
 
-/** A partition's refusal in the words of the headers. */
+/** Rewords a partition's refusal in terms of the HTTP headers. */
 export function explained(error: StreamBusError, producer: Producer | undefined): StreamBusError {
   const isOld = error.name === 'INVALID_PRODUCER_EPOCH'
   if (producer === undefined || !(isOld || error.name === 'OUT_OF_ORDER_SEQUENCE_NUMBER')) return error

@@ -26,7 +26,7 @@ export interface Page {
   readonly reached: Record<number, number>
 }
 
-/** What one partition offers, nearest first, and how far it was read for that. */
+/** One partition's records for the page, nearest first, and how far it was read to find them. */
 interface Stretch {
   readonly records: RecordText[]
   readonly reached: number

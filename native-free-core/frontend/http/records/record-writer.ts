@@ -15,7 +15,7 @@ import { explained, type Producer } from './producer-headers.js'
 
 export interface Stored {
   readonly partition: number
-  /** Of the first record. */
+  /** The offset of the first record. */
   readonly offset: number
   count: number
 }
@@ -24,14 +24,14 @@ let keylessTurn = 0
 
 export class RecordWriter {
   readonly maxBatchBytes: number
-  /** Of a JSON body, or of a line. */
+  /** The limit for a JSON body, or for one line. */
   readonly maxJsonBytes: number
   readonly stored = new Map<number, Stored>()
   private readonly call: Call
   private readonly topic: TopicImage
   private readonly producer: Producer | undefined
   private readonly namedPartition: number | undefined
-  /** One for the whole request, so that its records keep their order. A repeat finds the same one. */
+  /** One partition for the whole request, so that its records keep their order. A retry gets the same one. */
   private readonly keylessPartition: number
   private readonly builders = new Map<number, RecordBatchBuilder>()
 
@@ -47,7 +47,7 @@ export class RecordWriter {
     this.maxJsonBytes = jsonBytesOf(topic)
   }
 
-  /** Whether the record surely fits beside those that wait for `flush`. */
+  /** Returns whether the record is certain to fit with those that wait for `flush`. */
   hasRoomFor({ key, value, headers }: NewRecord): boolean {
     const builder = this.builders.get(this.partitionOf(key)) ?? new RecordBatchBuilder(0)
     return builder.sizeWith(key, value, headers) <= this.maxBatchBytes

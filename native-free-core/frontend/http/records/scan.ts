@@ -22,12 +22,12 @@ export interface Range extends ReadOptions {
 
 export interface Step {
   readonly records: readonly RecordText[]
-  /** Everything below it has been looked at. */
+  /** Every record below it has been scanned. */
   readonly nextOffset: number
 }
 
 const fetchBytes = 128 * 1024
-/** For this broker's copy to reach what the leader has. */
+/** How long this broker's copy may take to catch up with the leader. */
 const catchUpMs = 5000
 
 export async function* scan(call: Call, range: Range): AsyncGenerator<Step> {

@@ -27,12 +27,12 @@ interface Delivery {
   readonly sizeBytes: number
 }
 
-/** Subscriptions pause while so much waits here. */
+/** Subscriptions pause while this many bytes are queued. */
 const queueBytes = 256 * 1024
 
 export class TopicTail {
   topic: TopicImage
-  /** After what `next` has returned. */
+  /** The offsets that follow the records which `next` has returned. */
   readonly offsets: Record<number, number> = {}
   private readonly call: Call
   private readonly options: ReadOptions
@@ -59,7 +59,7 @@ export class TopicTail {
     return this
   }
 
-  /** For a tail of all partitions: the topic as it is now, if it has more than the tail follows. */
+  /** For a tail of all partitions, the current topic if it has more partitions than the tail follows. */
   get grownTopic(): TopicImage | undefined {
     const topic = this.call.services.context.cluster.image().topicByName(this.topic.name)
     return topic?.topicId === this.topic.topicId && topic.partitions.length > this.ends.size ? topic : undefined
@@ -109,7 +109,10 @@ export class TopicTail {
     return true
   }
 
-  /** Waits for news. Empty: the offsets have moved past records that don't match, or the wait was interrupted. */
+  /**
+   * Waits for new records. Returns none if the offsets have moved past records that don't match, or the wait was
+   * interrupted.
+   */
   async next(limit: number): Promise<RecordText[]> {
     const { call, queue } = this
     if (queue.length === 0 && this.failure === undefined && !call.isClosed) {
