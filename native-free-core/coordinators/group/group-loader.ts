@@ -1,6 +1,6 @@
 /**
- * Collects the records of groups while a coordinator loads its log, in any order: the last value of a key counts. The
- * members are made when everything has been read.
+ * Collects the records of groups while a coordinator loads its log. They may come in any order, and a key's last value
+ * wins. The members are built once everything has been read.
  * Runs on: shard workers. Touches: itself.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

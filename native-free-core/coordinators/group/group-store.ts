@@ -1,5 +1,6 @@
 /**
- * The groups of a coordinator: found by name, loaded from the log, written to it, and counted by what they take.
+ * A coordinator's groups: finds them by name, loads them from the log, writes them to it, and accounts for their
+ * memory.
  * Runs on: shard workers. Touches: the journal.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -24,7 +25,7 @@ export class GroupStore {
   private readonly loaders = new Map<string, MembershipLoader>()
   /** Bytes of heap, which all coordinators of the shard share. */
   private readonly budget: SharedBudget
-  /** Until groups come or go. */
+  /** Cached until a group is added or removed. */
   private sortedNames: string[] | undefined
 
   constructor(topics: TopicView, journal: RecordJournal, budget: SharedBudget, hostOf: (id: string) => GroupHost) {
@@ -43,12 +44,12 @@ export class GroupStore {
     return this.groups.get(id)
   }
 
-  /** Groups may come and go meanwhile. */
+  /** Groups may be added or removed during the iteration. */
   all(): IterableIterator<Group> {
     return this.groups.values()
   }
 
-  /** In order, at most `count` of those that begin with `prefix`. An empty `after` comes before all names. */
+  /** Returns at most `count` sorted names that begin with `prefix`. An empty `after` comes before all names. */
   namesAfter(after: string, prefix: string, count: number): string[] {
     this.sortedNames ??= [...this.groups.keys()].sort()
     const { sortedNames: names } = this
@@ -82,9 +83,9 @@ export class GroupStore {
     return group
   }
 
-  // ---- room
+  // ---- budget
 
-  /** The group may not grow, or not be created by the principal. */
+  /** Whether the budget forbids the group to grow, or the principal to create it. */
   isFullFor(id: string, principal: string): boolean {
     return this.budget.isFullFor(this.groups.get(id)?.payer || principal)
   }
@@ -98,7 +99,7 @@ export class GroupStore {
     if (this.isFullFor(id, principal)) throw refusals.budgetExceededForMember(this.capacityBytes)
   }
 
-  /** Adds to its payer's share what the group has grown by. The principal pays if nobody does yet. */
+  /** Charges the group's growth to its payer. The principal becomes the payer if there is none yet. */
   count(group: Group, principal = nobodyKnown): void {
     if (this.groups.get(group.id) !== group) return
     if (group.payer === nobodyKnown && principal !== nobodyKnown) {
@@ -111,7 +112,7 @@ export class GroupStore {
     group.countedBytes = heapBytes
   }
 
-  /** Gives the room back: nobody uses these groups any more. */
+  /** Releases the groups' budget, because they are no longer used. */
   close(): void {
     for (const group of this.groups.values()) this.giveBack(group)
     this.pending.close()
@@ -146,7 +147,7 @@ export class GroupStore {
     if (group.isVoid && !group.isDeleting) this.remove(group)
   }
 
-  /** In pieces: a crash may leave a part of the offsets. */
+  /** Deletes in pieces, so a crash may leave some of the offsets. */
   *delete(group: Group): Generator<undefined, void> {
     group.isDeleting = true
     const pace = new Pace()
@@ -203,7 +204,7 @@ export class GroupStore {
     this.loaders.clear()
     this.sortedNames = undefined
     for (const group of this.groups.values()) {
-      // Nothing but deletions.
+      // The log held nothing but deletions for this group.
       if (group.isVoid && group.membership.epoch === 0 && group.classic === undefined) this.groups.delete(group.id)
       else {
         const [first] = (group.classic ?? group.membership).members.values()
@@ -212,7 +213,7 @@ export class GroupStore {
     }
   }
 
-  /** Each part as it is when it is asked for: changes behind it have records of their own. */
+  /** Each part reflects the state at the time it is requested. Later changes write their own records. */
   *liveRecords(): Generator<readonly GroupRecord[]> {
     for (const group of this.groups.values()) {
       if (group.classic === undefined) yield* group.membership.liveRecords()

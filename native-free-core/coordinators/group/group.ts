@@ -20,7 +20,7 @@ export class Group {
   /** See `excessBytes`. */
   readonly longNameBytes: number
   readonly offsets = new OffsetTable()
-  /** Without members and records while the group is classic. */
+  /** Has no members or records while the group is classic. */
   readonly membership: EpochMembership
   private classicMembership: ClassicMembership | undefined
   private readonly host: GroupHost
@@ -28,13 +28,13 @@ export class Group {
   isAssigning = false
   /** Its records are being deleted, a few at a time. */
   isDeleting = false
-  /** Topics with offsets that no member reads, and since when, as far as this coordinator has seen. */
+  /** Topics that have offsets but no reader, each with the time at which this coordinator first saw that. */
   readonly unreadSinceMs = new Map<string, number>()
   /** Members that were not given a partition yet, because a transaction may still change its offset. */
   readonly awaitingOffsets = new Set<Member>()
-  /** Whose share of the coordinators' room it takes: the first principal that has used it since it was loaded. */
+  /** The principal whose share of the budget the group uses: the first one to use it since it was loaded. */
   payer = nobodyKnown
-  /** As of the coordinator's last count. */
+  /** The group's heap bytes when the coordinator last counted them. */
   countedBytes = 0
 
   constructor(id: string, host: GroupHost) {
@@ -62,19 +62,22 @@ export class Group {
     return this.memberCount > 0 ? -1 : (this.classic?.state.sinceMs ?? this.membership.emptySinceMs)
   }
 
-  /** A long name counts for each record, so that the room also limits what a checkpoint writes. */
+  /** A long name counts once per record, so that the budget also limits what a checkpoint writes. */
   get heapBytes(): number {
     const { offsets, membership } = this
     const nameBytes = this.longNameBytes * (2 + offsets.size + 3 * membership.members.size)
     return groupHeapBytes + nameBytes + offsets.heapBytes + (this.classic ?? membership).heapBytes
   }
 
-  /** Without it, nothing is lost. */
+  /** Whether the group can be deleted without losing anything. */
   get isVoid(): boolean {
     return this.offsets.size === 0 && this.memberCount === 0
   }
 
-  /** Returns a test for whether some member reads a topic. Making it parses the subscriptions of a classic group. */
+  /**
+   * Returns a function that tests whether some member reads a topic. For a classic group, building it parses the
+   * subscriptions.
+   */
   readTopics(): (topicId: Uuid, name: string) => boolean {
     if (this.classic === undefined) return (topicId) => this.membership.reads(topicId)
     const names = subscribedTopics(this.classic)

@@ -1,5 +1,5 @@
 /**
- * What a client says when it joins a group, checked.
+ * Validates what a client sends when it joins a group.
  * Runs on: shard workers. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

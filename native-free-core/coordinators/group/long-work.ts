@@ -1,5 +1,5 @@
 /**
- * Work that may take long, done in pieces between requests: new targets for groups first, then what can wait.
+ * Runs long work in pieces between requests: new targets for groups first, then the work that can wait.
  * Runs on: shard workers. Touches: the groups.
  */
 import type { Group } from './group.js'
@@ -12,21 +12,24 @@ export type Work = Generator<undefined, void>
 /** One call does about two milliseconds of work, in items of a `Pace`. */
 const itemsPerCall = 10_000
 const itemsPerPiece = 5000
-/** Besides members and partitions, or for a chore that needs no pause. */
+/** The base cost of a task, on top of its members and partitions. It is the whole cost of a job that needs no pause. */
 const itemsOfAny = 50
-/** One call begins no more work once it has written so much. */
+/** A call starts no more work once it has written this much. */
 const recordBytesPerCall = 256 * 1024
-/** A group with no more members and partitions gets its new target in the step that changes it. */
+/** A group with at most this many members and partitions gets its new target in the step that changes it. */
 const smallGroup = 2000
-/** Requests do so much at once, in so long a time. What is beyond waits for a call that serves all of them together. */
+/**
+ * Requests may do this much work immediately in each `refillMs`. The rest waits for a call that serves all of them
+ * together.
+ */
 const itemsAtOnce = 4000
 const refillMs = 10
-/** Of one task. */
+/** How many pieces of one task run immediately. */
 const piecesAtOnce = 2
 
 interface Task {
   readonly work: Work
-  /** Whose target is made. */
+  /** The group whose target is being computed. */
   readonly group?: Group
 }
 
@@ -55,12 +58,15 @@ export class LongWork {
     return this.assignments.length + this.backgroundTasks.length > 0
   }
 
-  /** The host has enough to write for now. */
+  /** Whether the host has enough to write for now. */
   get hasWrittenMuch(): boolean {
     return this.journal.sizeBytes >= recordBytesPerCall
   }
 
-  /** Makes the group's new target, if it needs one: now if it is small, so that its members hear of it at once. */
+  /**
+   * Computes the group's new target if it needs one. A small group gets it immediately, so that its members receive it
+   * at once.
+   */
   assign(group: Group, mayBeNow: boolean): void {
     if (group.isAssigning || !group.membership.needsAssignment) return
     group.isAssigning = true
@@ -76,13 +82,13 @@ export class LongWork {
     this.store.count(group)
   }
 
-  /** At once if it is short and there is time. */
+  /** Runs the job immediately if it is short and there is time. */
   doSoon(job: Work): void {
     const task = { work: job }
     if (!this.isDoneNow(task)) this.backgroundTasks.push(task)
   }
 
-  /** `doSoon` for a chore that may hold megabytes until it ends. These run one after the other. */
+  /** Like `doSoon`, but for a job that may hold megabytes until it ends. These jobs run one at a time. */
   doSerially(job: Work): void {
     if (this.serialJobs.push(job) === 1) this.doSoon(this.runSerialJobs())
   }
@@ -100,7 +106,7 @@ export class LongWork {
     this.backgroundTasks.push({ work: job })
   }
 
-  /** Begins the task, unless requests have done too much at once lately. */
+  /** Starts the task, unless requests have recently done too much work immediately. Returns whether it finished. */
   private isDoneNow(task: Task): boolean {
     const { steadyMs } = this.clock
     if (steadyMs >= this.refilledMs + refillMs) {
@@ -129,7 +135,7 @@ export class LongWork {
   }
 }
 
-/** What it takes if it needs no pause. */
+/** Returns the cost of a task that needs no pause. */
 function itemsOf({ group }: Task): number {
   return itemsOfAny + (group === undefined ? 0 : group.membership.members.size + group.membership.partitionCount)
 }

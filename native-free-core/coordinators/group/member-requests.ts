@@ -1,6 +1,6 @@
 /**
- * What members ask: to join, to learn what they should read, to keep their place, and to leave. Each request is checked
- * before it changes anything.
+ * Handles members' requests to join, to learn what they should read, to keep their place, and to leave. Each request is
+ * checked before it changes anything.
  * Runs on: shard workers. Touches: the groups.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -25,10 +25,13 @@ import type { Grant } from '../common/grant.js'
 /** Consumers of a name join with this instance id: the newest takes over, and the offsets are kept. */
 const onlyInstance = '@name'
 const maxHeartbeatMs = 3000
-/** New partitions in one answer, and the texts with their offsets. What is beyond comes with the next one. */
+/**
+ * Limits on the new partitions in one response, and on the metadata of their offsets. The rest comes with the next
+ * response.
+ */
 const partitionsPerAnswer = 2000
 const textLengthPerAnswer = 1024 * 1024
-/** Texts of a member that may have changed when it joins again, however full the shard is. */
+/** A member that rejoins may change its text up to this size, however full the shard is. */
 const shortFactsBytes = 2000
 const notCommitted = { offset: -1, leaderEpoch: -1, metadata: '' } as const
 
@@ -108,7 +111,7 @@ export class MemberRequests {
     if (join.instanceId === onlyInstance) group.membership.keepForever()
     member.owner = request.owner
     const { assigned } = this.reconcile(group, member, undefined)
-    // Only SyncGroup says what to give up.
+    // Only SyncGroup tells a member what to give up.
     if (member.revoking.size > 0) notifier.markChanged(group.id, member)
     store.count(group, request.principal)
     const heartbeatMs = Math.min(maxHeartbeatMs, Math.floor(facts.sessionTimeoutMs / 3))
@@ -124,7 +127,7 @@ export class MemberRequests {
     this.checkNames(known, name, facts)
     this.checkCapacity(known, name, facts)
     checkOwners(known?.classic ?? known?.membership, name, facts.principal)
-    // An upgrade may leave no room for a new target in this step's batch.
+    // An upgrade may leave no space for a new target in this step's batch.
     const mayAssignNow = (known?.classic?.members.size ?? 0) === 0
     if (known !== undefined) upgrade(known, this.parts)
     const group = store.ensure(name.group)
@@ -170,7 +173,7 @@ export class MemberRequests {
 
   private checkCapacity(group: Group | undefined, join: MemberName, facts: MemberFacts): void {
     const earlier = group?.membership.members.get(join.memberId) ?? group?.membership.withInstance(join.instanceId)
-    // Whoever comes back finds its place, unless it says much more than before.
+    // A returning member keeps its place, unless it sends much more text than before.
     const free = earlier === undefined ? -1 : Math.max(textBytesOf(earlier.facts), shortFactsBytes)
     if (textBytesOf(facts) <= free) return
     this.parts.store.refuseWhenFull(join.group, facts.principal)
@@ -197,8 +200,8 @@ export class MemberRequests {
   }
 
   /**
-   * Gives the member what it may have, and returns it with the committed offsets. `held`: what it says that it holds;
-   * `heldEpoch`: the last epoch that it heard of.
+   * Gives the member what it may have, and returns that with the committed offsets. `held` is what the member reports
+   * holding, and `heldEpoch` is the last epoch that it received.
    */
   private reconcile(
     group: Group,
@@ -227,7 +230,7 @@ export class MemberRequests {
     budget.clear()
     const assigned: codecs.AssignedPartition[] = []
     for (const { topicId, partitions } of member.assigned.rows()) {
-      // Deleted, and about to be taken away: there is nothing to read.
+      // The topic is deleted and its partitions are about to be revoked, so there is nothing to read.
       if (topics.topicById(topicId) === undefined) continue
       for (const partition of partitions) {
         if (!mayTake(topicId, partition)) continue
@@ -237,7 +240,7 @@ export class MemberRequests {
       }
     }
     member.hasAssignmentChange = false
-    // It need not wait for a heartbeat to ask for the rest.
+    // Notify the member, so that it can ask for the rest without waiting for a heartbeat.
     if (budget.wasShort) notifier.markChanged(group.id, member)
     return { assigned, isWhole: !budget.wasShort && !group.awaitingOffsets.has(member) }
   }
@@ -251,21 +254,24 @@ export class MemberRequests {
       throw refusals.noProgress(heartbeat.group, member.id, heartbeat.idleMs, leaseMs)
     }
     const { epoch: memberEpoch, hasAssignmentChange, revoking } = member
-    // An answer with its last assignment may have been lost, or nobody read it.
+    // The response with its last assignment may have been lost, or never read.
     const mustSync = hasAssignmentChange || revoking.size > 0 || heartbeat.memberEpoch !== memberEpoch
     return { memberEpoch, mustSync }
   }
 
   leave(request: MachineRequest, leave: codecs.LeaveGroupRequest): void {
     const present = this.parts.store.get(leave.group)?.membership.members.get(leave.memberId)
-    // It asks again because the answer was lost, or its session has ended: it is out, as it wants to be.
+    // The response was lost and this is a retry, or the session has ended. Either way, the member is already out.
     if (present === undefined || present.isAway) return
     const { group, member } = this.find(leave, request)
     if (member.facts.instanceId === '') this.remove(group, member, true)
     else group.membership.leave(member)
   }
 
-  /** The member left or is fenced. `mayBeNow`: the others get its partitions in this step, if the group is small. */
+  /**
+   * Removes a member that left or was fenced. With `mayBeNow`, the others get its partitions in this step if the group
+   * is small.
+   */
   remove(group: Group, member: Member, mayBeNow = false): void {
     const { store, work } = this.parts
     group.membership.remove(member)
@@ -277,9 +283,9 @@ export class MemberRequests {
   }
 }
 
-/** Counts new partitions of an answer, and the texts with their offsets. */
+/** Counts the new partitions in a response, and the metadata of their offsets. */
 class AnswerBudget {
-  /** Some partition found no room. */
+  /** True if some partition did not fit. */
   wasShort = false
   private readonly textLengthOf: (topicId: Uuid, partition: number) => number
   private partitions = 0

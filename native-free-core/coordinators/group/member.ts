@@ -12,13 +12,13 @@ export interface ClassicProtocol {
   readonly metadata: Uint8Array
 }
 
-/** The member's record in the log, but for its id. */
+/** The member's record in the log, without its id. */
 export interface MemberFacts {
   /** Our own client, or a Kafka client with this `group.protocol`. */
   readonly kind: 'streambus' | 'consumer' | 'classic'
-  /** A classic member's, with its favourite first. Others have none. */
+  /** A classic member's protocols, with its preferred one first. Other members have none. */
   readonly protocols: readonly ClassicProtocol[]
-  /** Empty: none. */
+  /** Empty if the member has no instance id. */
   readonly instanceId: string
   readonly clientName: string
   readonly address: string
@@ -33,7 +33,7 @@ export interface MemberFacts {
   readonly rebalanceTimeoutMs: number
   readonly leaseMs: number
   readonly labels: readonly { readonly name: string; readonly value: string }[]
-  /** Members whose instance id and place this one took over, the last first. */
+  /** The members whose instance id and place this one took over, most recent first. */
   readonly replaced: readonly string[]
 }
 
@@ -49,24 +49,24 @@ export class Member {
   /** Rises with each change of its assignment, at least to the target's epoch. */
   epoch = 0
   previousEpoch = 0
-  /** What it owns, each with the epoch since when. */
+  /** The partitions that it owns, each with the epoch in which it got them. */
   assigned: PartitionSet = new PartitionMap()
   /** What it still owns, and was asked to give up. */
   revoking: PartitionSet = new PartitionMap()
   target: PartitionSet = new PartitionMap()
 
-  // What follows is not in the log: a coordinator that was loaded begins anew.
+  // The remaining fields are not in the log, so they start afresh when a coordinator loads.
 
-  /** The connection that its events go to; 0: none. */
+  /** The connection that gets its events, or 0 if there is none. */
   owner = 0
   lastSeenMs = 0
-  /** Since its program last made progress, as of the last heartbeat. */
+  /** The time since its program last made progress, as of the last heartbeat. */
   idleMs = 0
-  /** When it has to have given up what others wait for. */
+  /** The deadline for giving up the partitions that others wait for. */
   giveUpByMs = never
   /** Its next entry among the coordinator's deadlines. */
   wakeAtMs = never
-  /** Its assignment has changed since it last heard of it. */
+  /** True if its assignment has changed since it last received it. */
   hasAssignmentChange = false
   /** Its number in the assignment that is being made. */
   index = 0
@@ -93,7 +93,7 @@ export class Member {
     return Math.min(this.lastSeenMs + this.facts.sessionTimeoutMs, this.giveUpByMs)
   }
 
-  /** Members with equal texts read the same topics. */
+  /** A key that is equal for members that read the same topics. */
   get subscription(): string {
     const { topics, pattern, readable } = this.facts
     this.subscriptionText ??= JSON.stringify(pattern === '' ? topics : [topics, pattern, readable])

@@ -1,5 +1,5 @@
 /**
- * Committed offsets: members store how far they have read, operators look at them, set them and delete them.
+ * Handles committed offsets: members store how far they have read, and operators view, set and delete them.
  * Runs on: shard workers. Touches: the groups.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -12,10 +12,13 @@ import type { CoordinatorParts, MemberRequests } from './member-requests.js'
 import type { StoredOffset } from './offset-table.js'
 import { type Problem, refusals } from './refusals.js'
 
-/** Who has an offset may give it such a text, however full the shard is: consumers note what they have done ahead. */
+/**
+ * An existing offset may get metadata of this length however full the shard is, because consumers use it to note work
+ * done ahead.
+ */
 const shortTextLength = 200
 
-/** An offset's record without its three texts. */
+/** The size of an offset's record without its three strings. */
 const recordBytes = 75
 
 /** Returns why an offset may not be committed. */
@@ -75,7 +78,7 @@ export class OffsetRequests {
     throw refusals.tooMany(`bytes that ${rows.length} offsets take at once: ${sizeBytes}`, maxStepBytes())
   }
 
-  /** Whoever is no member may set offsets while nobody reads. */
+  /** A caller that is not a member may set offsets only while no member reads. */
   checkReset(id: string, principal: string): void {
     checkNameForOffsets(id)
     const group = this.parts.store.get(id)
@@ -85,7 +88,7 @@ export class OffsetRequests {
     if (count > 0) throw refusals.groupInUse(id, count)
   }
 
-  /** Returns why not. */
+  /** Returns the reason if the offset is refused. */
   private commitOne(
     { group: id, keptUntilMs }: Commit,
     one: codecs.OffsetToCommit,
@@ -100,7 +103,7 @@ export class OffsetRequests {
     if (api === codecs.Api.AdvanceOffsets && (store.get(id)?.offsets.get(topic, partition)?.offset ?? -1) > offset) {
       return undefined
     }
-    // The image's id: a string for each offset would take as much memory as the offset.
+    // Reuse the image's id string. A separate string per offset would take as much memory as the offset itself.
     const stored = { topicId: topic.topicId, offset, leaderEpoch, metadata, committedMs: clock.nowMs }
     store.setOffset(store.ensure(id), topic.name, partition, keptUntilMs ? { ...stored, keptUntilMs } : stored)
     return undefined

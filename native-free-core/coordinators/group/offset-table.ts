@@ -1,8 +1,8 @@
 /**
  * The committed offsets of one group.
  * Runs on: shard workers. Touches: itself.
- * The log's keys have the topic's name, so this table has too. A topic that was deleted and recreated has the same name
- * and another id: offsets of the old one don't count for it.
+ * The log's keys use the topic's name, so this table does too. A topic that was deleted and recreated has the same name
+ * but a new id, and the old topic's offsets don't count for it.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 
@@ -17,7 +17,7 @@ export interface StoredOffset {
   readonly keptUntilMs?: number | undefined
 }
 
-/** As the table keeps it: a later commit changes it. */
+/** The table's own copy, which a later commit changes in place. */
 type OwnOffset = { -readonly [Field in keyof StoredOffset]: StoredOffset[Field] }
 
 /** A topic as far as its offsets are concerned. */
@@ -45,7 +45,7 @@ export class OffsetTable {
     return count
   }
 
-  /** Characters of all texts. */
+  /** The total length of the offsets' metadata, in characters. */
   get metadataLength(): number {
     return this.textLength
   }
@@ -78,7 +78,7 @@ export class OffsetTable {
       partitions.set(partition, { ...offset })
       return
     }
-    // In place: each object that lives on costs the collector more than ten that don't.
+    // Update in place: one long-lived object costs the garbage collector more than ten short-lived ones.
     known.topicId = offset.topicId
     known.offset = offset.offset
     known.leaderEpoch = offset.leaderEpoch
@@ -98,7 +98,7 @@ export class OffsetTable {
     this.textLength -= earlier.metadata.length
   }
 
-  /** Offsets may come and go meanwhile: those that stay are visited once. */
+  /** Offsets may be added or removed during the iteration. Those that stay are visited once. */
   *entries(): Generator<readonly [topicName: string, partition: number, offset: StoredOffset]> {
     for (const [topicName, partitions] of this.topics) {
       for (const [partition, offset] of partitions) yield [topicName, partition, offset]

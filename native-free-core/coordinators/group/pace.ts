@@ -3,10 +3,10 @@
  * Runs on: shard workers. Touches: itself.
  */
 
-/** Look-ups in maps; a pass over an array counts a tenth for each item. */
+/** An item is one map lookup. A pass over an array counts a tenth of an item per element. */
 const itemsPerPiece = 5000
 
-/** What a record with these names in its key counts for. A piece then writes about 100 KiB of keys at most. */
+/** Returns the cost of a record with these names in its key. It keeps a piece to at most about 100 KiB of keys. */
 export function itemsOfRecord(group: string, memberId = ''): number {
   return 10 + (group.length + memberId.length) / 6
 }
@@ -14,7 +14,7 @@ export function itemsOfRecord(group: string, memberId = ''): number {
 export class Pace {
   private items = 0
 
-  /** Counts what was done. True: pause now. */
+  /** Counts the work done, and returns true if it is time to pause. */
   isDue(items: number): boolean {
     this.items += items
     if (this.items < itemsPerPiece) return false

@@ -56,7 +56,7 @@ export class PartitionMap<Value> {
     }
   }
 
-  /** By topic id and number: equal maps give equal rows. */
+  /** Returns rows sorted by topic id and partition, so that equal maps give equal rows. */
   rows(): { readonly topicId: Uuid; readonly partitions: number[]; readonly values: Value[] }[] {
     return Array.from(this.topics.keys())
       .sort()
@@ -68,7 +68,7 @@ export class PartitionMap<Value> {
   }
 }
 
-/** The partitions that a member has, each with the epoch since when; or should have, with 0. */
+/** The partitions that a member has, each with the epoch in which it got them. In a target, the value is 0. */
 export type PartitionSet = PartitionMap<number>
 
 /** Whether `one` has a partition that `other` lacks. */

@@ -1,6 +1,6 @@
 /**
- * The topics that match the patterns of groups. Groups with the same pattern share the work, and a topic that was
- * looked at once is not looked at again. How many patterns there may be is limited, so that all of them have room here.
+ * Caches which topics match the groups' patterns. Groups with the same pattern share the work, and each topic is
+ * checked only once. The number of patterns is limited, so that all of them fit here.
  * Runs on: shard workers. Touches: itself.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -12,9 +12,12 @@ import type { Pace } from './pace.js'
 import { refusals } from './refusals.js'
 import { maxPatternStates, PatternProblem, TopicPattern } from './topic-pattern.js'
 
-/** Compiled patterns, up to 100 KB each. Those of which all topics are known are not needed. */
+/**
+ * The most compiled patterns to keep, at up to 100 KB each. A pattern that has been matched against all topics needs no
+ * compiled form.
+ */
 const maxCompiled = 32
-/** Requests may have patterns with so many steps read in so long a time: some 2 ms of work. */
+/** Requests may compile patterns with this many steps in each `refillMs`, which is about 2 ms of work. */
 const stepsAtOnce = 3000
 const refillMs = 10
 const unknown = 0
@@ -68,7 +71,7 @@ export class PatternCache {
       this.refilledMs = steadyMs
     }
     if (this.stepsLeft <= 0) throw refusals.manyPatterns()
-    // One that is refused may have taken as long as the largest.
+    // Charge the maximum first, because a pattern that is refused may have taken as long as the largest.
     this.stepsLeft -= maxPatternStates
     this.stepsLeft += maxPatternStates - this.compiledOf(pattern).stateCount
   }
@@ -112,7 +115,7 @@ export class PatternCache {
         compiled ??= this.compiledOf(pattern)
         const matches = yield* compiled.matching(topic.name, pace)
         answer = matches ? isMatch : isOther
-        // Others may have asked meanwhile, or everything was forgotten.
+        // Look the topic up again: during the match, other callers may have run, or the cache may have been cleared.
         const numberNow = this.numberOf(topic)
         this.knownOf(pattern, numberNow)[numberNow] = answer
         if (pace.isDue(5)) yield
@@ -122,7 +125,7 @@ export class PatternCache {
     return found
   }
 
-  /** Deleted topics are forgotten from time to time. */
+  /** Called from time to time to drop deleted topics. */
   clear(): void {
     this.known.clear()
     this.numbers.clear()
@@ -139,7 +142,7 @@ export class PatternCache {
     if (known !== undefined && number < known.length) return known
     const longer = new Uint8Array(Math.max(64, 2 * number))
     if (known !== undefined) longer.set(known)
-    // Those that nobody uses any more are among the oldest.
+    // Unused patterns are among the oldest.
     if (known === undefined && this.known.size >= fixedLimits.patternsPerCoordinator) evictOldest(this.known)
     this.known.set(pattern, longer)
     return longer

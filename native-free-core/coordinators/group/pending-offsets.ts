@@ -22,7 +22,7 @@ const offsetShape = struct({
   offset: i64,
   leaderEpoch: i32,
   metadata: text,
-  /** The committed offset when this one came; -1: none. */
+  /** The committed offset when this one arrived, or -1 if there was none. */
   replacedOffset: i64,
 })
 const pendingShape = struct({ principal: text, serial: i32, isOpen: bool, changedMs: i64, offsets: list(offsetShape) })
@@ -34,12 +34,12 @@ const keyType = 1000
 const version = 0
 const keyShape = struct({ type: i16, producerId: i64 })
 const valueShape = struct({ version: i16, pending: pendingShape })
-/** Far longer than any request is under way. */
+/** Far longer than any request stays in flight. */
 const endedKeptMs = 3_600_000
 
 const nameOf = ({ group, topicId, partition }: PendingOffset): string => `${topicId}/${partition}/${group}`
 
-/** At most what the offset's record takes once it is committed. */
+/** An upper bound on the size of the offset's record once it is committed. */
 const bytesOf = ({ group, metadata }: PendingOffset): number => 320 + textBytes(group) + 3 * metadata.length
 const bytesOfAll = (offsets: readonly PendingOffset[]): number => offsets.reduce((sum, one) => sum + bytesOf(one), 0)
 
@@ -71,7 +71,7 @@ export class PendingOffsets {
     })
   }
 
-  /** Throws INVALID_TXN_STATE or TRANSACTION_ABORTABLE, and then nothing has changed. */
+  /** Throws INVALID_TXN_STATE or TRANSACTION_ABORTABLE without changing anything. */
   add(
     { producerId, serial }: TransactionOfProducer,
     added: readonly PendingOffset[],
@@ -129,7 +129,7 @@ export class PendingOffsets {
     }
   }
 
-  /** False: the record is of another kind. */
+  /** Returns false if the record is of another kind. */
   load(key: Uint8Array, value: Uint8Array | null): boolean {
     const keyReader = new ByteReader(key)
     if (keyReader.i16() !== keyType) return false

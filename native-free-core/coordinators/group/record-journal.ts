@@ -9,7 +9,7 @@ export class RecordJournal {
   private records: MachineRecord[] = []
   private bytes = 0
 
-  /** Of what is waiting. */
+  /** The size of the waiting records. */
   get sizeBytes(): number {
     return this.bytes
   }

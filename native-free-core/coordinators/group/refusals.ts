@@ -1,5 +1,6 @@
 /**
- * What the coordinator of consumer groups refuses, in words: each names the value, and the error table has the remedy.
+ * The messages with which the group coordinator refuses requests. Each names the value, and the error table has the
+ * remedy.
  * Runs on: shard workers. Touches: nothing.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -8,8 +9,8 @@ import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /**
- * Why one partition of a request is refused. No errors: a request may have thousands of them, and each error would
- * write down where it was made.
+ * Why one partition of a request is refused. It is not an Error, because a request may have thousands of them, and each
+ * Error would capture a stack trace.
  */
 export interface Problem {
   readonly code: number

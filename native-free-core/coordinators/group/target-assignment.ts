@@ -1,8 +1,8 @@
 /**
  * Makes a group's new target: finds the topics that its members read, asks the assignor, and writes what has changed.
  * Runs on: shard workers. Touches: the membership.
- * A generator, so that a large group holds up nobody: each `yield` is a place to pause. Members may come and go
- * meanwhile; then another assignment follows.
+ * It is a generator, so that a large group blocks nothing: each `yield` is a place to pause. If members join or leave
+ * meanwhile, another assignment follows.
  */
 import type { TopicView } from '../common/machine.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
@@ -44,7 +44,7 @@ export function* assign(membership: EpochMembership, source: TopicSource): Gener
   membership.finishTarget(epoch, targets.keys())
 }
 
-/** What most members ask for. */
+/** Returns the assignor that most members ask for. */
 export function assignorNameOf(membership: EpochMembership): string {
   const votes = new Map<string, number>()
   for (const { facts } of membership.members.values()) votes.set(facts.assignor, (votes.get(facts.assignor) ?? 0) + 1)
@@ -72,7 +72,7 @@ function* planFor(
     const wanted = membership.wantedOwners(image.topicId)
     for (let partition = 0; partition < partitionCount; partition++) {
       const owner = wanted?.get(partition)
-      // One that joined meanwhile has the number of another, or none.
+      // A member that joined meanwhile has another member's index, or none.
       owners[partition] = owner !== undefined && members[owner.index] === owner ? owner.index : nobody
     }
     topics.push({ partitionCount, readers: readers.get(image)!, owners })
@@ -131,7 +131,7 @@ function* topicsOf(
   return found
 }
 
-/** Members whose target is not what `owners` say. */
+/** Returns the members whose target differs from `owners`. */
 function changedMembers({ members, topics }: Plan, owners: Owners): Set<number> {
   const changed = new Set<number>()
   const counts = new Int32Array(members.length)
@@ -144,7 +144,7 @@ function changedMembers({ members, topics }: Plan, owners: Owners): Set<number> 
       if (owner !== before[partition]) changed.add(owner)
     }
   }
-  // Who got nothing new, but lost a partition, has fewer.
+  // A member that lost a partition and gained none shows up by its lower count.
   for (const [index, { target }] of members.entries()) if (counts[index] !== target.size) changed.add(index)
   return changed
 }

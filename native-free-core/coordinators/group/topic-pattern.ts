@@ -1,13 +1,13 @@
 /**
- * A regular expression over topic names whose time grows with the length of the name only, whatever the pattern is.
- * JavaScript's RegExp can take years for a hostile pattern, and this one comes from clients.
+ * A regular expression for topic names whose running time grows only with the name's length, whatever the pattern.
+ * Patterns come from clients, and JavaScript's RegExp can take years on a hostile one.
  * Runs on: shard workers. Touches: itself.
  *
  * Syntax: that of RE2 as far as it concerns topic names, which are ASCII: . [a-z] [^a-z] \d \w \s | ( ) (?: ) * + ? {n}
  * {n,} {n,m} ^ $, and at the start (?i) or (?s), which changes nothing.
  *
- * The pattern becomes states, of which several are active at a time: each character of a name looks at each state once
- * at most. A long name and a large pattern take milliseconds all the same, so a match can pause.
+ * The pattern compiles to states, several of which are active at a time. Each character of a name visits each state at
+ * most once. A long name and a large pattern still take milliseconds, so a match can pause.
  */
 import { Pace } from './pace.js'
 
@@ -32,7 +32,7 @@ const maxRepeat = 1000
 export const maxPatternStates = 1000
 /** Parts without a state of their own take time as well. */
 const maxNodes = 2 * maxPatternStates
-/** Some 8 ns each, and 200 ns for an item of a `Pace`. */
+/** A step takes about 8 ns, and an item of a `Pace` about 200 ns. */
 const stepsPerItem = 25
 
 // ---- parsing
@@ -107,7 +107,7 @@ class Parser {
       const range = this.repetition()
       if (range === undefined) return part
       if (!isFirst) throw new PatternProblem('it has two repetitions in a row')
-      // How much it takes makes no difference to whether a name matches.
+      // A lazy repetition matches the same names as a greedy one.
       this.accept('?')
       part = { type: 'repeat', part, least: range[0], most: range[1] }
     }
@@ -218,7 +218,7 @@ type State =
 
 class Compiler {
   readonly states: State[] = [{ type: 'accept' }]
-  /** Repetitions of nothing make no states, but take time. */
+  /** Counts nodes, because repeating an empty part creates no states but still takes time. */
   private nodes = 0
 
   /** The state from which `node` leads to `next`. */
@@ -276,7 +276,7 @@ export class TopicPattern {
   // The states, in arrays of numbers: a step takes 5 ns instead of 50.
   private readonly kinds: Uint8Array
   private readonly sets: readonly Characters[]
-  /** Where the following states of each one begin in `next`. */
+  /** The index in `next` at which each state's successors begin. */
   private readonly nextAt: Uint16Array
   private readonly next: Uint16Array
   private readonly start: number
@@ -314,7 +314,7 @@ export class TopicPattern {
     }
   }
 
-  /** The same, with pauses. */
+  /** Like `matches`, but with pauses. */
   *matching(name: string, pace: Pace): Generator<undefined, boolean> {
     let active = new ActiveStates(this.kinds.length)
     let following = new ActiveStates(this.kinds.length)
@@ -336,7 +336,7 @@ export class TopicPattern {
     const { nextAt, next, sets } = this
     if (code >= characterCount) return 0
     let steps = 0
-    // States that others lead to without a character are added on the way.
+    // States that are reachable without a character are added along the way.
     for (let at = 0; at < active.count; at++) {
       const state = active.list[at]!
       const kind = this.kinds[state]!

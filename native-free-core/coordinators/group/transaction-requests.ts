@@ -1,5 +1,6 @@
 /**
- * Offsets in transactions: a member commits them with what it has written, and they count once that is committed.
+ * Offsets in transactions: a member commits them together with its records, and they take effect when the transaction
+ * commits.
  * Runs on: shard workers. Touches: the groups.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -13,7 +14,7 @@ import type { OffsetRequests } from './offset-requests.js'
 import type { PendingOffset } from './pending-offsets.js'
 import { refusals } from './refusals.js'
 
-/** So many are taken however full the shard is. */
+/** This many offsets are accepted however full the shard is. */
 const fewOffsets = 16
 
 export class TransactionRequests {
@@ -73,7 +74,7 @@ export class TransactionRequests {
     const { store, topics, clock } = this.parts
     const topic = topics.topicById(topicId)
     if (topic === undefined) return
-    // Somebody has committed a higher offset meanwhile, and that must not go back.
+    // If a higher offset was committed meanwhile, it must not move backwards.
     const present = store.get(id)?.offsets.get(topic, partition)?.offset ?? -1
     if (present !== replacedOffset && present > offset) return
     const stored = { topicId: topic.topicId, offset, leaderEpoch, metadata, committedMs: clock.nowMs }

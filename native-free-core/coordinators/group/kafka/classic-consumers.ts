@@ -1,5 +1,5 @@
 /**
- * What the opaque bytes of a classic group say, if its members are consumers.
+ * Interprets the opaque bytes of a classic group whose members are consumers.
  * Runs on: shard workers. Touches: nothing.
  */
 import type { TopicView } from '../../common/machine.js'
@@ -43,7 +43,7 @@ export function subscriptionOf({ state }: ClassicMembership, member: ClassicMemb
   return readSubscription(member.protocolOr(state.protocol).metadata)
 }
 
-/** Undefined: the members may read any topic. */
+/** Returns undefined if the members may read any topic. */
 export function subscribedTopics(classic: ClassicMembership): ReadonlySet<string> | undefined {
   const topics = new Set<string>()
   for (const member of classic.members.values()) {

@@ -21,12 +21,15 @@ export type ClassicFacts = Pick<
 export class ClassicMember {
   readonly id: string
   facts: ClassicFacts
-  /** 0: it waits for its first one. Members differ only right after the group has returned to the classic protocol. */
+  /**
+   * 0 while the member waits for its first generation. Members' generations differ only right after the group has
+   * returned to the classic protocol.
+   */
   generation = 0
   /** Stays until the leader sends the next one, because a cooperative member keeps reading during a rebalance. */
   assignment: Uint8Array = noBytes
 
-  // The rest is not in the log. See Member.
+  // The remaining fields are not in the log. See Member.
   owner = 0
   lastSeenMs = 0
   hasAssignmentChange = false

@@ -6,8 +6,8 @@
  *                                                  ^-------a member comes, goes or changes--'
  *
  * Runs on: shard workers. Touches: the journal.
- * The one record holds all members, so it is written for each phase and not for each join. A crash during `joining`
- * forgets who has come or gone since the phase began. That is safe, because nothing was handed out in between.
+ * A single record holds all members, so it is written once per phase and not for each join. A crash during `joining`
+ * loses the joins and leaves since the phase began. That is safe, because nothing was assigned in between.
  */
 import { excessBytes } from '../../common/names.js'
 import { assert } from '#core/base/errors/assert.js'
@@ -38,7 +38,7 @@ export class ClassicMembership {
   private savedBytes: number
   private mustSave = false
 
-  /** Every member gets a whole session, and a rebalance gets its whole time. */
+  /** Every member gets a full session, and a rebalance gets its full timeout. */
   constructor(groupId: string, host: GroupHost, { state, members }: LoadedClassic) {
     this.groupId = groupId
     this.host = host
@@ -78,7 +78,7 @@ export class ClassicMembership {
     return this.instances.get(instanceId)
   }
 
-  /** The member has joined this rebalance, and waits for the others. */
+  /** Whether the member has joined this rebalance, and is waiting for the others. */
   isWaiting(member: ClassicMember): boolean {
     return this.current.phase === 'joining' && !this.awaited.has(member)
   }
@@ -144,7 +144,7 @@ export class ClassicMembership {
     else this.startWaiting()
   }
 
-  /** Ends a step: passes the barrier if everybody is there, and writes at most one record. */
+  /** Ends a step: passes the barrier if all members have joined, and writes at most one record. */
   settle(): void {
     if (this.current.phase === 'joining' && this.awaited.size === 0) this.nextGeneration()
     if (this.mustSave) this.save()
@@ -225,7 +225,7 @@ export class ClassicMembership {
   }
 
   private save(): void {
-    // Newcomers don't know their ids yet. After a crash, the group would wait for them in vain.
+    // New members don't know their ids yet, so after a crash the group would wait for them in vain.
     const known = [...this.members.values()].filter(({ generation }) => generation > 0)
     this.saved = classicValueOf(this.current, known)
     this.savedBytes = this.membersBytes
@@ -233,7 +233,7 @@ export class ClassicMembership {
     this.host.journal.put(this.record)
   }
 
-  /** The group is deleted, or has another kind of membership from now on. */
+  /** Called when the group is deleted, or switches to another kind of membership. */
   delete(): void {
     for (const member of this.members.values()) this.drop(member)
     this.saved = classicValueOf(this.current, [])

@@ -1,5 +1,5 @@
 /**
- * A classic group as Kafka's GroupMetadata record, which holds all members, and back.
+ * Converts a classic group to and from Kafka's GroupMetadata record, which holds all members.
  * Runs on: shard workers. Touches: nothing.
  */
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'

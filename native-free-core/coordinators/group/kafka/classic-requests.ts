@@ -81,7 +81,8 @@ export class ClassicRequests {
   sync(classic: ClassicMembership, sync: Asked<'classicSync'>, request: MachineRequest): Answered<'classicSync'> {
     const member = this.find(classic, sync, sync.generation, request)
     const { phase, leader, protocolType, protocol } = classic.state
-    // A member that was waiting gets its part even if the next rebalance has begun: that one waits for it.
+    // A member that was waiting gets its assignment even if the next rebalance has begun, because that rebalance waits
+    // for it.
     if (phase === 'joining' && !(sync.isRepeat && classic.isAssigned)) throw refusals.rebalancing(sync.group)
     if ((sync.protocolType ?? protocolType) !== protocolType || (sync.protocol ?? protocol) !== protocol) {
       throw refusals.protocol(sync.group, `it uses ${shown(protocol)} of type ${shown(protocolType)}`)
@@ -108,7 +109,7 @@ export class ClassicRequests {
     this.settle(classic)
   }
 
-  /** Follows every change. An empty group stays until the next sweep, so that tools can still describe it. */
+  /** Called after every change. An empty group stays until the next sweep, so that tools can still describe it. */
   settle(classic: ClassicMembership): void {
     const { store } = this.parts
     classic.settle()
@@ -129,7 +130,9 @@ function admit(classic: ClassicMembership, { memberId, protocolType }: Join, fac
   return member
 }
 
-/** A member that says nothing new has missed an answer. A leader's join is how it asks for a rebalance. */
+/**
+ * A member that rejoins with nothing new has missed a response. The leader, however, rejoins to request a rebalance.
+ */
 function readmit(classic: ClassicMembership, member: ClassicMember, join: Join, facts: ClassicFacts): ClassicMember {
   const { phase, leader } = classic.state
   const asksForRebalance = phase === 'stable' && member.id === leader && !join.isRepeat

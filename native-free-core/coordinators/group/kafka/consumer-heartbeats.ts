@@ -35,7 +35,7 @@ export class ConsumerHeartbeats {
     this.reconcile({ group, member }, heartbeat)
     this.parts.store.count(group, request.principal)
     const isSettled = group.membership.isStable && group.membership.isSettled(member)
-    // After an error, clients send all fields again and expect the same of the answer.
+    // After an error, clients resend all fields and expect all fields in the response.
     const isKnown = memberEpoch === member.epoch && heartbeat.rebalanceTimeoutMs === null
     return {
       memberEpoch: member.epoch,
@@ -101,7 +101,8 @@ export class ConsumerHeartbeats {
       const mayTake = (topicId: string): boolean => member.revoking.size === 0 && this.members.mayRead(member, topicId)
       return group.membership.reconcile(member, held, mayTake)
     }
-    // It has missed an answer. Clients only report changes, so its assignment stands still until it has caught up.
+    // The member has missed a response. Clients only report changes, so its assignment is frozen until it has caught
+    // up.
     member.revoking.forEach((topicId, partition, since) => {
       if (since > memberEpoch) held?.set(topicId, partition, true)
     })

@@ -20,7 +20,7 @@ import { type MemberName, namedMember } from './named-member.js'
 
 type Handlers = { [Name in KafkaMessageName]: (asked: Asked<Name>, request: MachineRequest) => Answered<Name> }
 
-// Object.entries forgets the type of the keys.
+// Object.entries loses the type of the keys.
 const names = new Map(Object.entries(kafkaMessageRows).map(([name, { api }]) => [api, name as KafkaMessageName]))
 
 export function answerKafkaRequest(handlers: Handlers, request: MachineRequest, writer: ByteWriter): void {
@@ -84,7 +84,7 @@ export class KafkaRequests implements Handlers {
       return { mustRejoin: classic.state.phase === 'joining' }
     }
     const member = this.mixed.find(group, heartbeat, heartbeat.generation, request)
-    // Here, because this step writes nothing else, and a conversion can fill a batch.
+    // Convert here, because this step writes nothing else and a conversion can fill a batch.
     downgradeIfDue(group, this.parts)
     return { mustRejoin: group.classic !== undefined || membership.canMove(member) }
   }
@@ -153,7 +153,9 @@ export class KafkaRequests implements Handlers {
       group?.membership.ownerOf(topicId, partition)?.facts.kind === 'streambus' ? refusals.notOwner(-1) : undefined
   }
 
-  /** As in Kafka, an up-to-date member may commit any partition. Only those of our own members are protected. */
+  /**
+   * As in Kafka, an up-to-date member may commit any partition. Only the partitions of StreamBus clients are protected.
+   */
   private fenceOf(name: MemberName, memberEpoch: number, request: MachineRequest): Fence | undefined {
     const group = this.groupOf(name)
     const { classic, membership } = group

@@ -30,7 +30,7 @@ export function isReplaceable<Part extends { readonly hasUserData: boolean }>(
   return part !== undefined && (!part.hasUserData || standardAssignors.has(assignor))
 }
 
-/** The keys of a member's three records, at three bytes for a character. */
+/** The size of the keys of a member's three records, at three bytes per character. */
 const keyBytesOf = (groupId: string, memberId: string): number => 9 * (groupId.length + memberId.length) + 100
 
 /** Throws INCONSISTENT_GROUP_PROTOCOL or GROUP_MAX_SIZE_REACHED before it changes anything. */

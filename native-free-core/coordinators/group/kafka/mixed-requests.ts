@@ -1,6 +1,6 @@
 /**
- * Classic members in an epoch group. The broker assigns, and each member has rebalances of its own: its heartbeat asks
- * it to join, its join reports what it still holds, and its sync returns what it may have. Its generation is its epoch.
+ * Classic members in an epoch group. The broker assigns, and each member rebalances on its own: its heartbeat asks it
+ * to join, its join reports what it still holds, and its sync returns what it may have. Its generation is its epoch.
  * Runs on: shard workers. Touches: the groups.
  */
 import type { Answered, Asked } from '../../common/kafka-messages.js'
@@ -54,7 +54,7 @@ export class MixedRequests {
 
   sync(group: Group, sync: Asked<'classicSync'>, request: MachineRequest): Answered<'classicSync'> {
     const { facts, assigned } = this.find(group, sync, sync.generation, request)
-    // It may have joined while the group was still classic, and chose another protocol.
+    // The member may have joined while the group was still classic and had chosen another protocol.
     const protocol = sync.protocol ?? facts.protocols[0]!.name
     return { protocolType: consumerProtocolType, protocol, assignment: assignmentOf(assigned, this.parts.topics) }
   }

@@ -1,5 +1,5 @@
 /**
- * Which protocols all classic members of a group support, and which of those they like best.
+ * Tracks which protocols all classic members of a group support, and which of those they prefer.
  * Runs on: shard workers. Touches: itself.
  */
 import type { ClassicProtocol } from '../member.js'
