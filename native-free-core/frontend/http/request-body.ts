@@ -14,11 +14,11 @@ export interface BodySource {
 const nothing = new Uint8Array(0)
 
 export class RequestBody {
-  /** All of it has arrived. */
+  /** Whether the whole body has arrived. */
   isComplete = false
   receivedBytes = 0
   private readonly source: BodySource
-  /** What nobody has read lies at the start. One array, because a client may send a million chunks of one byte. */
+  /** Unread bytes, from index 0. It is one array, because a client may send a million chunks of one byte. */
   private bytes: Uint8Array = nothing
   private heldBytes = 0
   private capacityBytes: number = fixedLimits.httpUnreadBytes
@@ -30,7 +30,7 @@ export class RequestBody {
     this.source = source
   }
 
-  /** For the transport. The chunk is this object's from now on. */
+  /** Called by the transport. Takes ownership of the chunk. */
   push(chunk: Uint8Array): void {
     if (this.isDiscarded || chunk.length === 0) return
     if (this.heldBytes === 0) this.bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
@@ -41,13 +41,15 @@ export class RequestBody {
     this.notify()
   }
 
-  /** For the transport, also when there is no body. */
+  /** Called by the transport, even when there is no body. */
   end(): void {
     this.isComplete = true
     this.notify()
   }
 
-  /** Drops what has arrived and what will. Reads fail, so that nobody takes a part for the whole. */
+  /**
+   * Drops what has arrived and what is still to come. Reads then fail, so that no one mistakes a part for the whole.
+   */
   discard(): void {
     this.isDiscarded = true
     this.bytes = nothing
@@ -56,7 +58,7 @@ export class RequestBody {
     this.notify()
   }
 
-  /** Reports how much it holds whenever that grows. */
+  /** Reads the whole body, and calls `onHeld` with the buffered size whenever that grows. */
   async whole(maxBytes: number, onHeld?: (sizeBytes: number) => void): Promise<Uint8Array> {
     this.capacityBytes = maxBytes
     this.regulate()

@@ -9,7 +9,7 @@ export type Method = 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
 /** The part of JSON Schema that routes use. */
 export interface Schema {
-  /** Absent: any value. */
+  /** If absent, any value is allowed. */
   readonly type?: 'string' | 'integer' | 'number' | 'boolean' | 'object' | 'array' | 'null'
   readonly description?: string
   readonly enum?: readonly (string | number)[]
@@ -60,11 +60,11 @@ export interface Route {
   readonly summary: string
   readonly description?: string
   /**
-   * The message of the protocol table whose right it takes, on the path's `{topic}` or `{group}`; or its own check.
-   * Checked before the handler runs, and again for open calls when the tokens change. `public` needs no token.
+   * Names the protocol message whose right is needed on the path's `{topic}` or `{group}`, or gives a custom check. It
+   * is checked before the handler runs, and again for open calls when the tokens change. `public` needs no token.
    */
   readonly right: string | OwnRight
-  /** All are optional. One that is repeated or doesn't fit gets 400, and so does one that isn't listed. */
+  /** All fields are optional. A repeated, invalid or unlisted field gets 400. */
   readonly query?: Readonly<Record<string, Field>>
   /** For protocols that require it. */
   readonly ignoresUnknownQuery?: boolean
@@ -73,7 +73,7 @@ export interface Route {
   readonly body?: BodyRow
   /** By status. */
   readonly answers: Readonly<Record<number, AnswerRow>>
-  /** Besides those that any request may get: wrong fields, tokens and rights, limits, shutdown. */
+  /** Errors besides those that any request may get: invalid fields, tokens and rights, limits, shutdown. */
   readonly errors: readonly ErrorName[]
   /** What it throws or rejects with goes to `call.fail`. */
   handle(call: Call): void | Promise<void>

@@ -19,7 +19,7 @@ export async function run<Request, Response>(
   return response
 }
 
-/** With the fields and the answer of the JSON subprotocol. */
+/** Like `run`, with the fields and the answer of the JSON subprotocol. */
 export async function runJson<Request, Response>(
   call: Call,
   operation: Operation<Request, Response>,

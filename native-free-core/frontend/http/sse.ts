@@ -10,7 +10,7 @@ const carriageReturn = 13
 const space = 32
 const lineStart = encodeUtf8('\ndata:')
 
-/** Not `error`, which EventSource uses for a lost connection. */
+/** The event isn't called `error`, because EventSource uses that for a lost connection. */
 const framing: Framing = { keepAlive: ':\n\n', failure: (problem) => sseEvent('problem', problem) }
 
 export function beginSse(call: Call, headers: Headers = {}): void {

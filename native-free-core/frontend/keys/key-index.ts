@@ -1,5 +1,6 @@
 /**
- * The key index as a front end uses it: `guard.keys`. It works through any broker of a cluster, and checks no rights.
+ * The key index as a front end uses it: `services.keys`. It works through any broker of a cluster, and checks no
+ * rights.
  * Runs on: main. Touches: the keys worker, or the forwarder.
  *
  * Every answer covers all records that were acknowledged before the call, and its `endOffset` says how far it is
@@ -11,12 +12,12 @@ import type { FrontEndServices } from '../requests/front-end-services.js'
 import { forEachBatch, type RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
 import { decodeAnswer, encodeQuery, type KeyAnswer, type KeyQuery, noBytes } from './key-query.js'
 
-/** `bytes`: an encoded KeyAnswer if the code is 0. Otherwise the error's message, or nothing. */
+/** `bytes` is an encoded KeyAnswer if the code is 0, and otherwise the error's message or empty. */
 export type OnKeyAnswer = (code: number, bytes: Uint8Array) => void
 
-/** This broker's keys worker, or the way to the right broker's. */
+/** This broker's keys worker, or the route to the right broker's. */
 export interface KeyTarget {
-  /** `query` is an encoded KeyQuery. Never answers during the call. Returns how to cancel it. */
+  /** `query` is an encoded KeyQuery. Never answers during the call. Returns a function that cancels it. */
   askKeys(partitionId: number, query: Uint8Array, onAnswer: OnKeyAnswer): () => void
 }
 
@@ -24,15 +25,15 @@ export interface KeyRecord {
   readonly offset: number
   readonly timestampMs: number
   readonly key: Uint8Array
-  /** Null: a tombstone. */
+  /** Null for a tombstone. */
   readonly value: Uint8Array | null
   readonly headers: readonly RecordHeader[]
-  /** The same as an uncompressed batch of one record. */
+  /** The same record, as an uncompressed batch of one. */
   readonly batch: Uint8Array
 }
 
 /**
- * `coverOffset`: pass it if you know how far the index must have read. In a cluster that saves a round among the
+ * Pass `coverOffset` if you know how far the index must have read. In a cluster that saves a round trip among the
  * copies. `omitsValues` makes values empty.
  */
 export type LatestOptions = Partial<Pick<KeyQuery, 'coverOffset' | 'omitsValues'>>
@@ -44,13 +45,13 @@ export type ListOptions = PageOptions & Partial<Pick<KeyQuery, 'cursor'>>
 type Validity = Pick<KeyAnswer, 'endOffset' | 'logStartOffset'>
 
 export interface LatestRecord extends Validity {
-  /** A tombstone is returned until the index or the log forgets it. */
+  /** A tombstone is returned until the index or the log drops it. */
   readonly record: KeyRecord | undefined
 }
 
 export interface KeyRange extends Validity {
   readonly batches: Uint8Array
-  /** The next page's `fromOffset`, or going backward its `belowOffset`. -1: there are no more. */
+  /** The next page's `fromOffset`, or its `belowOffset` when going backward. -1 if there are no more. */
   readonly nextOffset: number
 }
 

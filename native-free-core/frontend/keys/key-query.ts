@@ -19,7 +19,7 @@ export interface KeyQuery {
   readonly key: Uint8Array
   /** Where a list continues. */
   readonly cursor: Uint8Array
-  /** The index must have read all records below this offset. -1: all that were acknowledged. */
+  /** The index must have read all records below this offset. -1 means all acknowledged records. */
   readonly coverOffset: number
   readonly fromOffset: number
   readonly belowOffset: number
@@ -35,12 +35,12 @@ export interface KeyAnswer {
   /** The answer accounts for every record below this offset, and for no other. */
   readonly endOffset: number
   readonly logStartOffset: number
-  /** Where the next page of a key's records begins, or the offset of a write. -1: none. */
+  /** Where the next page of a key's records begins, or the offset of a write. -1 if there is none. */
   readonly offset: number
   readonly batches: Uint8Array
   /** For a list: the name under which each record is sorted. It is the key, unless that is very long. */
   readonly names: readonly Uint8Array[]
-  /** Where a list continues. Empty: it is complete. */
+  /** Where a list continues, or empty if it is complete. */
   readonly cursor: Uint8Array
 }
 

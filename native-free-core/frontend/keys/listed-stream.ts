@@ -6,7 +6,7 @@ import { readStreamHeader, streamHeaderIn } from '#core/coordinators/streams/str
 import { expiryMs, type StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { KeyRecord } from './key-index.js'
 
-/** Undefined: the stream is deleted or has expired. */
+/** Returns undefined if the stream is deleted or has expired. */
 export function liveStreamOf({ headers }: KeyRecord, nowMs: number): StreamState | undefined {
   const { state } = readStreamHeader(streamHeaderIn(headers))
   return state.life === 'live' && expiryMs(state) > nowMs ? state : undefined

@@ -3,7 +3,7 @@
  * Runs on: main, the command line, the console. Touches: nothing.
  */
 
-/** `entries`: the topic's configuration, with or without defaults. */
+/** `entries` is the topic's configuration, with or without defaults. */
 export function retentionWarningOf(topic: string, entries: Readonly<Record<string, string>>): string | undefined {
   const limits = retentionLimitsOf(entries)
   if ((entries['key.index'] ?? 'none') === 'none' || limits.length === 0) return undefined

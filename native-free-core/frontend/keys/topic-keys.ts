@@ -17,7 +17,7 @@ export interface ListedKey extends ListPlace {
 
 export interface TopicPage {
   readonly items: readonly ListedKey[]
-  /** Where the next page begins. Undefined: this is the last. */
+  /** Where the next page begins, or undefined on the last page. */
   readonly next: ListPlace | undefined
 }
 

@@ -23,7 +23,7 @@ export const authenticate: Operation<codecs.AuthenticateRequest, codecs.Authenti
     services.admission.admit(caller, 'Authenticate')
     if (mechanism !== 'TOKEN') throw unknownMechanism(mechanism)
     const principal = services.context.authenticator.authenticate(token)
-    // The holder has its signer's name, which would show it the signer's connections.
+    // A ticket holder has its signer's name, so it could see the signer's connections.
     if (principal.ticket !== undefined) {
       const remedy = 'Use a token for topics and the console. docs/using/tickets.md shows how to pass a ticket.'
       throw new StreamBusError('SASL_AUTHENTICATION_FAILED', 'a ticket gives access to streams only', { remedy })

@@ -33,7 +33,7 @@ export const clusterStatus: Operation<codecs.ClusterStatusRequest, codecs.Cluste
   async run(services, caller) {
     services.admission.admit(caller, 'ClusterStatus')
     const { cluster } = services.context
-    // Names and addresses of others are not for scrapers.
+    // Only admins get other clients' names and addresses; metrics scrapers don't.
     const slowestSubscriptions = caller.principal.isAdmin ? await services.context.slowestSubscriptions() : undefined
     return { json: JSON.stringify({ ...cluster.status(), ...services.context.status(), slowestSubscriptions }) }
   },

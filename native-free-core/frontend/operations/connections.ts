@@ -1,5 +1,5 @@
 /**
- * Messages about connections: lists with the reason why one is slow, a look over its shoulder, its end.
+ * Messages that list connections with the reason why each is slow, watch one, or close one.
  * Runs on: front-end threads. Touches: the connections.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -79,7 +79,7 @@ export const closeConnection: Operation<codecs.CloseConnectionRequest, Nothing> 
     ),
 }
 
-/** Logged with whose connection it was. */
+/** The audit entry records whose connection it was. */
 async function administer(
   services: FrontEndServices,
   caller: Caller,

@@ -25,7 +25,8 @@ export const credit: Operation<codecs.CreditRequest, Record<string, never>> = {
   run(services, caller, { subscriptionId, creditBytes }) {
     services.admission.admit(caller, 'Credit')
     const subscription = subscriptionOf(caller, subscriptionId)
-    // Below 0 after a batch that was larger: a grant of its size must pass, though it is more than the maximum.
+    // Credit is negative after an oversized batch. A grant of that batch's size must pass, even though it exceeds the
+    // maximum.
     checkCredit(services, creditBytes, subscription.creditBytes)
     subscription.grant(creditBytes)
     services.context.router.subscriptions.resume(subscription)

@@ -1,12 +1,12 @@
 /**
- * DescribeSession: who asks, what it may do, and what the broker can do.
+ * DescribeSession: who the caller is, what it may do, and what the broker supports.
  * Runs on: front-end threads. Touches: nothing.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { everyTopic } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 
-/** Of which a client can't know whether the broker has them. */
+/** Features that a client can't assume the broker has. */
 const features: readonly string[] = ['filters', 'groups']
 
 export const describeSession: Operation<codecs.DescribeSessionRequest, codecs.DescribeSessionResponse> = {

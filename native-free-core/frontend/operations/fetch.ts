@@ -56,7 +56,7 @@ export const fetch = {
   },
   read: (body: ByteReader): codecs.FetchRequest => codecs.readFetchRequest(body),
 
-  /** The whole message, written in front of the block's batches without copying them. */
+  /** Writes the header in front of the block's batches without copying them, and returns the whole message. */
   write(block: Block, correlationId: number, highWatermark: number, logStartOffset: number): Uint8Array {
     const { view, start, end } = block
     const at = start - headBytes
@@ -88,7 +88,7 @@ export const fetch = {
     )
   },
 
-  /** What the sink's code means to the client. */
+  /** Converts the sink's error code into the client's error. */
   errorOf(
     services: FrontEndServices,
     { partitionId, offset }: codecs.FetchRequest,

@@ -1,5 +1,5 @@
 /**
- * PartialGroupLag and GetGroupHistory: a group's lag for people to look at, now and over the last hour.
+ * PartialGroupLag and GetGroupHistory: a group's lag for display, now and over the last hour.
  * Runs on: front-end threads. Touches: the coordinators and shards through the guard, the history of lags.
  */
 import { shown } from '#core/coordinators/common/names.js'

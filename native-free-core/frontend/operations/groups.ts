@@ -45,7 +45,7 @@ function encoded<Request>(codec: Codec<Request>, request: Request): Uint8Array {
   return writer.copy()
 }
 
-/** A request, and its body as it came: reading it has shown that the coordinator can read it as well. */
+/** A request with its original body. Parsing it has shown that the coordinator can parse it too. */
 interface Received<Request extends OfGroup> {
   readonly request: Request
   readonly body: Uint8Array
@@ -53,7 +53,7 @@ interface Received<Request extends OfGroup> {
 
 type GroupOperation<Request extends OfGroup> = Operation<Received<Request>, Answer>
 
-/** A request that came in another form. */
+/** Encodes a request that arrived in another form. */
 export function received<Request extends OfGroup>(codec: Codec<Request>, request: Request): Received<Request> {
   return { request, body: encoded(codec, request) }
 }
@@ -64,7 +64,10 @@ const prefix = optional(string(0, fixedLimits.nameBytes))
 const limit = optional(integer(0, u32))
 const limitOf = (fields: JsonFields): number => (fields['limit'] as number | undefined) ?? 0
 
-/** A message about one group. `prepare` throws what the coordinator can't know, or answers itself. */
+/**
+ * Builds the operation for a message about one group. `prepare` throws errors that the coordinator can't detect, or
+ * returns the answer itself.
+ */
 function ofOneGroup<Request extends OfGroup>(
   name: codecs.ApiName,
   codec: Codec<Request>,
@@ -87,8 +90,8 @@ function ofOneGroup<Request extends OfGroup>(
 }
 
 /**
- * The same for what members send over the connection that brings their records: it is the one to look at when they are
- * late. Heartbeats come over another one.
+ * Wraps an operation that members send over the connection that carries their records, so that their lag is reported on
+ * that connection. Heartbeats use another one.
  */
 function ofMember<Request extends OfGroup & { readonly memberId: string }>(
   operation: GroupOperation<Request>,
@@ -104,7 +107,7 @@ function ofMember<Request extends OfGroup & { readonly memberId: string }>(
   }
 }
 
-/** The same for one that changes what others rely on: it is written down. */
+/** Wraps an operation that changes what others rely on, so that it is audited. */
 function administration<Request extends OfGroup>(operation: GroupOperation<Request>): GroupOperation<Request> {
   return {
     ...operation,
@@ -124,7 +127,9 @@ function refuseUnknownGroup(services: FrontEndServices, _caller: Caller, { group
 const { JoinGroup, SyncGroup, GroupHeartbeat, LeaveGroup, CommitOffsets, FetchOffsets } = codecs.codecs
 const { DeleteOffsets, DescribeGroup, DeleteGroup } = codecs.codecs
 
-/** A member gets partitions of topics that it may read. Those that a pattern finds are the coordinator's to check. */
+/**
+ * A member only gets partitions of topics that it may read. The coordinator checks the topics that a pattern matches.
+ */
 export const joinGroup = ofMember(
   ofOneGroup('JoinGroup', JoinGroup.request, (services, caller, { topics }) => {
     for (const topic of topics) services.admission.rights.require(caller, rowOf('Subscribe'), topic)
@@ -136,8 +141,8 @@ export const groupHeartbeat = ofOneGroup('GroupHeartbeat', GroupHeartbeat.reques
 export const leaveGroup = ofOneGroup('LeaveGroup', LeaveGroup.request)
 
 /**
- * Commits the others. What the answer says of those that are hidden is what it would say if there were no such topic,
- * in the same place: nobody learns which ids exist, or what they are called.
+ * Commits the offsets that aren't hidden. A hidden one gets the same answer as an unknown topic, in the same position,
+ * so that the caller can't learn which ids exist or what they are called.
  */
 async function commitWithout(
   hidden: Set<object>,
@@ -180,7 +185,7 @@ export const advanceOffsets = ofMember(committing('AdvanceOffsets'))
 
 export const commitOffsets: GroupOperation<codecs.CommitOffsetsRequest> = ofMember({
   ...committing('CommitOffsets'),
-  // Who speaks JSON reads without a group's members, and keeps its place.
+  // JSON clients read without joining a group, and commit only to save their position.
   json: {
     rules: { group, topic, partition, offset: integer(0), metadata: optional(string(0, 4096)) },
     read(fields, services, caller) {
@@ -241,7 +246,8 @@ export const describeGroup: GroupOperation<codecs.DescribeGroupRequest> = {
   run(services, caller, { request, body }) {
     services.admission.admit(caller, 'DescribeGroup', request.group)
     refuseUnknownGroup(services, caller, request)
-    // A large group takes milliseconds of its shard. One at a time: requests of others come in between.
+    // A large group takes milliseconds of its shard's time. Describe one at a time, so that other requests can run in
+    // between.
     return services.descriptions.run(senderOf(caller), () => {
       const { isAdmin, topicGrant: visible } = caller.principal
       const [api, question] = isAdmin

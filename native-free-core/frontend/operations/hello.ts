@@ -15,7 +15,7 @@ export const hello: Operation<codecs.HelloRequest, codecs.HelloResponse> = {
   read: codecs.readHelloRequest,
   write: codecs.writeHelloResponse,
   json: {
-    // With a token it is a login too, which the session carries out first.
+    // With a token, Hello is also a login, which the session performs first.
     rules: { protocolVersion: optional(integer(0, 0xffff)), clientName: optional(text), token: optional(text) },
     read: (fields) => ({
       protocolVersion: (fields['protocolVersion'] as number | undefined) ?? 1,

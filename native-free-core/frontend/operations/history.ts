@@ -51,7 +51,7 @@ function sumOf(figures: Figures, topicIds: readonly string[]): codecs.HistorySam
   return partOf(figures.totals.ownNow().sample.timeMs, figures.topics.spanMs, written, read)
 }
 
-/** Who did it is for admins. */
+/** Only admins see who caused an event. */
 function shownTo({ timeMs, kind, text, plain, topic, principal }: BrokerEvent, isAdmin: boolean): codecs.HistoryEvent {
   if (principal === '') return { timeMs, kind, text: plain ?? text, topic, principal }
   if (isAdmin) return { timeMs, kind, text: `${principal} ${text}`, topic, principal }

@@ -17,7 +17,7 @@ import { wholeBatch } from '../admission/write-rules.js'
 
 const requestCounts = new WeakMap<Caller, number>()
 
-/** Checks the right before and after `act`, which may take long, and counts it like a fetch meanwhile. */
+/** Checks the right before and after `act`, which may take long, and counts it as a fetch meanwhile. */
 export async function withKeys<Result>(
   services: FrontEndServices,
   caller: Caller,

@@ -33,7 +33,7 @@ export const metadata: Operation<codecs.MetadataRequest, codecs.MetadataResponse
     const image = cluster.image()
     const row = rowOf('Metadata')
     const mayDescribe = (name: string): boolean => authorize(caller.principal, row.operation, row.resource, name)
-    // What a principal may not see is left out of "all", and refused when it was asked for by name.
+    // Topics that the principal may not see are omitted from "all", and refused when requested by name.
     const names = new Set(request.names)
     if (!request.all) for (const name of names) services.admission.rights.require(caller, row, name)
     const topics = request.all
@@ -50,7 +50,7 @@ export const metadata: Operation<codecs.MetadataRequest, codecs.MetadataResponse
   },
 }
 
-/** One answer is written in one turn. */
+/** The size is limited because an answer is written in a single turn. */
 function refuseTooManyPartitions(topics: readonly TopicImage[]): void {
   let count = 0
   for (const { partitions } of topics) count += partitions.length

@@ -1,5 +1,5 @@
 /**
- * One message that clients may send, whole: its forms on both subprotocols, its limits, and what it does. Its right is
+ * The full definition of one client message: its forms on both subprotocols, its limits, and what it does. Its right is
  * in its row of the protocol table.
  * Runs on: front-end threads. Touches: types only.
  */
@@ -9,11 +9,14 @@ import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import type { JsonFields, JsonRules } from '../requests/json-rules.js'
 
-/** All that Produce and Fetch have in common with the others: they carry batches, and sessions call them by name. */
+/**
+ * The part that Produce and Fetch share with the other messages. Those two carry batches, and sessions call them
+ * directly.
+ */
 export interface Message {
   /** As the protocol table calls it. */
   readonly name: string
-  /** streambus.json.v1, where the name begins with a small letter; absent: it isn't offered there. */
+  /** The form on streambus.json.v1, where the name starts in lower case. Absent if it isn't offered there. */
   readonly json?: { readonly rules: JsonRules }
 }
 
@@ -32,7 +35,7 @@ export interface Operation<Request = unknown, Response = unknown> extends Messag
 
 export interface JsonForm<Request, Response> {
   readonly rules: JsonRules
-  /** Topics and partitions have names here, which need the right to describe them. */
+  /** Topics and partitions are given by name here, which requires the right to describe them. */
   read(fields: JsonFields, services: FrontEndServices, caller: Caller): Request
   write(response: Response, fields: JsonFields, caller: Caller): object
 }

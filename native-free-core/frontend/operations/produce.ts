@@ -106,7 +106,7 @@ function confirmAndSend(services: FrontEndServices, caller: Caller, produced: Pr
   return services.transactionalWrites.produce(writer, produced)
 }
 
-/** As the batch's head says, which the shard has not checked yet. */
+/** Returns the count from the batch's header, which the shard has not checked yet. */
 export function recordsIn({ bytes, start, length }: Pick<ProducedBatch, 'bytes' | 'start' | 'length'>): number {
   if (length < batchHeaderBytes) return 0
   const at = start + BatchLayout.recordCountAt

@@ -47,7 +47,7 @@ export interface SubscribeRequest extends codecs.SubscribeRequest {
 }
 
 export interface Subscribed extends codecs.SubscribeResponse {
-  /** Stands still until the answer is on its way. */
+  /** It stays paused until the answer is on its way. */
   readonly subscription: Subscription
 }
 
@@ -118,7 +118,7 @@ export async function addSubscription(
   const source = await openSource(place, offset, highWatermark)
   try {
     if (caller.isClosed) throw new StreamBusError('NETWORK_EXCEPTION', 'the connection ended')
-    // Rights may have been taken away meanwhile, and other requests may have come first.
+    // Rights may have been revoked meanwhile, and other requests may have come first.
     services.admission.rights.requireForPartition(caller, row, partitionId)
     refuseSubscription(services, caller, id)
   } catch (error) {
@@ -133,7 +133,7 @@ export async function addSubscription(
   return { offset, highWatermark, logStartOffset, subscription }
 }
 
-/** The caller's rights have changed: subscriptions that they do not reach any more end. */
+/** Call this after the caller's rights change. It ends the subscriptions that they no longer cover. */
 export function endForbidden(services: FrontEndServices, caller: Caller): void {
   const { authorize, cluster, router } = services.context
   for (const subscription of caller.subscriptions.values()) {

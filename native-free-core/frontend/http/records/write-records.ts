@@ -53,7 +53,7 @@ async function addJson(call: Call, writer: RecordWriter): Promise<void> {
   for (const record of call.formats.parse(json, timeMs(call))) writer.add(record)
 }
 
-/** A repeat is recognised only if it makes the same batches, so nothing is stored before the end. */
+/** A retry is recognised only if it produces the same batches, so nothing is stored until the body ends. */
 async function addLines(call: Call, writer: RecordWriter): Promise<void> {
   const charset = charsetOf(call)
   let sizeBytes = 0
@@ -97,7 +97,7 @@ async function storeLines(call: Call, writer: RecordWriter): Promise<void> {
   }
 }
 
-/** Undefined: the line is blank. */
+/** Returns undefined for a blank line. */
 function recordOf(call: Call, line: Uint8Array, charset: string | undefined): NewRecord | undefined {
   if (line.every((byte) => byte === 32 || byte === 13 || byte === 9)) return undefined
   const records = parseLine(call, utf8Of(line, 'a line', charset))
@@ -114,7 +114,7 @@ function parseLine(call: Call, line: Uint8Array): NewRecord[] {
   }
 }
 
-/** The lines that each chunk completes. `keptBytes` returns how much of them is still in memory. */
+/** Yields the lines that each chunk completes. `keptBytes` returns how much of them is still in memory. */
 async function* linesOf(call: Call, maxBytes: number, keptBytes = () => 0): AsyncGenerator<Uint8Array[]> {
   let begun = new ByteWriter(256)
   const text = new TextReader({ what: 'the body' })

@@ -1,5 +1,5 @@
 /**
- * Reads streams over HTTP: what is there now, or with a long poll what comes next.
+ * Reads streams over HTTP: the current data, or the next data with a long poll.
  * Runs on: main. Touches: the call, the stream service.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -74,7 +74,8 @@ function answer(call: Call, chunk: StreamChunk): void {
   if (live !== undefined && to === from) return call.answer(204, headers)
   if (offset === 'now') return call.answer(200, headers, bodyOf(chunk))
   const etag = (headers['etag'] = etagOf(chunk))
-  // Only the reader's own cache may keep it, and has to ask each time: streams grow, and rights end.
+  // Only the reader's own cache may keep it, and must revalidate each time, because streams grow and rights can be
+  // revoked.
   headers['cache-control'] = 'private, no-cache'
   if (call.header('if-none-match')?.includes(etag)) call.answer(304, headers)
   else call.answer(200, headers, bodyOf(chunk))

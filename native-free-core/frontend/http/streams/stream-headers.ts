@@ -24,7 +24,7 @@ export function closes(call: Call): boolean {
   return call.header('stream-closed')?.toLowerCase() === 'true'
 }
 
-/** Readers get it back as a header, so it must be fit for one. */
+/** Readers get it back as a header, so it must be a valid header value. */
 export function contentTypeOf(call: Call): string | undefined {
   const type = call.header('content-type') || undefined
   if (type === undefined || /^[\w!#$&^.+-]+\/[\w!#$&^.+-]+ *(;[ -~]*)?$/.test(type)) return type
@@ -64,14 +64,14 @@ export function producerOf(call: Call): ProducerClaim | undefined {
   throw invalid('a producer header is missing or empty', 'Send Producer-Id, Producer-Epoch and Producer-Seq together.')
 }
 
-/** Where to continue, and whether that is the end for good. */
+/** Returns the headers that say where to continue, and whether that is the stream's final end. */
 export function positionHeaders(state: StreamState, position = state.position): Record<string, string> {
   const headers: Record<string, string> = { 'stream-next-offset': offsetOf(state, position) }
   if (state.isClosed && position === state.position) headers['stream-closed'] = 'true'
   return headers
 }
 
-/** Always above the request's, so that the client's next URL is new to every cache. */
+/** The cursor is always above the request's, so that the client's next URL is new to every cache. */
 export function cursorOf({ services, query }: Call): string {
   const current = Math.floor((services.context.loop.timeMs() - cursorEpochMs) / cursorIntervalMs)
   const given = Number(query['cursor'])
@@ -85,7 +85,7 @@ function countIn(call: Call, name: string, most = Number.MAX_SAFE_INTEGER): numb
   throw invalid(`${name} is ${quoted(text)}`, `Use a whole number from 0 to ${most}, without a sign or leading zeros.`)
 }
 
-/** Empty if it isn't properly percent-encoded. */
+/** Returns an empty string if the path isn't properly percent-encoded. */
 function decoded(path: string): string {
   try {
     return /^[!-~]+$/.test(path) ? decodeURIComponent(path) : ''

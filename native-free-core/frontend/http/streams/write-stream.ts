@@ -51,7 +51,7 @@ async function append(call: Call): Promise<void> {
 }
 
 /**
- * One append is under way at a time, and takes all that has arrived meanwhile. So a failure leaves a prefix of the body
+ * One append is in flight at a time, and takes all that has arrived meanwhile. So a failure leaves a prefix of the body
  * in the stream, never a hole.
  */
 async function appendAsItArrives(call: Call, contentType: string): Promise<void> {
@@ -73,7 +73,7 @@ async function appendAsItArrives(call: Call, contentType: string): Promise<void>
   call.answer(204, positionHeaders(state))
 }
 
-/** Repeating the request would store its beginning twice. */
+/** Makes the error non-retriable, because repeating the request would store its beginning twice. */
 function brokenOff(error: unknown): never {
   if (!StreamBusError.is(error) || !error.retriable) throw error
   const remedy = 'A part of the body is stored. Read the stream to see how much, then send the rest.'
