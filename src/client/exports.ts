@@ -1,5 +1,5 @@
 /**
- * What the client's entries for Node.js and for browsers have in common: everything but `connect`.
+ * The exports that the Node.js and browser entry points share: everything but `connect`.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 export type { Uuid } from '#core/base/bytes/uuid.js'

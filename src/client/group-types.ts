@@ -1,5 +1,5 @@
 /**
- * What the admin takes and returns about consumer groups.
+ * The options and results of the admin's consumer group calls.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
@@ -15,21 +15,21 @@ export interface ListGroupsOptions extends CallOptions {
 /** A consumer that belongs to a group. */
 export interface GroupMemberDescription {
   readonly memberId: string
-  /** The fixed name that the program gave it; empty: none. */
+  /** The fixed name that the program gave this member, or empty if there is none. */
   readonly instanceId: string
   readonly clientName: string
   readonly address: string
   readonly principal: string
   readonly partitions: readonly TopicPartition[]
-  /** How long its program has worked on a record or batch. 0: it waits for records. */
+  /** How long its program has been working on a record or batch. 0 if it is waiting for records. */
   readonly busyMs: number
-  /** When the broker last heard from it. */
+  /** The time since the broker last received a heartbeat from it. */
   readonly heartbeatAgoMs: number
 }
 
-/** A partition that a group reads, and how far it has come. */
+/** A partition that a group reads, and the group's progress in it. */
 export interface GroupPartitionDescription extends PartitionLag {
-  /** Why the partition has stopped: its next record has failed for good. Undefined: it has not. */
+  /** Why the partition stopped, if its next record failed permanently. Undefined if it has not stopped. */
   readonly stopped: string | undefined
 }
 
@@ -37,8 +37,8 @@ export interface GroupPartitionDescription extends PartitionLag {
 export interface GroupDescription {
   readonly group: string
   /**
-   * `name`: it has one consumer at a time. `offsets`: it never had one, only positions. `classic consumer`, `classic
-   * connect` and so on: its members are Kafka clients that divide the work themselves.
+   * `name`: the group has one consumer at a time. `offsets`: it has only positions and never had a consumer. `classic
+   * consumer`, `classic connect` and so on: its members are Kafka clients that divide the work themselves.
    */
   readonly kind: 'consumer' | 'name' | 'offsets' | `classic ${string}`
   /** `Assigning` and `Reconciling`: partitions are moving between members. */
@@ -48,7 +48,7 @@ export interface GroupDescription {
   readonly partitions: readonly GroupPartitionDescription[]
   /** How many records the group has not finished. */
   readonly lagRecords: number
-  /** The age of the oldest of them. */
+  /** The age of the oldest unfinished record. */
   readonly lagMs: number
 }
 
@@ -57,13 +57,13 @@ export interface GroupLag {
   readonly timeMs: number
   /** How many records the group has not finished. */
   readonly lagRecords: number
-  /** The age of the oldest of them. */
+  /** The age of the oldest unfinished record. */
   readonly lagMs: number
-  /** Which way it goes; undefined: not known yet. */
+  /** The trend of the lag, or undefined if it is not known yet. */
   readonly direction: 'falling' | 'growing' | 'steady' | undefined
-  /** While it falls: when nothing is left if it goes on like this. */
+  /** While the lag is falling, the estimated time until it reaches zero at the current rate. */
   readonly caughtUpInMs: number | undefined
-  /** All of it in words: `12 s behind, falling, caught up in 40 s`. */
+  /** A summary for display, such as `12 s behind, falling, caught up in 40 s`. */
   readonly text: string
   /** Ordered by topic and partition. */
   readonly partitions: readonly PartitionLag[]
@@ -71,7 +71,7 @@ export interface GroupLag {
 
 /** The options of `watchLag`. */
 export interface WatchLagOptions extends CallOptions {
-  /** The time between two looks. Default 1000. */
+  /** The time between two samples. Default 1000. */
   readonly intervalMs?: number | undefined
 }
 
@@ -87,9 +87,9 @@ export interface ResetOffsetsOptions extends CallOptions {
 
 /** A partition that `resetOffsets` has moved. */
 export interface OffsetReset extends TopicPartition {
-  /** Where the group was. -1: it had no position. */
+  /** The group's previous position, or -1 if it had none. */
   readonly before: number
-  /** Where it continues. */
+  /** The offset at which the group continues. */
   readonly offset: number
   readonly logStartOffset: number
   readonly endOffset: number

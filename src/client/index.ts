@@ -1,5 +1,5 @@
 /**
- * The client's public face in Node.js.
+ * The client's entry point for Node.js.
  * Runs on: main thread of clients. Touches: nothing.
  */
 import { type Client, connectOn, type ConnectOptions } from './client.js'
@@ -10,7 +10,7 @@ import type { StreamClientOptions } from './stream-types.js'
 export * from './exports.js'
 
 /**
- * Connects to a broker; rejects if none answers. Later the client reconnects by itself.
+ * Connects to a broker, and rejects if none answers. After that, the client reconnects automatically.
  * @param options - an address, or options; default 127.0.0.1:9400
  * @param more - the options, after an address
  * @example
@@ -22,8 +22,8 @@ export function connect(options?: string | ConnectOptions, more?: ConnectOptions
 }
 
 /**
- * Creates a client for streams only. It needs no connection of its own: tabs share one WebSocket, and where WebSockets
- * are blocked it uses HTTP.
+ * Creates a client for streams only. It needs no connection of its own: tabs share one WebSocket, and it falls back to
+ * HTTP where WebSockets are blocked.
  * @param options - an address, or options; default 127.0.0.1:9400
  * @example
  * const client = streamClient({ token: () => fetch('/ticket').then((answer) => answer.text()) })

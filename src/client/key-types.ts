@@ -15,11 +15,14 @@ export interface KeyEntry<Value> {
 
 /** The options of `topic.put` and `topic.delete`. */
 export interface PutOptions extends CallOptions {
-  /** Write only if the key's value has this offset; with null, only if it has no value. Fails with KEY_CHANGED. */
+  /**
+   * Write only if the key's current value has this offset or, with null, only if the key has no value. Otherwise the
+   * call fails with KEY_CHANGED.
+   */
   readonly ifOffset?: number | null | undefined
 }
 
-/** The options of `topic.liveMap`. `signal` ends the loading; `close` ends the map. */
+/** The options of `topic.liveMap`. `signal` cancels the initial load; `close` stops the map. */
 export interface LiveMapOptions<Key, Value> extends CallOptions {
   /** Only keys that begin with this. */
   readonly prefix?: string | undefined

@@ -1,5 +1,5 @@
 /**
- * One attempt to reach one broker, and the socket that comes of it: the token, the time limit, errors in words.
+ * One attempt to connect to one broker, and the resulting socket. Handles the token, the timeout and readable errors.
  * Runs on: main thread of clients, browsers. Touches: its socket and timer.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -14,14 +14,14 @@ export interface LinkOptions {
   readonly platform: Platform
   readonly tls: TlsOptions | undefined
   readonly token: Token | undefined
-  /** For the whole way to the broker's first answer. */
+  /** Covers everything up to the broker's first response. */
   readonly connectTimeoutMs: number
 }
 
 export interface LinkListener {
   opened(token: string | undefined): void
   received(frame: Uint8Array): void
-  /** Told once, and not after `close` or `drop`. */
+  /** Called once, and never after `close` or `drop`. */
   ended(error: StreamBusError): void
 }
 
@@ -71,7 +71,7 @@ export class Link {
       this.socket = platform.openSocket(request, {
         opened: () => {
           this.wasOpen = true
-          // Files end with a line break, and no token has white space at its ends.
+          // A token read from a file ends with a line break, and no valid token has surrounding whitespace.
           this.listener?.opened(token?.trim())
         },
         received: (frame) => this.listener?.received(frame),
@@ -86,7 +86,7 @@ export class Link {
     }
   }
 
-  /** The broker has answered: no time limit any more. */
+  /** Cancels the connect timeout once the broker has answered. */
   established(): void {
     clearTimeout(this.timer)
   }
@@ -95,7 +95,7 @@ export class Link {
     return this.socket?.isOpen ?? false
   }
 
-  /** The bytes are the caller's again when it returns. Only when it is open. */
+  /** The caller may reuse the bytes once this returns. Call it only while the link is open. */
   send(bytes: Uint8Array, sent?: (error: Error | undefined) => void): void {
     this.socket!.send(bytes, sent)
   }
@@ -106,14 +106,14 @@ export class Link {
     listener?.ended(error)
   }
 
-  /** With the closing handshake. */
+  /** Closes the socket with the closing handshake. */
   close(): void {
     clearTimeout(this.timer)
     this.listener = undefined
     this.socket?.close()
   }
 
-  /** At once. */
+  /** Closes the socket at once. */
   drop(): void {
     clearTimeout(this.timer)
     this.listener = undefined

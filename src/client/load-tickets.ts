@@ -1,12 +1,12 @@
 /**
- * Edge functions get the bundle for browsers and sign tickets with it. Pages never load that code.
+ * Loads ticket signing on demand. Edge functions use the browser bundle and need it, but pages never load it.
  * Runs on: clients. Touches: the files beside the client.
  */
 import { loadPart } from './load-part.js'
 import type { TicketOptions } from './sign-ticket.js'
 
 /**
- * Signs a short-lived right to some streams, without asking the broker. Call it on your server, never in a page.
+ * Signs a short-lived ticket for some streams, without contacting the broker. Call it on your server, never in a page.
  * @example
  * const ticket = await signTicket({ token: process.env.STREAMBUS_TOKEN!, prefix: 'users/7/', may: ['read', 'append'] })
  */

@@ -1,5 +1,5 @@
 /**
- * What pages need that use transactions; others don't load it.
+ * Loads the transaction code, so that only pages that use it download it.
  * Runs on: main thread of clients, browsers. Touches: the files beside the client.
  */
 import { loadPart } from './load-part.js'

@@ -26,7 +26,7 @@ export { liveMap } from './live-map.js'
 const putNames: OptionNames<PutOptions> = { ifOffset: 1, signal: 1 }
 const noCondition = -1
 const mustBeAbsent = -2
-/** Half of what the broker takes from one connection. Further calls wait their turn. */
+/** Half the number of requests that the broker accepts from one connection. Further calls are queued. */
 const maxRequests = 128
 const slotsByClient = new WeakMap<object, Slots>()
 
@@ -52,7 +52,7 @@ export function getEntry<Value, Key>(
   })
 }
 
-/** Never sent twice: a repeat could undo someone else's write, or report a conflict with itself. */
+/** Never retried, because a repeat could undo someone else's write or report a conflict with itself. */
 export function put<Value, Key>(
   source: KeySource<Value, Key>,
   given: Key,

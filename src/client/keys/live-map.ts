@@ -41,7 +41,7 @@ class MapFiller<Value, Key> {
   private readonly options: LiveMapOptions<Key, Value>
   private readonly map = new Map<Key, Value>()
   private offsets: Record<number, number> = {}
-  /** Keys that were written between two pages are missing from the snapshot. */
+  /** Whether a partition was written to between two pages. Keys written then are missing from the snapshot. */
   private hasMoved = false
   private isLoaded = false
   private isClosed = false
@@ -67,7 +67,7 @@ class MapFiller<Value, Key> {
       return tail.close()
     }
     const members = { closed: { value: this.follow(tail) }, close: { value: close } }
-    // They aren't enumerable, so the map prints like any other. The types can't follow that.
+    // The members aren't enumerable, so the map prints like any other. TypeScript can't infer them, hence the cast.
     return Object.defineProperties<ReadonlyMap<Key, Value>>(this.map, members) as LiveMap<Key, Value>
   }
 

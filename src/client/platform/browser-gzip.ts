@@ -1,15 +1,17 @@
 /**
- * Unpacks gzip in browsers, which have none that answers at once: by fflate, with a bound on what it unpacks to.
+ * Decompresses gzip with fflate and a limit on the output size, because browsers have no synchronous gunzip.
  * Runs on: browsers, main thread and workers. Touches: the bytes it is given.
  */
 import { Gunzip } from 'fflate'
 
-/** Unpacked in steps, because the bound is looked at between them: a step unpacks to 1032 times as much at most. */
+/**
+ * Input is decompressed in steps of this size, and the limit is checked between them. A step expands at most 1032-fold.
+ */
 const stepBytes = 8 * 1024
 
 /**
- * Undefined: it unpacks to more than `maxBytes`. Throws for what is no gzip, for a part of one, and for several members
- * one after another: fflate would give the first only, and no producer of record batches writes those.
+ * Returns undefined if the output exceeds `maxBytes`. Throws for invalid, truncated or multi-member gzip. fflate would
+ * return only the first member, and no producer of record batches writes several.
  */
 export function gunzip(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined {
   const parts: Uint8Array[] = []
@@ -27,7 +29,7 @@ export function gunzip(bytes: Uint8Array, maxBytes: number): Uint8Array | undefi
   return joined(parts, sizeBytes)
 }
 
-/** Of the last member, as its writer counted it. */
+/** Returns the last member's uncompressed length, as recorded by its writer. */
 function lengthAtEnd(bytes: Uint8Array): number {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(bytes.length - 4, true)
 }

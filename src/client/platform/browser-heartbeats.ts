@@ -10,7 +10,7 @@ import {
   type SocketEvents,
 } from '../processing/heartbeat-sender.js'
 
-/** A worker's global scope; the types know a page's only. */
+/** The worker's global scope. The type definitions describe only a page's. */
 const scope = globalThis as unknown as {
   postMessage(message: unknown): void
   onmessage: ((event: { readonly data: HeartbeatCommand }) => void) | null

@@ -35,7 +35,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 let channel: MessageChannel | undefined
 let callbacks: (() => void)[] = []
 
-/** By a message to itself: timers that follow each other are 4 ms late in a browser, and seconds in a hidden tab. */
+/** Uses a MessageChannel, because browsers delay chained timers by 4 ms, and by seconds in a hidden tab. */
 function atEndOfTurn(callback: () => void): void {
   callbacks.push(callback)
   if (callbacks.length > 1) return

@@ -2,14 +2,14 @@
  * A WebSocket of a browser.
  * Runs on: browsers, main thread and workers. Touches: its socket and timers.
  *
- * A browser copies what it is given to send at once. It tells nobody when bytes were taken by the system, so whoever
- * wants to hear of it (acks 0) is told when the amount that is buffered says so.
+ * A browser copies the bytes to send at once, but never reports when the system has taken them. So for callers that
+ * need to know (acks 0), this class polls `bufferedAmount`.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Socket, SocketListener, SocketRequest } from './platform.js'
 
 interface Unsent {
-  /** How many bytes must have gone. */
+  /** The total number of bytes that must have been sent before `sent` is called. */
   readonly atBytes: number
   readonly sent: (error: Error | undefined) => void
 }
@@ -34,7 +34,10 @@ export class BrowserSocket implements Socket {
     socket.onclose = (event) => this.ended(event.code, event.reason)
   }
 
-  /** A broker sends no text on this protocol: what is no ArrayBuffer is taken for an empty frame, which is refused. */
+  /**
+   * A broker never sends text on this protocol. Anything but an ArrayBuffer is treated as an empty frame, which is
+   * refused.
+   */
   private received(data: unknown): void {
     this.listener?.received(new Uint8Array(data instanceof ArrayBuffer ? data : new ArrayBuffer(0)))
   }

@@ -15,7 +15,7 @@ const carrier = new DirectCarrier((url, listener) => {
 })
 
 addEventListener('connect', (event) => {
-  // The types know only the events of a page.
+  // The type definitions cover only a page's events.
   const port = (event as MessageEvent).ports[0]!
   const tab = new TabAdapter(carrier, (reply) => port.postMessage(reply))
   port.onmessage = ({ data }: MessageEvent<TabMessage>) => void tab.take(data)

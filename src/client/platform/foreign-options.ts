@@ -1,6 +1,5 @@
 /**
- * Options of other clients, and what to write instead: people who come from kafkajs know its names. Node.js only, as
- * those clients are.
+ * Hints that map other clients' options to ours, for people who come from kafkajs. Node.js only, like those clients.
  * Runs on: main thread of clients. Touches: nothing.
  */
 const useServer = "Use connect('HOST:PORT')."

@@ -1,5 +1,5 @@
 /**
- * Installs the native CRC-32C in this thread where it can be loaded; the core's table serves where it can't.
+ * Installs the native CRC-32C in this thread if it can be loaded. Otherwise the core's table-based version is used.
  * Runs on: main thread of clients and of the broker, once. Touches: the core's CRC choice.
  */
 import { createRequire } from 'node:module'
@@ -19,6 +19,6 @@ export function installNativeCrc32c(): void {
     const { crc32c } = require('@node-rs/crc32') as { crc32c: (input: Uint8Array, seed?: number) => number }
     if (crc32c(checkInput) === checkValue) setNativeCrc32c(crc32c)
   } catch {
-    // The optional package is not there: nothing is lost but speed.
+    // The optional package is missing, which only costs speed.
   }
 }

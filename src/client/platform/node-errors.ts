@@ -1,5 +1,5 @@
 /**
- * Why Node.js could not open or keep a connection, in words, with what the program should change.
+ * Explains why Node.js could not open or keep a connection, and what the program should change.
  * Runs on: main thread of clients. Touches: nothing.
  */
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
@@ -55,7 +55,7 @@ const causes: Readonly<Record<string, Cause>> = {
   CERT_REVOKED: tls('its certificate is revoked', renewRemedy),
 }
 
-/** By the error's text, where no code identifies it. */
+/** Matched against the error's text, for errors that no code identifies. */
 const patterns: readonly (readonly [RegExp, (error: Error) => Cause])[] = [
   [/ERR_OSSL_|PEM routines|X509_KEY|ERR_INVALID_ARG/, badOptions],
   [/ALTNAME_INVALID|does not match certificate's altnames/, (error) => wrongName(error)],

@@ -1,5 +1,5 @@
 /**
- * Starts the thread that sends heartbeats in Node.js, from text: a program may be bundled, and then has no files.
+ * Starts the heartbeat thread in Node.js from a source string, because a bundled program has no separate files.
  * Runs on: main thread of clients. Touches: a worker thread.
  */
 import { Worker } from 'node:worker_threads'
@@ -8,10 +8,10 @@ import { tlsFields } from './node-socket.js'
 import type { HeartbeatThread, StartHeartbeats } from './platform.js'
 
 export const startHeartbeatThread: StartHeartbeats = (onReply): HeartbeatThread => {
-  // Options of this process, such as modules to load first, are not for this thread.
+  // Don't pass on this process's options, such as modules to preload.
   const worker = new Worker(nodeHeartbeats, { eval: true, execArgv: [], name: 'streambus-heartbeats', stdin: false })
   worker.on('message', onReply)
-  // The program's thread sends the heartbeats then.
+  // If the worker fails, the program's own thread sends the heartbeats.
   worker.on('error', () => {})
   worker.unref()
   return {

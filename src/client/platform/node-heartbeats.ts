@@ -1,6 +1,6 @@
 /**
- * The thread that sends heartbeats in Node.js. It is started from text, so it can't import packages: it has a small
- * WebSocket of its own, which sends and receives short binary messages.
+ * The thread that sends heartbeats in Node.js. It starts from a source string and can't import packages, so it has its
+ * own small WebSocket for short binary messages.
  * Runs on: a worker thread. Touches: its sockets. `npm run docs` puts it into node-thread-source.generated.ts.
  */
 import { randomBytes } from 'node:crypto'
@@ -19,7 +19,7 @@ import {
 
 const connectTimeoutMs = 10_000
 const opcodes = { binary: 2, close: 8, ping: 9, pong: 10 }
-/** Answers to heartbeats have tens of bytes. */
+/** Heartbeat responses are only tens of bytes long. */
 const maxMessageBytes = 1024 * 1024
 
 class SmallWebSocket implements HeartbeatSocket {
@@ -108,7 +108,7 @@ class SmallWebSocket implements HeartbeatSocket {
     while (!this.hasEnded && this.readMessage());
   }
 
-  /** False: it is not whole yet. */
+  /** Returns false if the message is still incomplete. */
   private readMessage(): boolean {
     const { unread } = this
     if (unread.length < 2) return false

@@ -23,7 +23,7 @@ export const nodePlatform: Platform = {
   checkTls,
   causeOf: nodeCauseOf,
   atEndOfTurn: (callback) => void setImmediate(callback),
-  // What ws and zlib give is a Buffer already, and its own subarray is the quicker way to a part of it.
+  // ws and zlib already return Buffers, and a Buffer's own subarray() is the faster way to a view.
   viewOf: (bytes, start, end) =>
     bytes instanceof Buffer
       ? bytes.subarray(start, end)

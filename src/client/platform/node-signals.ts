@@ -1,24 +1,24 @@
 /**
- * Lets consumers of a group end well when the process is told to end: on SIGTERM (a deploy) and SIGINT (Ctrl-C).
+ * Shuts down group consumers gracefully on SIGTERM (a deploy) and SIGINT (Ctrl-C).
  * Runs on: main thread of clients. Touches: the process's signal handlers, while a run asks for it.
  *
- * A handler takes the place of the signal's own effect. So, if the program has none, the signal is sent again once all
- * runs have ended, and the clients that the program closes after them are closed. A second signal meanwhile ends the
- * process at once. A program with handlers ends as it wants.
+ * A handler replaces the signal's default action. So if the program has no handler of its own, the signal is raised
+ * again once all runs have ended and the clients that the program then closes are closed. A second signal in the
+ * meantime ends the process at once. A program with its own handlers decides for itself how to exit.
  */
 import { setImmediate as turn } from 'node:timers/promises'
 
 const signals = ['SIGTERM', 'SIGINT'] as const
-/** For what else the program does at its end; it may end by itself meanwhile. */
+/** Time for the rest of the program's cleanup. The program may exit by itself in the meantime. */
 const lastWordsMs = 500
 
 const stops = new Set<() => Promise<void>>()
 const closings = new Set<Promise<unknown>>()
 let isEnding = false
 
-/** Calls `stop` when the process should end. Returns what undoes that. */
+/** Calls `stop` when the process should end. Returns a function that unregisters it. */
 export function onStopSignal(stop: () => Promise<void>): () => void {
-  // Before the others: those of `once` are gone when they have run, and would not be counted.
+  // Run before other listeners, because `once` listeners are removed as they run and would not be counted.
   if (stops.size === 0) for (const signal of signals) process.prependListener(signal, end)
   stops.add(stop)
   return () => {
@@ -26,7 +26,7 @@ export function onStopSignal(stop: () => Promise<void>): () => void {
   }
 }
 
-/** The process does not end before this is settled, if a signal ends it. */
+/** Delays an exit by signal until this promise settles. */
 export function beforeEnd(closing: Promise<unknown>): void {
   const done = () => closings.delete(closing)
   closings.add(closing)
@@ -50,7 +50,7 @@ function end(signal: NodeJS.Signals): void {
 
 async function endRuns(): Promise<void> {
   await Promise.allSettled(Array.from(stops, (stop) => stop()))
-  // What follows `run` in the program begins now.
+  // Let the code that follows `run` in the program start.
   await turn()
   while (closings.size > 0) await Promise.allSettled(closings)
 }

@@ -1,9 +1,9 @@
 /**
- * A WebSocket of Node.js, by ws.
+ * A WebSocket in Node.js, using ws.
  * Runs on: main thread of clients. Touches: its socket.
  *
- * ws copies a frame while it masks it, so the caller's bytes are free when `send` returns; a mask of zeros would skip
- * that copy, so none is ever used.
+ * ws copies a frame while masking it, so the caller may reuse its bytes when `send` returns. An all-zero mask would
+ * skip that copy, so it is never used.
  */
 import { randomFillSync } from 'node:crypto'
 import type * as Ws from 'ws'
@@ -12,7 +12,10 @@ import type { Pem, Socket, SocketListener, SocketRequest, TlsOptions } from './p
 
 let ws: typeof Ws | undefined
 
-/** Loads ws, which takes longer than all the rest of the client: a program that only imports it need not wait. */
+/**
+ * Loads ws lazily. That takes longer than loading the rest of the client, and a program that only imports the client
+ * shouldn't wait for it.
+ */
 export async function loadWebSocket(): Promise<void> {
   ws ??= await import('ws')
 }
@@ -73,7 +76,7 @@ export function checkTls(tls: TlsOptions | undefined, isStrict: boolean | undefi
 /** What ws hands to tls.connect. */
 type TlsFields = Ws.ClientOptions & { servername?: string }
 
-/** As tls.connect takes them. */
+/** Converts the options to the form that tls.connect takes. */
 export function tlsFields(tls: TlsOptions | undefined): TlsFields {
   const fields: TlsFields = {}
   if (tls === undefined) return fields
@@ -97,8 +100,8 @@ const masks = Buffer.alloc(8192)
 let nextMask = masks.length
 
 /**
- * Never all zeros: ws sends those frames without the copy that frees the buffer. Many at once are drawn: each by itself
- * takes 2 to 3 µs, and one of these 0.04.
+ * The mask is never all zeros, because ws would then skip the copy that frees the buffer. Random bytes are drawn in
+ * bulk, which takes 0.04 µs per mask instead of 2 to 3 µs.
  */
 function fillMask(mask: Buffer): void {
   if (nextMask === masks.length) {

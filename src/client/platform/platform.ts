@@ -1,6 +1,5 @@
 /**
- * What the client needs of the runtime it lives in. Everything else in this folder's parent runs in Node.js and in
- * browsers alike.
+ * What the client needs from its runtime. The rest of the client runs in Node.js and browsers alike.
  * Runs on: main thread of clients, browsers. Touches: nothing (types only).
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
@@ -10,30 +9,33 @@ import type { HeartbeatReply, HeartbeatCommand } from '../processing/heartbeat-s
 export interface Platform {
   /** Program and version for the broker's log, when the caller gives none. */
   readonly defaultClientName: string
-  /** Called and awaited before each connection: loads what the rest needs, or is faster with. */
+  /** Called and awaited before each connection. Loads required modules and optional faster ones. */
   prepare(): Promise<void> | void
   /**
-   * Starts to open a WebSocket; what becomes of it is told to the listener, never before this returns. Throws for
-   * options that can't be used.
+   * Starts to open a WebSocket and reports its events to the listener, never before this returns. Throws for unusable
+   * options.
    */
   openSocket(request: SocketRequest, listener: SocketListener): Socket
   /** Reports unknown options of TLS, as `checkOptions` does. */
   checkTls?(tls: TlsOptions | undefined, isStrict: boolean | undefined): void
   /** What an error of the socket means. */
   causeOf(error: Error, isSecure: boolean): ConnectionCause
-  /** Calls back when what came with this turn of the event loop is handled. */
+  /** Calls back after the events of this event-loop turn have been handled. */
   atEndOfTurn(callback: () => void): void
-  /** A view on a part of `bytes`, of the kind that programs expect here: a Buffer in Node.js. */
+  /** Returns a view of part of `bytes`, in the type that programs expect on this platform: a Buffer in Node.js. */
   viewOf(bytes: Uint8Array, start: number, end: number): Uint8Array
-  /** A part of `bytes` as UTF-8 text; what is none becomes U+FFFD. */
+  /** Decodes part of `bytes` as UTF-8. Invalid bytes become U+FFFD. */
   textOf(bytes: Uint8Array, start: number, end: number): string
-  /** The codecs that it can unpack; absent: all. */
+  /** The codecs that it can decompress; all of them if absent. */
   readonly codecs?: readonly PackerName[]
-  /** Undefined: it can't be had here. gzip always can. */
+  /** Returns undefined if the codec is unavailable here. gzip is always available. */
   packer(name: PackerName): Packer | undefined
-  /** What to do about a packer that can't be had. */
+  /** Returns advice for a codec that is unavailable. */
   packerRemedy(name: PackerName): string
-  /** Calls back when the process should end, and lets it end when the promise resolves. Returns what undoes that. */
+  /**
+   * Calls `stop` when the process should end, and lets it end when the promise resolves. Returns a function that
+   * unregisters it.
+   */
   onStopSignal?(stop: () => Promise<void>): () => void
   /** The process waits for this before it ends by a signal. */
   beforeEnd?(closing: Promise<unknown>): void
@@ -41,7 +43,7 @@ export interface Platform {
   startHeartbeats?: StartHeartbeats
 }
 
-/** Rejects, or stays silent, where there may be no thread. */
+/** Rejects, or never replies, where threads are not allowed. */
 export type StartHeartbeats = (onReply: (reply: HeartbeatReply) => void) => Promise<HeartbeatThread> | HeartbeatThread
 
 export interface HeartbeatThread {
@@ -49,7 +51,9 @@ export interface HeartbeatThread {
   end(): void
 }
 
-/** Why a connection failed, and what the program should change; an empty remedy: that of the error's row. */
+/**
+ * Why a connection failed, and what the program should change. An empty remedy means the default from the error table.
+ */
 export interface ConnectionCause {
   readonly name: ErrorName
   readonly what: string
@@ -58,13 +62,13 @@ export interface ConnectionCause {
 
 export type PackerName = Exclude<CodecName, 'none'>
 
-/** Packs and unpacks one compression. */
+/** Compresses and decompresses with one codec. */
 export interface Packer {
-  /** Loads what packing needs, if that is not there yet. */
+  /** Loads the compressor if it is not loaded yet. */
   prepareToPack?(): void
-  /** Undefined: it is not loaded yet, and the bytes are sent as they are. */
+  /** Returns undefined if the compressor is not loaded yet. The bytes are then sent uncompressed. */
   pack(bytes: Uint8Array): Uint8Array | undefined
-  /** Undefined: it unpacks to more than `maxBytes`. Throws an Error for what it can't read. */
+  /** Returns undefined if the output exceeds `maxBytes`. Throws an Error for invalid input. */
   unpack(bytes: Uint8Array, maxBytes: number): Uint8Array | undefined
 }
 
@@ -89,7 +93,7 @@ export interface TlsOptions {
   readonly key?: Pem | undefined
   /** The name to expect in the broker's certificate, instead of the host in the address. */
   readonly serverName?: string | undefined
-  /** False accepts any certificate: then others on the network can read and change everything. */
+  /** If false, any certificate is accepted, so others on the network can read and change all traffic. */
   readonly rejectUnauthorized?: boolean | undefined
 }
 
@@ -100,16 +104,19 @@ export interface SocketListener {
   opened(): void
   /** One binary message. */
   received(frame: Uint8Array): void
-  /** Told once, also when it could not be opened. `error`: what the system said, if it said anything. */
+  /** Called once, even if the socket never opened. `error` is the system's error, if there was one. */
   ended(code: number, reason: string, error: Error | undefined): void
 }
 
 export interface Socket {
   readonly isOpen: boolean
-  /** The bytes are the caller's again when it returns. `sent` hears when the system has taken them, or cannot. */
+  /**
+   * The caller may reuse the bytes once this returns. `sent` is called when the system has taken them, or has failed
+   * to.
+   */
   send(bytes: Uint8Array, sent?: (error: Error | undefined) => void): void
-  /** Ends it with the closing handshake, and without when the other side does not answer. */
+  /** Closes with the closing handshake, or without it if the other side does not answer. */
   close(): void
-  /** Ends it at once; `ended` is not told. */
+  /** Closes at once, without calling `ended`. */
   terminate(): void
 }

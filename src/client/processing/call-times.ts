@@ -1,5 +1,6 @@
 /**
- * How long the oldest unfinished call of the program's function has run. It may hang while others make progress.
+ * Tracks how long the oldest unfinished call of the program's handler has run. One call may hang while others make
+ * progress.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 
@@ -21,7 +22,10 @@ export class CallTimes {
     this.counts.set(step, this.counts.get(step)! - 1)
   }
 
-  /** Up to one step too short. Call it regularly: it also drops the counters of finished calls. */
+  /**
+   * The result may be up to one step too low. Call this regularly, because it also drops the counters of finished
+   * calls.
+   */
   longestMs(nowMs: number): number {
     let longestMs = 0
     for (const [step, count] of this.counts) {

@@ -1,11 +1,11 @@
 /**
- * Commands that errors and warnings suggest, written so that a shell passes each name on as it is.
+ * Formats the commands that errors and warnings suggest, quoted so that a shell passes each name on unchanged.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 
 /** `command` has the fixed words, such as `group describe`. `name` is its argument. */
 export function commandText(command: string, name: string, options: readonly string[]): string {
-  // Before the options, such a name would be taken for one.
+  // A name that starts with a dash goes after `--`, or it would be parsed as an option.
   const words = name.startsWith('-') ? [...options, '--', name] : [name, ...options]
   return `streambus ${command} ${words.map(quoted).join(' ')}`
 }

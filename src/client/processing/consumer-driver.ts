@@ -1,5 +1,5 @@
 /**
- * What decides for a consumer which partitions it reads: a group, a name, or a pattern alone.
+ * A driver decides which partitions a consumer reads. There is one for a group or name, and one for a bare pattern.
  * Runs on: main thread of clients, browsers. Touches: the console, for warnings that the program does not take.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -9,11 +9,11 @@ import type { ConsumedPlace, ConsumerOptions } from '../consumer-options.js'
 import type { Topics } from '../topics.js'
 
 export interface ConsumerDriver extends FeedDriver {
-  /** Resolves when the first partitions are known. Rejects with what makes that impossible. */
+  /** Resolves when the first partitions are known, or rejects with the error that prevented it. */
   start(): Promise<void>
   /** Stores the positions, and lets others take over. Never rejects; may be called again. */
   leave(): Promise<void>
-  /** Stores the position behind the record or batch, or all that are finished. */
+  /** Commits the offset after the given record or batch, or else all finished offsets. */
   commit(item?: ConsumedPlace): Promise<void>
 }
 
@@ -22,12 +22,12 @@ export interface DrivenConsumer {
   readonly feed: ConsumerFeed
   readonly connection: Connection
   readonly topics: Topics
-  /** Empty: those that match `options.topics`. */
+  /** The topics to read. If empty, the consumer reads those that match `options.topics`. */
   readonly names: readonly string[]
   readonly options: ConsumerOptions
 }
 
-/** Problems that don't end the consumer go to the program, or to its log. */
+/** Reports a problem that doesn't end the consumer to `onWarning`, or else to the console. */
 export function warn({ onWarning }: ConsumerOptions, warning: StreamBusError): void {
   if (onWarning === undefined) console.warn(`streambus: ${warning.message}. ${warning.remedy}`)
   else onWarning(warning)

@@ -1,8 +1,8 @@
 /**
- * The callback form of a consumer: calls the program's function for what comes, again if it fails, several at a time.
+ * The callback form of a consumer. Calls the program's handler for each record or batch, with retries and concurrency.
  * Runs on: main thread of clients, browsers. Touches: the consumer's feed.
  *
- * A slot is held while the program's function runs, and not while a record waits to be tried again: others go on then.
+ * A slot is held only while the handler runs. A record that waits for a retry releases it, so that others can proceed.
  */
 import { backoffMs } from '#core/client/backoff.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -35,7 +35,7 @@ import {
 import { Slots } from '../slots.js'
 import { stoppedError } from './stopped-error.js'
 
-/** How often a record that waits to be tried again counts as progress. */
+/** How often a record that is waiting for a retry reports progress. */
 const signOfLifeMs = 5000
 
 type Item = ConsumedRecord | ConsumedBatch
@@ -48,15 +48,15 @@ export interface RunConsumer {
   readonly options: ConsumerOptions
   readonly platform: Platform
   readonly isStrict: boolean | undefined
-  /** Resolves when the run is over and the group knows. */
+  /** Resolves when the run is over and the group has been notified. */
   readonly whenEnded: Promise<void>
 }
 
 export class ConsumerRun {
   private readonly consumer: RunConsumer
-  /** The group or name whose positions are stored. Partitions stop by themselves then, and others go on. */
+  /** The group or name whose offsets are committed. If set, a failing partition stops alone and the others continue. */
   private readonly group: string | undefined
-  /** Positions are stored before the program gets the records: none is tried twice. */
+  /** Whether offsets are committed before the program gets the records, so that none is tried twice. */
   private readonly isAtMostOnce: boolean
   private readonly feed: ConsumerFeed
   private readonly options: RunOptions
@@ -68,7 +68,7 @@ export class ConsumerRun {
   private readonly keyOrder: KeyOrder | undefined
   private readonly working = new Set<Promise<void>>()
   private failure: { readonly error: unknown } | undefined
-  /** Whether the program knows that others write to the topic of its dead letters. */
+  /** Whether the program was warned that the dead-letter topic holds other records. */
   private hasWarnedOfStrangers = false
 
   /** Throws USAGE. */
@@ -120,7 +120,7 @@ export class ConsumerRun {
   private async prepareDeadLetters(): Promise<void> {
     if (this.deadLetters === undefined) return
     await this.deadLetters.prepare()
-    // A batch can't be sent back in part, and manual positions are those of the first topic.
+    // Part of a batch can't be sent back, and manual commits cover only the first topic.
     const takesBack =
       this.options.eachRecord !== undefined && (this.consumer.options.commit ?? 'finished') === 'finished'
     if (takesBack) this.feed.driver?.alsoRead?.(this.deadLetters.topic)
@@ -136,7 +136,7 @@ export class ConsumerRun {
     await this.slots.take()
     const atHand = this.feed.tryTake()
     if (atHand !== undefined) return atHand
-    // Not while nothing comes: who tries again needs it.
+    // Release the slot while waiting for a batch, because a retry may need it.
     this.slots.giveBack()
     const taken = await this.feed.next()
     if (taken !== undefined) await this.slots.take()
@@ -201,7 +201,7 @@ export class ConsumerRun {
       if (record === undefined) continue
       feed.giveOut(taken, offset, offset)
       const called = this.call(taken, record)
-      // A callback that is done at once costs no turn.
+      // A synchronous callback costs no microtask turn.
       const isFinished = called === undefined || (await called)
       feed.workDone(taken.part)
       if (!isFinished) return feed.advance(taken, offset)
@@ -209,7 +209,7 @@ export class ConsumerRun {
     if (feed.isWanted(taken)) feed.advance(taken, batch.lastOffset + 1)
   }
 
-  /** Undefined: it is in the topic of the dead letters, and was not sent back to this group. */
+  /** Returns undefined for a record in the dead-letter topic that was not sent back to this group. */
   private recordOf(batch: ConsumedBatch, reader: BatchReader): ConsumedRecord | undefined {
     const record = batch.record(reader)
     if (batch.topic !== this.deadLetters?.topic) return record
@@ -219,10 +219,10 @@ export class ConsumerRun {
     return undefined
   }
 
-  /** Whether to go on behind what can't be read. */
+  /** Resolves to true if the run should continue after the unreadable records. */
   private async unreadable(taken: Taken, reader: BatchReader, error: unknown): Promise<boolean> {
     const { unreadable: at } = reader
-    // Without a place it is an error of the consumer's own onError.
+    // Without a location, the error came from the consumer's own onError.
     if (at === undefined) throw error
     this.feed.reach(taken, at.offset)
     const isSkipped = await this.decide(taken, at, error, 1, undefined)
@@ -233,8 +233,8 @@ export class ConsumerRun {
   // Calls.
 
   /**
-   * Calls the program's function until it succeeds or nothing is left to try. Undefined: it is done already. Resolves
-   * to false if the record is for later, or for another consumer. Rejects with what ends the run.
+   * Calls the handler until it succeeds or the attempts run out. Returns undefined if it finished synchronously.
+   * Resolves to false if the record is left for later or for another consumer. Rejects with an error that ends the run.
    */
   private call(taken: Taken, item: Item): Promise<boolean> | undefined {
     try {
@@ -247,7 +247,7 @@ export class ConsumerRun {
   }
 
   private async outcomeOf(result: Promise<unknown>, taken: Taken, item: Item): Promise<boolean> {
-    // Not through `timed`, which would cost each record another promise.
+    // Avoid `timed`, which would cost another promise per record.
     const times = this.feed.driver?.callTimes
     const call = times?.begin(performance.now()) ?? 0
     try {
@@ -290,14 +290,14 @@ export class ConsumerRun {
     return this.decide(taken, at, error, attempt, 'offset' in item ? [item] : item)
   }
 
-  /** Waits without the slot. False: what was taken is not wanted any more. */
+  /** Releases the slot and waits. Resolves to false if the taken batch is no longer wanted. */
   private async pause(taken: Taken, waitMs: number): Promise<boolean> {
     const { interrupts } = taken.part
     if (!this.feed.isWanted(taken)) return false
     this.slots.giveBack()
     await abortable(({ resolve }) => {
       const timer = setTimeout(resolve, waitMs)
-      // To wait is no hanging.
+      // Report progress, so that the wait doesn't look like a hang.
       const sign = setInterval(() => this.feed.driver?.taking(), signOfLifeMs)
       interrupts.add(resolve)
       return () => {
@@ -310,9 +310,9 @@ export class ConsumerRun {
     return this.feed.isWanted(taken)
   }
 
-  // What failed for good.
+  // Permanent failures.
 
-  /** Whether to go on behind it. Rejects with what ends the run. */
+  /** Resolves to true if the run should continue after the failed records. Rejects with an error that ends the run. */
   private async decide(
     taken: Taken,
     at: FailedAt,
@@ -341,7 +341,7 @@ export class ConsumerRun {
     }
     const firstOffset = this.keyOrder === undefined ? -1 : taken.part.unfinishedOffset
     const stopped = stoppedError({ ...at, firstOffset }, reason, attempts, group, this.consumer.client.server)
-    // It could not reach the end any more.
+    // With a stopped partition, the run could never reach the end.
     if (this.feed.isUntilEnd) throw stopped
     this.feed.stop(taken.part, reasonOf(reason))
     warn(this.consumer.options, stopped)
@@ -349,7 +349,7 @@ export class ConsumerRun {
   }
 }
 
-/** Calling again would change nothing. */
+/** Whether a retry would be pointless. */
 function isFinal(error: unknown): boolean {
   return (error as { readonly retriable?: unknown } | undefined)?.retriable === false
 }
@@ -360,7 +360,7 @@ function rangeOf(item: Item): { offset: number; lastOffset: number } {
   return { offset, lastOffset: offset }
 }
 
-/** The topic was meant for something else, perhaps for other consumers of this group. */
+/** The topic seems to be meant for something else, perhaps for other consumers of this group. */
 function strangerWarning({ topic, partition, offset }: ConsumedRecord): StreamBusError {
   const message = `${topic} has records that are no dead letters, such as ${offset} of partition ${partition}`
   const remedy = 'This consumer skips them. Name a topic in deadLetters that is for dead letters only.'
