@@ -8,29 +8,29 @@ import { readStreamHeader, type StreamHeader } from './stream-record.js'
 import { withProducer } from './stream-rules.js'
 import { renewalDueMs, type Stream, type StreamState } from './stream-state.js'
 
-/** Up to so many producers and forks are written with every change. */
+/** Up to this many producers and forks are written with every change. */
 const shortListEntries = 2
-/** Longer lists are written again after this much, which bounds what loading has to read. */
+/** Longer lists are rewritten after this many batches or bytes, which bounds what loading has to read. */
 const maxBatchesSinceLists = 64
 const maxBytesSinceLists = 512 * 1024
 const rememberedAppends = 16
 
 export class HotStream {
   readonly key: string
-  /** Undefined: the key is free. */
+  /** Undefined if the key is free. */
   stream: Stream | undefined
-  /** The offset after the key's last record. 0: it has none. */
+  /** The offset after the key's last record, or 0 if it has none. */
   endOffset = 0
   /** When it was last read or written. */
   usedMs = 0
-  /** Undefined: the next header needs whole lists. */
+  /** Undefined if the next header needs complete lists. */
   private listsOffset: number | undefined
   private batchesSinceLists = 0
   private bytesSinceLists = 0
   /** Position and offset of the start of each recent append, oldest first. */
   private starts: number[] = []
 
-  /** `headers`: see LoadStream. Throws SEGMENT_DAMAGED. */
+  /** See LoadStream for `headers`. Throws SEGMENT_DAMAGED. */
   constructor(key: string, headers: readonly Uint8Array[]) {
     this.key = key
     if (headers.length === 0) return
@@ -39,7 +39,7 @@ export class HotStream {
     this.usedMs = renewalDueMs(stream.state)
   }
 
-  /** Roughly, and rather too much. */
+  /** A rough estimate that errs on the high side. */
   get heapBytes(): number {
     if (this.stream === undefined) return 300 + 2 * this.key.length
     const { state, producers, forks } = this.stream
@@ -61,7 +61,7 @@ export class HotStream {
     return { version: 0, state, listsOffset, producers: writer, forks: [] }
   }
 
-  /** The log has taken the batch with this header. */
+  /** Called after the log has accepted the batch with this header. */
   written(next: Stream, { listsOffset }: StreamHeader, baseOffset: number, batchBytes: number): void {
     const before = this.stream?.state.position
     if (before === undefined) this.starts = []

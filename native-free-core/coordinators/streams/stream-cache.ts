@@ -1,15 +1,15 @@
 /**
- * Bounds the streams in the memory of one shard. Those that were used least recently leave first.
+ * Limits the streams in one shard's memory, evicting the least recently used first.
  * Runs on: shard worker. Touches: nothing.
  */
 import type { HotStream } from './hot-stream.js'
 
 export interface StreamHolder {
-  /** False: it has to stay for now. */
+  /** Returns false if the stream has to stay for now. */
   evict(hot: HotStream): boolean
 }
 
-/** Streams leave in bulk, because each walk over a Map first passes the holes of earlier deletions. */
+/** Streams are evicted in bulk, because each walk over a Map first has to pass the holes left by earlier deletions. */
 const keptShare = 63 / 64
 
 export class StreamCache {
@@ -21,7 +21,7 @@ export class StreamCache {
     this.capacityBytes = capacityBytes
   }
 
-  /** Call it after each use. It makes room, but never by evicting this one. */
+  /** Call it after each use. It may evict other streams to make space, but never this one. */
   keep(hot: HotStream, holder: StreamHolder): void {
     this.delete(hot)
     const sizeBytes = hot.heapBytes

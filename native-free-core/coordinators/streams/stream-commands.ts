@@ -1,5 +1,5 @@
 /**
- * What can be asked of a stream, and what comes of it. Refusals that the protocol defines are outcomes, not errors.
+ * The commands for a stream, and their outcomes. Refusals that the protocol defines are outcomes, not errors.
  * Runs on: every thread. Touches: types only.
  */
 import type { CountedFork, ForkOrigin, ForkSource, Lifetime, ProducerClaim, StreamState } from './stream-state.js'
@@ -46,7 +46,7 @@ export interface DeleteStream {
 
 export type StreamCommand = CreateStream | AppendToStream | HeadStream | DeleteStream
 
-/** The stream's own data from `position` on lies at or after the log offset `offset`, and all before it below. */
+/** The stream's own data from `position` on is at or after the log offset `offset`. All earlier data is below it. */
 export interface Seek {
   readonly position: number
   readonly offset: number
@@ -73,9 +73,9 @@ export type Verdict =
 
 export interface StreamVerdict {
   readonly kind: Verdict
-  /** After the command. All of it is agreed. */
+  /** The state after the command. All of it is agreed. */
   readonly state: StreamState
-  /** An agreed end of the partition: every later change of the stream lies at or after this offset. */
+  /** An agreed end of the partition: every later change to the stream is at or after this offset. */
   readonly endOffset: number
   /** The producer's current epoch and last sequence. For `gap`, `seq` is the sequence that was expected. */
   readonly producer?: Omit<ProducerClaim, 'id'> | undefined
@@ -107,7 +107,7 @@ export type KeyCommand =
   | { readonly kind: 'countFork'; readonly fork: CountedFork; readonly firstOffset: number; readonly position: number }
   | { readonly kind: 'uncountFork'; readonly forkId: number }
   | { readonly kind: 'oldestFork' }
-  /** Asks the target whether it is this fork. After `missing`, it can never become it. */
+  /** Asks the target whether it is this fork. After the outcome `missing`, it can never become that fork. */
   | { readonly kind: 'fenceFork'; readonly forkId: number }
 
 export interface OwnerCount {
@@ -119,7 +119,7 @@ export interface LoadStream {
   readonly kind: 'load'
   /** The look-up accounts for every record below this offset. */
   readonly endOffset: number
-  /** Of the key's batches, from the last one with whole lists on. None: the key has no records. */
+  /** The headers of the key's batches, from the last one with complete lists on. Empty if the key has no records. */
   readonly headers: readonly Uint8Array[]
 }
 

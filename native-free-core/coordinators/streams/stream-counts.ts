@@ -1,6 +1,6 @@
 /**
- * What a partition's leader knows about all its streams, cold ones included: how many each principal has, and when a
- * sweep would find something to do. Sweeps supply the figures, and every write keeps them current.
+ * What a partition's leader knows about all its streams, including cold ones: how many each principal has, and when a
+ * sweep would find work. Sweeps supply the figures, and every write keeps them current.
  * Runs on: shard worker. Touches: nothing.
  */
 import type { EndSweep } from './stream-commands.js'

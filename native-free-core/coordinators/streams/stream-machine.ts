@@ -36,11 +36,11 @@ export interface StreamLog {
 export interface MachineContext {
   readonly cache: StreamCache
   readonly nowMs: number
-  /** What has expired is judged by this. Minus infinity while the clock can't be trusted. */
+  /** The time against which expiry is checked. Minus infinity while the clock can't be trusted. */
   readonly trustedMs: number
   /** False while the broker holds expiry. A stream that is due then looks expired, but its data stays. */
   readonly mayExpire: boolean
-  /** No machine on any broker gets the same one. */
+  /** Returns an id that no other machine on any broker gets. */
   newId(): number
 }
 
@@ -48,7 +48,7 @@ type Outcome = commands.MachineOutcome
 
 const missing = { kind: 'missing' } as const
 const ok = { kind: 'ok' } as const
-/** What a record takes besides its key and value, at most. */
+/** An upper bound on a record's size besides its key and value. */
 const recordBytes = 16
 /** Partition ids aren't reused, so a topic that is created again has other generations. */
 const generationsPerPartition = 1e12
@@ -82,7 +82,7 @@ export class StreamMachine implements StreamHolder {
     return outcome.kind !== 'cold' && outcome.kind !== 'ok'
   }
 
-  /** The key index has agreed records only. */
+  /** Evicts a stream only if its records are agreed, because the key index has only agreed records. */
   evict(hot: HotStream): boolean {
     if (hot.endOffset > this.log.highWatermark) return false
     this.keys.delete(hot.key)
@@ -144,7 +144,7 @@ export class StreamMachine implements StreamHolder {
     return state.life === 'live' && dueMs <= this.context.nowMs && dueMs <= this.context.trustedMs
   }
 
-  /** During a hold, clients see a due stream as expired. The upkeep of forks sees it as stored, and so keeps it. */
+  /** During a hold, clients see a due stream as expired. Fork upkeep sees the stored state, and so keeps the stream. */
   private seenBy({ kind }: commands.KeyCommand, stream: Stream): Stream | undefined {
     if (!this.isDue(stream.state) || kind === 'fenceFork' || kind === 'uncountFork' || kind === 'oldestFork') {
       return stream

@@ -1,6 +1,6 @@
 /**
- * How a stream lies in the log. One change is one batch of records with the stream's key, and the last of them has the
- * header `stream` with the state that follows. docs/internals/storage.md describes the bytes.
+ * How a stream is stored in the log. One change is one batch of records with the stream's key. The last record has the
+ * header `stream`, with the resulting state. docs/internals/storage.md describes the bytes.
  * Runs on: every thread. Touches: nothing.
  */
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -21,8 +21,8 @@ import {
 export interface StreamHeader extends Stream {
   readonly version: 0
   /**
-   * Undefined: the lists are whole. Otherwise they are whole in the record at this offset, and each header since adds
-   * the producer that wrote it.
+   * Undefined if the lists are complete. Otherwise the record at this offset has the complete lists, and each later
+   * header adds the producer that wrote it.
    */
   readonly listsOffset: number | undefined
 }
@@ -32,7 +32,7 @@ export interface StreamBatch {
   readonly state: StreamState
   /** Where its messages begin. They end at `state.position`. */
   readonly fromPosition: number
-  /** Views on the batch. None for a change without data. */
+  /** Views on the batch. Empty for a change without data. */
   readonly messages: readonly Uint8Array[]
 }
 
@@ -91,7 +91,7 @@ export function writeStreamBatch(
   return builder.finish()
 }
 
-/** The packed header among those of a record. Only the last record of a batch has one. */
+/** Returns the packed stream header among a record's headers. Only the last record of a batch has one. */
 export function streamHeaderIn(headers: readonly RecordHeader[]): Uint8Array | undefined {
   return headers.find(({ key }) => key === headerName)?.value ?? undefined
 }
@@ -123,8 +123,8 @@ export function readStreamBatch(batch: RecordBatchView): StreamBatch {
 }
 
 /**
- * Given the headers of any batch's last record: all records of its key below this offset are dead for good. A tombstone
- * has to stay for as long as one of them does.
+ * Takes the headers of any batch's last record, and returns the offset below which all records of its key are
+ * permanently dead. A tombstone must stay as long as one of them does.
  */
 export function keptFromOffset(headers: readonly RecordHeader[]): number {
   const { life, firstOffset, lastOffset } = readStreamHeader(streamHeaderIn(headers)).state

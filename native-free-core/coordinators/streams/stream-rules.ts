@@ -1,6 +1,6 @@
 /**
- * The rules of the Durable Streams protocol for one stream that exists: which command is refused, and what the others
- * make of the stream. These functions change nothing, so a write that finds no room needs no undo.
+ * The Durable Streams protocol's rules for an existing stream: which commands are refused, and how the others change
+ * the stream. These functions are pure, so a write that finds no space needs no undo.
  * Runs on: shard worker. Touches: nothing.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -31,7 +31,7 @@ export function isSameConfiguration(state: StreamState, wanted: CreateStream): b
   )
 }
 
-/** Why nothing is appended, if so. */
+/** Returns the reason if nothing is to be appended. */
 export function checkAppend(append: AppendToStream, { state, producers }: Stream): PartialVerdict | undefined {
   const { producer: claim, messages, contentType = '', seq } = append
   if (claim !== undefined) {
@@ -63,7 +63,7 @@ export function afterAppend({ state, producers, forks }: Stream, append: AppendT
 }
 
 /**
- * Makes room by forgetting those that have been silent longest, but never one that may still repeat an append.
+ * Makes space by dropping the producers that have been silent longest, but never one that may still repeat an append.
  * Loading a stream replays this function, so its limits are part of the format.
  */
 export function withProducer(known: readonly StreamProducer[], producer: StreamProducer): StreamProducer[] {

@@ -1,12 +1,12 @@
 /**
- * What there is to know about one stream. Every batch stores the state that follows it.
+ * The state of one stream. Every batch stores the state that results from it.
  * Runs on: every thread. Touches: nothing.
  */
 
 export interface ForkOrigin {
   /** The source, which is in the same topic. */
   readonly key: string
-  /** The source's `firstOffset`. It tells the source from other streams of that name. */
+  /** The source's `firstOffset`, which distinguishes it from other streams with that name. */
   readonly firstOffset: number
   /** The fork inherits everything below this position. */
   readonly position: number
@@ -26,9 +26,12 @@ export interface Lifetime {
 }
 
 export interface StreamState extends Lifetime {
-  /** `deleted`: it is kept for its forks only. `gone`: its tombstone says so, and the key is free. */
+  /** A `deleted` stream is kept only for its forks. A `gone` stream has a tombstone, and its key is free. */
   readonly life: 'live' | 'deleted' | 'gone'
-  /** Tells the stream from earlier ones of its name. A fork has its source's. Never 0, at most 16 digits. */
+  /**
+   * Distinguishes the stream from earlier ones with its name. A fork has its source's generation. Never 0, and at most
+   * 16 digits.
+   */
   readonly generation: number
   /** The end: in messages if the type is JSON, otherwise in bytes. */
   readonly position: number
@@ -66,12 +69,12 @@ export interface CountedFork {
 /** The state with the lists that only the machine needs. */
 export interface Stream {
   readonly state: StreamState
-  /** The one that wrote last comes last. */
+  /** Ordered by last write, with the most recent last. */
   readonly producers: readonly StreamProducer[]
   readonly forks: readonly CountedFork[]
 }
 
-/** A content type without case and parameters. */
+/** Returns the content type in lower case and without parameters. */
 export function mediaTypeOf(contentType: string): string {
   const end = contentType.indexOf(';')
   return (end < 0 ? contentType : contentType.slice(0, end)).trim().toLowerCase()
@@ -91,7 +94,7 @@ export function renewalDueMs({ ttlSeconds, writtenMs }: StreamState): number {
   return ttlSeconds === undefined ? Number.POSITIVE_INFINITY : writtenMs + ttlSeconds * 100
 }
 
-/** When the stream expires. Without `usedMs`, its last use counts as the latest that can have left no record. */
+/** Returns when the stream expires. `usedMs` defaults to the latest use that could have left no record. */
 export function expiryMs(state: StreamState, usedMs = renewalDueMs(state)): number {
   if (state.ttlSeconds !== undefined) return usedMs + state.ttlSeconds * 1000
   return state.expiresAtMs ?? Number.POSITIVE_INFINITY

@@ -1,17 +1,17 @@
 /**
- * Transactions that are decided, until all their markers are written: hands out the errands, again if need be, and
- * keeps the requests that wait for the end.
+ * Tracks decided transactions until all their markers are written. Hands out the pending markers, repeatedly if
+ * necessary, and holds the requests that wait for the end.
  * Runs on: shard workers. Touches: itself.
  */
 import type { PendingMarkers } from './messages.js'
 import type { Transaction } from './transaction.js'
 
-/** `isOver` false: its patience has run out. */
+/** `isOver` is false if the wait timed out. */
 export type Waiter = (isOver: boolean) => void
 
 interface EndingTransaction {
   readonly sinceMs: number
-  /** When its errand is to be handed out. */
+  /** When its pending markers are due to be handed out. */
   dueMs: number
   waiters: { readonly untilMs: number; readonly wake: Waiter }[]
 }
@@ -20,7 +20,7 @@ interface EndingTransaction {
 const patienceMs = 1000
 const maxWaiters = 16
 const retryMs = 100
-/** An errand without any report is handed out again. */
+/** Markers that get no report within this time are handed out again. */
 const lostAfterMs = 30_000
 const partitionsPerAnswer = 4096
 
@@ -40,23 +40,23 @@ export class EndingTransactions {
     else waiters.push({ untilMs: steadyMs + patienceMs, wake })
   }
 
-  /** Some of its markers were written, or all. */
+  /** Called when some or all of the transaction's markers were written. */
   reported(transaction: Transaction, steadyMs: number): void {
     const ending = this.endings.get(transaction)!
-    // Many that keep failing must not crowd out the new ones.
+    // Back off, so that many failing transactions don't crowd out new ones.
     ending.dueMs = steadyMs + Math.max(retryMs, Math.min(lostAfterMs, (steadyMs - ending.sinceMs) / 8))
     if (transaction.isEnding) return
     this.endings.delete(transaction)
     for (const { wake } of ending.waiters) wake(true)
   }
 
-  /** `taker` gets the next errands. One that waited before gets none. */
+  /** `taker` gets the next due markers. A taker that was already waiting gets an empty list. */
   takeLater(taker: (dueMarkers: PendingMarkers[]) => void): void {
     this.taker?.([])
     this.taker = taker
   }
 
-  /** Does what is due, and returns when there is more. */
+  /** Does what is due, and returns the time of the next deadline. */
   review(steadyMs: number): number {
     const dueMarkers: PendingMarkers[] = []
     let [nextMs, partitionCount] = [Number.POSITIVE_INFINITY, 0]
@@ -67,7 +67,7 @@ export class EndingTransactions {
         partitionCount += transaction.partitionIds.size + 16 + transaction.id.length / 16
         ending.dueMs = steadyMs + lostAfterMs
       }
-      // One that is due already waits for the next taker.
+      // A transaction that is already due waits for the next taker.
       nextMs = Math.min(nextMs, ending.dueMs > steadyMs ? ending.dueMs : nextMs, ending.waiters[0]?.untilMs ?? nextMs)
     }
     if (dueMarkers.length > 0) {

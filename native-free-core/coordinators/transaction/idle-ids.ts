@@ -1,10 +1,10 @@
 /**
- * The transactional ids of a coordinator that have no transaction, in the order in which they make room for new ones.
+ * A coordinator's transactional ids that have no transaction, in the order in which they are evicted for new ones.
  * Runs on: shard workers. Touches: itself.
  *
- * Each principal has three queues: for ids that had no transaction yet, one, and more. The largest queue gives up its
- * longest-idle id. So a program that takes a new id for each transaction, as Flink does, pushes out its own old ids,
- * and neither those of other principals nor those that are reused.
+ * Each principal has three queues, for ids that have had no transaction, one, and more than one. The largest queue
+ * gives up its longest-idle id. So a program that takes a new id for each transaction, as Flink does, evicts its own
+ * old ids. Reused ids and those of other principals stay.
  */
 import type { Transaction } from './transaction.js'
 
@@ -44,7 +44,7 @@ export class IdleIds {
     if (queue.ids.size === 0) this.queues.delete(name)
   }
 
-  /** Returns the id that goes next. There must be one. */
+  /** Returns the id to evict next. There must be one. */
   next(): Transaction {
     let largest: Queue | undefined
     for (const queue of this.queues.values()) if (queue.heapBytes > (largest?.heapBytes ?? 0)) largest = queue

@@ -20,7 +20,7 @@ import { grant } from '../common/grant.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 
 const producer = { producerId: i64, epoch: i32 }
-/** Null: ask again with a spare producer id. The coordinator can't allocate one. */
+/** Null means that the caller must ask again with a spare producer id, because the coordinator can't allocate one. */
 const nextProducer = nullable(struct(producer))
 const nothing = struct({})
 
@@ -33,7 +33,7 @@ const description = struct({
   principal: text,
   state: choice(transactionStates),
   timeoutMs: i32,
-  /** Of the last transaction, by the wall clock; -1: there was none. */
+  /** When the last transaction started, by the wall clock, or -1 if there was none. */
   startedMs: i64,
   /** While it is open, all of its partitions. While it ends, those that still lack their marker. */
   partitionIds: list(i32),
@@ -71,9 +71,9 @@ const messages = {
     request: struct({ id: text, producerId: i64, visible: grant, onlyUnfinished: bool }),
     response: struct({ transactions: list(description), isComplete: bool }),
   },
-  /** Waits until there are some. */
+  /** Waits until there are pending markers. */
   takePendingMarkers: { api: 0x1_0205, request: nothing, response: list(pendingMarkers) },
-  /** The errand, with only the partitions that have their marker now. */
+  /** Reports back the pending markers, listing only the partitions whose marker has been written. */
   marked: { api: 0x1_0206, request: pendingMarkers, response: nothing },
   /** `describe` in pages, and without partitions. `after` is the last page's `next`, or 0; `next` is 0 at the end. */
   list: {
@@ -82,7 +82,7 @@ const messages = {
     response: struct({ transactions: list(description), next: i64 }),
   },
 
-  // To the coordinators of groups.
+  // The remaining messages go to group coordinators.
   commitOffsets: {
     api: 0x1_0210,
     request: struct({

@@ -1,5 +1,5 @@
 /**
- * Why a coordinator of transactions refuses a request, in words.
+ * The messages with which a transaction coordinator refuses requests.
  * Runs on: front-end threads and shard workers. Touches: nothing.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

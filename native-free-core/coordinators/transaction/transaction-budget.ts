@@ -1,11 +1,11 @@
 /**
- * The heap that the transactional ids of one shard may take. It is apart from that of groups.
+ * The heap that one shard's transactional ids may take. It is separate from the budget of groups.
  * Runs on: shard workers. Touches: itself.
  */
 import { SharedBudget } from '../common/shared-budget.js'
 
 export class TransactionBudget {
-  /** For ids whose transaction is open or ending. These are never forgotten. */
+  /** For ids whose transaction is open or ending. These are never evicted. */
   readonly unfinished: SharedBudget
   private readonly sizeBytes: number
   private readonly warn: (message: string) => void
@@ -21,7 +21,7 @@ export class TransactionBudget {
     this.unfinished = new SharedBudget(sizeBytes, () => warn(message))
   }
 
-  /** A coordinator can forget only its own ids, so each gets an equal part. */
+  /** A coordinator can evict only its own ids, so each gets an equal part. */
   get idleBytesPerCoordinator(): number {
     return this.sizeBytes / this.coordinatorCount
   }

@@ -3,8 +3,8 @@
  * outcome. Front ends write the markers for it.
  * Runs on: shard workers, tests. Touches: nothing outside. coordinator/machine.ts has the contract with its host.
  *
- * An errand is a reply, so no marker is written before the decision is agreed. That all markers are written is stored
- * only later: after a crash they are sent again, and partitions ignore those that they have.
+ * Pending markers are handed out as a reply, so no marker is written before the decision is agreed. Their completion is
+ * stored only later. After a crash they are sent again, and partitions ignore those that they already have.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -37,14 +37,14 @@ type Handlers = { [Of in Name]: (asked: Asked<Of>, call: Call<Answered<Of>>) => 
 type Settings = Pick<BrokerConfig, 'maxTransactionTimeoutMs' | 'transactionalIdExpirationMs'>
 
 const never = Number.POSITIVE_INFINITY
-/** Deadlines are looked at together. */
+/** Deadlines are rounded up to this, so that they are checked together. */
 const tickMs = 50
 const saveAfterMs = 1000
 const longestExpiryIntervalMs = 3_600_000
-/** Of one tick. */
+/** The limit for one tick. */
 const maxSavedBytes = 32 * 1024
 const maxDescribedBytes = 256 * 1024
-/** A transaction may have so many partitions however full the shard is. */
+/** A transaction may have this many partitions however full the shard is. */
 const fewPartitions = 16
 
 export class TransactionCoordinator implements Machine, Handlers {
@@ -52,7 +52,7 @@ export class TransactionCoordinator implements Machine, Handlers {
   private readonly store: TransactionStore
   private readonly settings: Settings
   private readonly endings = new EndingTransactions()
-  /** Open transactions with their timeouts, and ended ones with the time to store that. */
+  /** The timeouts of open transactions, and the times at which to store that ended ones are over. */
   private readonly deadlines = new Map<Transaction, number>()
   private readonly reader = new RecordReader()
   private replies: MachineReply[] = []
@@ -145,7 +145,7 @@ export class TransactionCoordinator implements Machine, Handlers {
     this.wakeAt(this.nextExpiryMs)
   }
 
-  /** Markers for deleted partitions are left out when their errand runs. */
+  /** Markers for deleted partitions are skipped when the markers are written. */
   topicsChanged(): void {}
 
   takeEffects(): Effects {
@@ -211,7 +211,7 @@ export class TransactionCoordinator implements Machine, Handlers {
     else if (!transaction.isEnding) transaction.state = 'idle'
   }
 
-  /** Null: its epochs are used up, and there is no spare id. */
+  /** Returns null if the epochs are used up and there is no spare id. */
   private usableProducer(transaction: Transaction, spareProducerId: number): ProducerEpoch | null {
     if (transaction.producer.epoch < lastEpoch) return transaction.producer
     if (spareProducerId < 0) return null
@@ -269,11 +269,15 @@ export class TransactionCoordinator implements Machine, Handlers {
     const before = transaction.producer
     const producer = raisesEpoch ? this.usableProducer(transaction, asked.spareProducerId) : before
     if (isNew || transaction.producer !== before) this.save(transaction)
-    // The decision stands however long the markers take. Waiting for them lets the producer read what it has committed.
+    // The decision is final however long the markers take. Waiting for them lets the producer read what it has
+    // committed.
     this.endings.wait(transaction, this.steadyMs, () => call.reply(producer))
   }
 
-  /** The answer was lost, or the broker has aborted the transaction, or there was none. */
+  /**
+   * Checks a request that decides nothing new: the response was lost, the broker has aborted the transaction, or there
+   * was none.
+   */
   private checkRepeat(transaction: Transaction, asked: Asked<'end'>): void {
     const isDenied = asked.isCommit
       ? transaction.isAbort || (asked.raisesEpoch && !transaction.isCommit)

@@ -7,24 +7,24 @@
 export interface TransactionPartition {
   readonly topic: string
   readonly partition: number
-  /** Its first record here, before which readers of committed records stop. -1: it has none. */
+  /** The offset of its first record here, before which read-committed readers stop. -1 if it has none. */
   readonly firstOffset: number
 }
 
 /** A transaction that readers may have to wait for. */
 export interface UnfinishedTransaction {
-  /** Null: no coordinator knows it, or you may not see its id. */
+  /** Null if no coordinator knows the transaction, or you may not see its id. */
   readonly transactionalId: string | null
   readonly producerId: number
   readonly producerEpoch: number
   /**
-   * `committing` and `aborting` are decided, and wait for partitions. `hanging`: partitions have its records, but no
-   * coordinator knows it, so it stays open until you abort it.
+   * `committing` and `aborting` transactions are decided, and wait for partitions. A `hanging` one has records in
+   * partitions, but no coordinator knows it, so it stays open until you abort it.
    */
   readonly state: 'open' | 'committing' | 'aborting' | 'hanging'
-  /** Since it began. Of a hanging one: since the timestamp of its last record. */
+  /** The time since it began or, if it is hanging, since the timestamp of its last record. */
   readonly ageMs: number
-  /** The broker aborts it at this age. -1: never. */
+  /** The age at which the broker aborts it, or -1 for never. */
   readonly timeoutMs: number
   readonly partitions: readonly TransactionPartition[]
 }
@@ -33,9 +33,9 @@ export interface UnfinishedTransaction {
 export interface TransactionList {
   /** Those that hold up readers come first, and then the oldest. */
   readonly transactions: readonly UnfinishedTransaction[]
-  /** False: some coordinators or partitions did not answer, or there are too many to list. */
+  /** False if some coordinators or partitions did not answer, or if there are too many transactions to list. */
   readonly isComplete: boolean
 }
 
-/** People are told when readers have waited for a transaction for longer. */
+/** A transaction is reported to users when readers have waited longer than this for it. */
 export const longWaitMs = 10_000

@@ -1,6 +1,6 @@
 /**
- * The transactional ids of a coordinator: found by id or by producer, loaded from the log, written to it, and counted
- * by what they take.
+ * A coordinator's transactional ids: finds them by id or by producer, loads them from the log, writes them to it, and
+ * accounts for their memory.
  * Runs on: shard workers. Touches: the budget that the shard's coordinators of transactions share.
  */
 import type { MachineRecord, WalkedSlice } from '../common/machine.js'
@@ -45,7 +45,7 @@ export class TransactionStore {
     for (const { transaction } of this.byId.values()) yield transaction
   }
 
-  /** Continues a list that has ended with the id of this number. */
+  /** Continues a listing after the id with this number. */
   *after(number: number): Generator<Pick<Filed, 'transaction' | 'number'>> {
     for (const filed of this.byId.values()) if (filed.number > number) yield filed
   }
@@ -81,7 +81,7 @@ export class TransactionStore {
     }
   }
 
-  /** Deletes some ids that have been idle since `sinceMs` or longer. True: there may be more. */
+  /** Deletes some ids that have been idle since `sinceMs` or longer. Returns true if there may be more. */
   expire(sinceMs: number): boolean {
     let freedBytes = 0
     for (const transaction of this.all()) {
@@ -92,7 +92,7 @@ export class TransactionStore {
     return false
   }
 
-  /** Expires idle ids early if they have filled their room. */
+  /** Expires idle ids early if they have used up their budget. */
   makeSpaceForId(): void {
     const { idle, budget } = this
     let freedBytes = 0
@@ -121,7 +121,7 @@ export class TransactionStore {
     return { records, cursor: live }
   }
 
-  /** Gives the room back. */
+  /** Releases the budget. */
   close(): void {
     for (const id of this.byId.keys()) this.delete(id)
     this.budget.countCoordinator(-1)

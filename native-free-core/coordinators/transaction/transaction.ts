@@ -26,14 +26,14 @@ const producerEpoch = struct({ producerId: i64, epoch: i32 })
 const stored = struct({
   principal: text,
   producer: producerEpoch,
-  /** What the same producer was before its epoch was raised. It may have missed that. */
+  /** The same producer's id and epoch before the epoch was raised. The producer may have missed that change. */
   previous: producerEpoch,
-  /** What the markers of the last transaction say. */
+  /** The producer id and epoch in the last transaction's markers. */
   marker: producerEpoch,
   timeoutMs: i32,
   state: choice(transactionStates),
   serial: i32,
-  /** Why the broker has aborted the last transaction; empty: it hasn't. */
+  /** Why the broker aborted the last transaction. Empty if it didn't. */
   abortReason: text,
   startedMs: i64,
   changedMs: i64,
@@ -97,7 +97,7 @@ export class Transaction {
     return asker.producerId >= 0 && isSame(asker, this.previous)
   }
 
-  /** Also one that the coordinator has replaced since. */
+  /** Also true for a producer id that the coordinator has since replaced. */
   hasUsed(producerId: number): boolean {
     return this.producer.producerId === producerId || (this.isEnding && this.marker.producerId === producerId)
   }

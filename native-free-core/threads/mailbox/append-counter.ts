@@ -1,10 +1,13 @@
 /**
- * How much all shards of a broker have appended: one counter for all of them, in shared memory. Beside it is a
- * flag for a shard that can't append any more.
+ * Counts how much all shards of a broker have appended, with one counter in shared memory. A flag beside it is set when
+ * a shard can no longer append.
  * Runs on: main (makes the memory), shards. Touches: that memory.
  */
 
-/** What it counts, each append rounded up, so that its 32 bits do not come round (at 256 GiB) between two looks. */
+/**
+ * The counter's unit, to which each append is rounded up. It keeps the 32 bits from wrapping (at 256 GiB) between two
+ * samples.
+ */
 const unitBytes = 64
 
 export function createAppendCounter(): SharedArrayBuffer {
@@ -30,7 +33,7 @@ export class AppendCounter {
     return Atomics.load(this.words, 1) === 1
   }
 
-  /** Where it stands, for `bytesSince`. */
+  /** The current count, to pass to `bytesSince`. */
   get mark(): number {
     return Atomics.load(this.words, 0)
   }

@@ -1,5 +1,5 @@
 /**
- * What a shard and its compaction job say to each other, through main. A shard has one job at a time.
+ * The messages between a shard and its compaction job, which go through main. A shard has one job at a time.
  * Runs on: shards, main, job workers. Touches: types only.
  *
  *   shard: compact -> (job: staged -> shard: swapped)* -> job: compacted or compactionFailed
@@ -14,7 +14,7 @@ export interface SealedSegment {
 }
 
 export interface SourceSegment extends SealedSegment {
-  /** When its file was last written; -1: its age is that of its timestamps. */
+  /** When its file was last written, or -1 if its timestamps determine its age. */
   readonly untimedWriteMs: number
 }
 
@@ -22,7 +22,10 @@ export interface CompactionPlan {
   readonly partitionId: number
   readonly folder: string
   readonly config: TopicConfig
-  /** From the log's first on. They are agreed, synced and in no journal, and none is deleted while the job runs. */
+  /**
+   * Starts with the log's first segment. They are agreed, synced and in no journal, and none is deleted while the job
+   * runs.
+   */
   readonly segments: readonly SourceSegment[]
   /** Tombstones below it may go. */
   readonly tombstoneLimit: number
@@ -43,14 +46,14 @@ export interface StagedSegment extends SealedSegment {
 export interface CompactionResult {
   /** No record below it is replaced or deleted by another record below it. */
   readonly uniqueOffset: number
-  /** Of the first tombstone or marker that has yet to expire; -1: none. */
+  /** The offset of the first tombstone or marker that has yet to expire, or -1 if there is none. */
   readonly tombstoneOffset: number
   readonly removedRecords: number
 }
 
 export type ToCompaction =
   | { readonly kind: 'compact'; readonly plan: CompactionPlan }
-  /** `isDone` false: the shard refused, and the job is to end. */
+  /** If `isDone` is false, the shard refused the swap and the job must end. */
   | { readonly kind: 'swapped'; readonly isDone: boolean }
 
 export type FromCompaction =

@@ -44,15 +44,15 @@ export interface WorkerSettings {
   readonly config: BrokerConfig
   /** Absolute. */
   readonly dataFolder: string
-  /** Empty when the worker is spawned: the folder tells it, and the first message to the worker brings it. */
+  /** Empty when the worker is spawned. It is read from the data folder, and arrives with the worker's first message. */
   readonly clusterId: Uuid
   /** A module that exports createDisk(), in place of the real disk; tests only. */
   readonly diskModule: string | undefined
-  /** How many files of partitions the thread keeps open; absent: any number. */
+  /** How many partition files the thread keeps open. Unlimited if absent. */
   readonly maxOpenFiles?: number
-  /** A RewriteCounter's, the same for all threads. Only tests without compaction leave it out. */
+  /** The memory of a RewriteCounter that all threads share. Only tests without compaction leave it out. */
   readonly rewriteCounter?: SharedArrayBuffer
-  /** A BrokerClock's. Only tests leave it out. */
+  /** The memory of a BrokerClock. Only tests leave it out. */
   readonly clock?: SharedArrayBuffer
   /** In a cluster: names the data folder. */
   readonly storageId?: string | undefined
@@ -65,19 +65,21 @@ export interface ShardSettings extends WorkerSettings, ShardMemory {
   /** Without them, laps use all of the journals' memory. */
   readonly journalShape?: JournalShape
   readonly volatileShape?: JournalShape
-  /** Those that are there from the start: main's. */
+  /** The front ends that exist from the start: main's. */
   readonly frontEnds: readonly RingPair[]
-  /** An AppendCounter's: the same for all shards. */
+  /** The memory of an AppendCounter that all shards share. */
   readonly appendCounter: SharedArrayBuffer
-  /** A DeletionProgress's: the same for all shards. */
+  /** The memory of a DeletionProgress that all shards share. */
   readonly deletionProgress: SharedArrayBuffer
   /** To the sync thread: this shard's mailbox and the sync thread's doorbell. */
   readonly syncRequests: SharedArrayBuffer
   readonly syncReplies: SharedArrayBuffer
   readonly syncDoorbell: SharedArrayBuffer
-  /** The core to be pinned to; undefined: not pinned. */
+  /** The core to pin the shard to, or undefined to leave it unpinned. */
   readonly core: number | undefined
-  /** A deleted topic of which something is left for so long is settled away, however little there is to settle. */
+  /**
+   * If remains of a deleted topic last this long, the shard settles to clear them, however little there is to settle.
+   */
   readonly clearAfterMs: number
   /** In a cluster. */
   readonly peerRings?: PeerRings | undefined
@@ -86,25 +88,25 @@ export interface ShardSettings extends WorkerSettings, ShardMemory {
 /** Front ends come and go while the broker runs, each in a thread of its own; main's is there from the start. */
 export type FrontEndChange =
   | { readonly kind: 'openFrontEnd'; readonly id: number; readonly rings: RingPair }
-  /** Its thread has ended: nobody reads its answers any more. */
+  /** The front end's thread has ended, so nothing reads its replies. */
   | { readonly kind: 'closeFrontEnd'; readonly id: number }
 
 export type ToShard =
-  /** To the first shard, before it is started: make the folder ready if every journal was closed cleanly. */
+  /** Sent to the first shard before it starts: prepare the folder if every journal was closed cleanly. */
   | { readonly kind: 'recover'; readonly clusterId: Uuid; readonly image: SharedArrayBuffer }
-  /** Recovery is done, the image in force. Partitions are placed by partitionId % shardCount. */
+  /** Recovery is done, and this image applies. Partitions are placed by partitionId % shardCount. */
   | { readonly kind: 'start'; readonly clusterId: Uuid; readonly image: SharedArrayBuffer }
-  /** What changed in the metadata, of `encodeChanges`. */
+  /** The changes to the metadata, from `encodeChanges`. */
   | { readonly kind: 'changes'; readonly changes: string }
-  /** In place of changes: the shard missed some, or they are not known. */
+  /** Sent instead of changes if the shard missed some, or if they are not known. */
   | { readonly kind: 'image'; readonly image: SharedArrayBuffer }
   /** Keys of the configuration that change while the broker runs. */
   | { readonly kind: 'settings'; readonly settings: ShardLiveSettings }
-  /** Answered from the shard's loop: one that is stuck does not. */
+  /** Answered from the shard's loop, so a stuck shard doesn't answer. */
   | { readonly kind: 'ping'; readonly token: number }
   | FrontEndChange
   | FromCompaction
-  /** Other brokers are to lead all its sets from now on. */
+  /** Other brokers must lead all of the shard's replica sets from now on. */
   | { readonly kind: 'handOver' }
   | { readonly kind: 'stop' }
 
@@ -117,10 +119,10 @@ export interface ShardLiveSettings {
 }
 
 export type FromShard =
-  /** Undefined: there is something to replay, which the sync worker does. */
+  /** The report is undefined if there is something to replay, which the sync worker does. */
   | { readonly kind: 'recovered'; readonly report: RecoveryReport | undefined }
   | { readonly kind: 'ready'; readonly commitLatencyMs: number }
-  /** The first errand for the sync thread waits: from now on it has to run. */
+  /** The first task for the sync thread is waiting, so that thread has to run from now on. */
   | { readonly kind: 'needSync' }
   /** Changes of the metadata were missed: the next message about it must be the whole image. */
   | { readonly kind: 'needImage' }
@@ -177,7 +179,9 @@ export interface ReadSettings extends WorkerSettings {
   readonly doorbell: SharedArrayBuffer
   readonly frontEnds: readonly RingPair[]
 }
-/** A read that failed, for the log; of no interest if the partition was deleted: its files went away. */
+/**
+ * Reports a failed read for the log. It doesn't matter if the partition was deleted, because its files went with it.
+ */
 export interface FromRead {
   readonly kind: 'readFailed'
   readonly partitionId: number

@@ -1,5 +1,5 @@
 /**
- * Up to which version of the metadata each shard has closed deleted partitions and moved their folders away.
+ * The metadata version up to which each shard has closed deleted partitions and moved their folders away.
  * Runs on: main (makes the memory), shards. Touches: that memory.
  */
 

@@ -8,14 +8,14 @@
  *  | slots   | unused  | slots: 8 float64 each            slots: how many were used so far
  *  +---------+---------+------------------------------ - -
  *
- * Each number is whole, but the numbers of a slot can be from different moments, up to a second old. They are for
- * people to look at: nothing may be decided by them.
+ * No single number is torn, but a slot's numbers can be from different moments, up to a second old. They are for
+ * display only, and no decision may depend on them.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 
 const headerBytes = 64
 const numbersPerSlot = 8
-/** Positions in a slot. The first is 0 in a free one. */
+/** Positions in a slot. The first number is 0 in a free slot. */
 const [idAt, logStartAt, endAt, sizeAt, appendedAt, oldestAt] = [0, 1, 2, 3, 4, 5]
 
 /** A partition as its board has it. */
@@ -25,11 +25,11 @@ export interface PartitionFigures {
   readonly sizeBytes: number
   /** Since the shard started. */
   readonly appendedBytes: number
-  /** The largest timestamp in the oldest segment: retention.ms counts from it. -1: there is none. */
+  /** The largest timestamp in the oldest segment, from which retention.ms counts. -1 if there is none. */
   readonly oldestMs: number
 }
 
-/** The memory is used as far as there are partitions. */
+/** Only as much of the memory is used as the partitions need. */
 export function createBoard(partitions: number = fixedLimits.partitions): SharedArrayBuffer {
   return new SharedArrayBuffer(headerBytes + partitions * numbersPerSlot * 8)
 }
@@ -66,7 +66,7 @@ export class PartitionBoard {
     this.numbers[slot * numbersPerSlot + idAt] = 0
   }
 
-  /** -1: the slot is free. */
+  /** Returns -1 if the slot is free. */
   partitionIdAt(slot: number): number {
     return this.numbers[slot * numbersPerSlot + idAt]! - 1
   }

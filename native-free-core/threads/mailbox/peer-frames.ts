@@ -17,7 +17,7 @@ export const PeerFrameType = {
   bulk: 2,
   /** To shards, without payload: the broker's connection was reset, and a new one refused. */
   brokerDown: 3,
-  /** To shards, without payload: no sign of life has come from the broker. In place of the slot: for how many ms. */
+  /** Sent to shards, without payload: the broker has shown no sign of life. The slot field holds for how many ms. */
   brokerSilent: 4,
 } as const
 
@@ -26,7 +26,7 @@ export const PeerFrame = { brokerAt: 0, slotAt: 4, silentMsAt: 4, payloadAt: 8 }
 /** The largest batch, and the bounds of all partitions that a pull may name. */
 export const largestPeerFrameBytes = 18 << 20
 
-/** Of one shard. */
+/** The rings of one shard. */
 export interface PeerRings {
   readonly toPeers: SharedArrayBuffer
   readonly fromPeers: SharedArrayBuffer

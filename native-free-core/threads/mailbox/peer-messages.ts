@@ -32,7 +32,7 @@ export interface PeerIdentity {
 export interface PeerRefusal extends PeerIdentity {
   readonly address: string
   readonly reason: string
-  /** False: anybody may have sent it; `brokerId` is -1 and there is no identity. */
+  /** If false, anybody may have sent the refusal: `brokerId` is -1 and there is no identity. */
   readonly isAuthenticated: boolean
 }
 
@@ -46,17 +46,20 @@ export interface RegisteredBroker {
 export interface NetworkFault {
   readonly brokers: readonly number[]
   readonly direction: 'in' | 'out' | 'both'
-  /** Absent: the traffic is dropped. */
+  /** If absent, the traffic is dropped. */
   readonly delayMs?: number | undefined
-  /** Since 1970. */
+  /** In ms since 1970. */
   readonly untilMs: number
 }
 
-/** On the metadata worker's port, both ways. It receives one without bytes when that broker's process has ended. */
+/**
+ * Travels both ways on the metadata worker's port. The worker receives a packet without bytes when that broker's
+ * process has ended.
+ */
 export interface MetadataPacket {
   readonly brokerId: number
   readonly bytes?: Uint8Array
-  /** In place of bytes: the process may still run, but has given no sign of life for so long. */
+  /** Set instead of `bytes`: the process may still be running, but has shown no sign of life for this long. */
   readonly silentMs?: number
 }
 

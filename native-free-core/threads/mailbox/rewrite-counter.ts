@@ -1,6 +1,6 @@
 /**
- * Counts how often compaction has replaced the files of a partition, which keep their names. The shard counts before it
- * touches a file. A read is valid only if the count afterwards is still the one with which the shard named the file.
+ * Counts how often compaction has replaced a partition's files, which keep their names. The shard increments the count
+ * before it touches a file. A read is valid only if the count afterwards is the same as when the shard named the file.
  * Runs on: shards, the read worker. Touches: memory that they share.
  */
 

@@ -54,16 +54,17 @@ export const errorCodeAt = 4
  * stages are not timed), the record batch @24.
  */
 export const ProduceRequest = { acksAt: 8, lengthAt: 12, enteredMsAt: 16, batchAt: 24 } as const
-/** Acks as -1, and a producer that the partition doesn't know may have any sequence. No client can send it. */
+/** Like acks -1, but a producer that the partition doesn't know may have any sequence. No client can send it. */
 export const anySequenceAcks = -2
 /**
- * produceIf: appends a checked batch of one record, unless its key may have a record from `sinceOffset` (f64; -1: no
- * condition) on. Then the reply is KEY_CHANGED with the log's end, and other producers may wait for `holdMs` (u32).
+ * produceIf: appends a checked batch of one record, unless its key may have a record at or after `sinceOffset` (f64; -1
+ * for no condition). In that case the reply is KEY_CHANGED with the log's end, and other producers may wait for
+ * `holdMs` (u32).
  */
 export const ProduceIfRequest = { holdMsAt: 8, lengthAt: 12, sinceOffsetAt: 16, batchAt: 24 } as const
 /**
- * Produce reply: base offset, log start offset, and of one that is timed, when its commit ended. A refusal's error code
- * is one of log/batch-refusal.ts, and its base offset a number that belongs to the error, or -1. The append time is
+ * Produce reply: base offset, log start offset and, for a timed request, when its commit ended. A refusal has an error
+ * code from log/batch-refusal.ts, and its base offset is a number that belongs to the error, or -1. The append time is
  * -1 unless the topic has LogAppendTime.
  */
 export const ProduceReply = {
@@ -110,9 +111,9 @@ export const FetchReply = {
   rangeLengthAt: 8,
   rangeRingAt: 12,
 } as const
-/** Whose memory a range lies in: the index of the JournalReader. */
+/** Which memory a range is in: the index of the JournalReader. */
 export const FetchRing = { journal: 0, volatile: 1 } as const
-/** The most ranges in one reply; a batch is a range, neighbours in the journal are not merged. */
+/** The most ranges in one reply. Each batch is a range, and neighbours in the journal are not merged. */
 export const maxFetchRanges = 512
 export const abortedBytes = 24
 export const maxFetchRangesBesideAborted = maxFetchRanges - (maxFetchAborted * abortedBytes) / FetchReply.rangeBytes
@@ -155,11 +156,11 @@ export const ColdReadRequest = {
 /** From the read thread: request id, error code, then length u32 @8, the bytes @16. */
 export const ColdReadReply = { lengthAt: 8, bytesAt: 16 } as const
 /**
- * Instead of an error code: the segment was deleted after the shard had named it. Fetch again; the shard has moved the
- * log start before it touches a file, and says where the records are now, or that they are gone.
+ * Sent instead of an error code if the segment was deleted after the shard had named it. Fetch again. The shard moves
+ * the log start before it touches a file, so it reports where the records are now, or that they are gone.
  */
 export const segmentGone = 0x7fff_0001
-/** The same, because compaction has replaced files of the partition. The shard may well name the same path again. */
+/** Like `segmentGone`, but compaction has replaced files of the partition. The shard may name the same path again. */
 export const segmentRewritten = 0x7fff_0002
 
 /**
@@ -177,7 +178,7 @@ export const EndsReply = {
   availableBytesAt: 24,
   lastStableOffsetAt: 32,
 } as const
-/** In one frame. Its reply is no larger than that of a fetch. */
+/** The most partitions in one survey frame. Its reply is no larger than that of a fetch. */
 export const maxSurveyed = 200
 
 export interface PartitionEnd {
@@ -187,7 +188,7 @@ export interface PartitionEnd {
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly logStartOffset: number
-  /** From the surveyed offset on. Infinity: some of them are in segments. */
+  /** The bytes from the surveyed offset on, or infinity if some of them are in segments. */
   readonly availableBytes: number
 }
 
@@ -260,24 +261,24 @@ export const CoordinateRequest = {
 export const CoordinateReply = { totalLengthAt: 8, answerIdAt: 12, lengthAt: 16, bytesAt: 20 } as const
 /** stream: the length u32 @8 of a request of streams/stream-messages.ts, and that @12. Reply: as for coordinate. */
 export const StreamFrame = { lengthAt: 8, requestAt: 12 } as const
-/** Longer answers wait on the shard until the front end has reserved room for them. */
+/** Longer answers wait on the shard until the front end has reserved space for them. */
 export const shortAnswerBytes = 1024
-/** takeAnswer: the answer's id u32 @8, from which byte on u32 @12, at most so many u32 @16. */
+/** takeAnswer: the answer's id u32 @8, the first byte to return u32 @12, the most bytes to return u32 @16. */
 export const TakeAnswerRequest = { answerIdAt: 8, fromAt: 12, maxBytesAt: 16, sizeBytes: 24 } as const
 
 /**
- * awaitEvents waits on the shard until members of groups have to be told something, since a shard can only answer.
- * Reply: their number u32 @8, then from @16 on for each: connection u32, the lengths of group and member id u16, both.
+ * A shard can only reply, so awaitEvents waits on the shard until there are events for group members. Reply: their
+ * number u32 @8, then from @16 on for each: connection u32, the lengths of group and member id u16, and both strings.
  */
 export const EventsReply = { countAt: 8, eventsAt: 16, eventHeadBytes: 8, sizeBytes: 8192 } as const
 
 /** unread: how many offsets u32 @8, then from @16 on for each: the offset f64, the partition id u32 @8. */
 export const UnreadRequest = { countAt: 8, offsetsAt: 16, offsetBytes: 16, partitionIdAt: 8, flagsAt: 12 } as const
 /**
- * Reply: for each offset three f64 from @8 on: the partition's log start, its high watermark, and about when the first
- * record at or behind the offset was produced. All are -1 for a partition that isn't here, and the last one if there is
- * no such record or it has no time.
+ * Reply: for each offset three f64 from @8 on: the partition's log start, its high watermark, and roughly when the
+ * first record at or after the offset was produced. All are -1 for a partition that isn't here. The last is -1 if there
+ * is no such record or it has no time.
  */
 export const UnreadReply = { statesAt: 8, stateBytes: 24 } as const
-/** The most offsets in one request: one that lies in a segment takes the shard some small reads. */
+/** The most offsets in one request. An offset in a segment costs the shard a few small reads. */
 export const maxUnreadOffsets = 8

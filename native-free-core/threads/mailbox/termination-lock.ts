@@ -1,5 +1,5 @@
 /**
- * Keeps a worker from being terminated inside native code that would abort the whole process then.
+ * Keeps a worker from being terminated inside native code, where that would abort the whole process.
  * Runs on: main and one worker. Touches: one word of shared memory.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Reads a histogram that a broker answered: what was counted between two answers, and percentiles.
+ * Reads a histogram that a broker returned: the counts between two responses, and percentiles.
  * Runs on: main. Touches: nothing.
  */
 
@@ -7,14 +7,14 @@
 export interface Histogram {
   /** The upper bound of each bucket but the last, which has none. */
   readonly bounds: readonly number[]
-  /** What fell into each bucket, one more than bounds. */
+  /** The count in each bucket. It has one more element than `bounds`. */
   readonly counts: readonly number[]
   readonly sum: number
 }
 
 export const noHistogram: Histogram = { bounds: [], counts: [], sum: 0 }
 
-/** The counts that came between the two. */
+/** Returns what was counted between the two histograms. */
 export function countsBetween(before: Histogram, after: Histogram): Histogram {
   if (before.counts.length !== after.counts.length) return after
   const counts = after.counts.map((count, index) => Math.max(0, count - before.counts[index]!))
@@ -26,8 +26,8 @@ export function totalCount({ counts }: Histogram): number {
 }
 
 /**
- * In milliseconds, as if the values of a bucket were spread evenly over it; above the last bound that bound.
- * NaN when nothing was counted.
+ * Returns milliseconds, assuming that values are spread evenly within a bucket. Values above the last bound count as
+ * that bound. Returns NaN if nothing was counted.
  */
 export function percentileMs(histogram: Histogram, percentile: number): number {
   const { bounds, counts } = histogram

@@ -1,8 +1,8 @@
 /**
  * Every metric of a broker, as rows: GET /metrics returns them, docs/reference/metrics.md explains them.
  * Runs on: every thread. Touches: nothing.
- * A row names the threads that count it. Threads of which there are several add their own label when read (shard="0").
- * A row with `labelValues` has one value for each of them; its first label is the one that they are values of.
+ * A row names the threads that count it. If there are several threads of a kind, each adds its own label when read
+ * (shard="0"). A row with `labelValues` has one value for each of them, and they belong to its first label.
  */
 import { messageRows } from '#core/wire/protocol/message-table.js'
 
@@ -35,7 +35,7 @@ const fine = [
 const coarse = [
   0.00025, 0.0005, 0.001, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30,
 ]
-/** From some microseconds on main to a disk that is in trouble. */
+/** These range from a few microseconds on main to the latency of a disk in trouble. */
 const stages = [
   0.000005, 0.00001, 0.00002, 0.00005, 0.0001, 0.00015, 0.0002, 0.0003, 0.0004, 0.0005, 0.0006, 0.0008, 0.001, 0.0015,
   0.002, 0.003, 0.004, 0.005, 0.0075, 0.01, 0.02, 0.05, 0.1, 0.5,
