@@ -5,7 +5,7 @@
 import { type MetricName, type MetricOwner, type MetricRow, metricRows } from './metric-table.js'
 import { metricIndex, metricNamesOf, type MetricsReader, slotsOf } from './shared-metrics.js'
 
-/** One thread's counts, and the label that tells it from others of its kind, such as shard="0". */
+/** One thread's counts, and the label that distinguishes it from others of its kind, such as shard="0". */
 export interface ThreadMetrics {
   readonly owner: MetricOwner
   readonly reader: MetricsReader
@@ -53,7 +53,7 @@ export function renderPrometheus(threads: readonly ThreadMetrics[], samples: rea
   return `${lines.join('\n')}\n`
 }
 
-/** Those of main are the sums over all front ends. */
+/** Main's slots are the sums over all front ends. */
 function slotsOfThread(thread: ThreadMetrics, threads: readonly ThreadMetrics[]): Float64Array {
   const slots = thread.reader.read().slice()
   if (thread.owner !== 'main') return slots
@@ -68,17 +68,18 @@ function slotsOfThread(thread: ThreadMetrics, threads: readonly ThreadMetrics[])
   return slots
 }
 
-/** The lines of one metric with one set of labels: where its slots begin, and what stands before each value. */
+/** The lines of one metric with one set of labels: where its slots begin, and the text before each value. */
 interface Block {
   readonly first: number
   readonly isHistogram: boolean
-  /** Of a histogram: one for each bucket, then sum and count. */
+  /** A histogram has one for each bucket, then one each for sum and count. */
   readonly heads: readonly string[]
 }
 
 /**
- * By kind of thread and shard. Nobody is answered while a scrape is written, and what stands before the values is most
- * of the text and always the same (80 KiB, measured: 1.5 ms when it is made anew, the first time 3.3; so 0.15).
+ * Cached by kind of thread and shard. No request is answered while a scrape is rendered, and the text before the values
+ * is constant and most of the output. Measured for 80 KiB: 1.5 ms to rebuild it (3.3 the first time), and 0.15 with the
+ * cache.
  */
 const knownBlocks = new Map<string, ReadonlyMap<string, readonly Block[]>>()
 

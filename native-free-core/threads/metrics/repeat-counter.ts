@@ -1,5 +1,5 @@
 /**
- * Counts what repeats, so that a log can have the 1st, 2nd, 4th, 8th ... of it: a flood must not fill the log.
+ * Counts repeats, so that only the 1st, 2nd, 4th, 8th and so on are logged. A flood must not fill the log.
  * Runs on: every thread. Touches: nothing. The number of keys is bounded; the one silent for longest is dropped.
  */
 interface Seen {
@@ -10,7 +10,7 @@ interface Seen {
 export class RepeatCounter {
   private readonly maxKeys: number
   private readonly resetAfterMs: number
-  /** In the order in which they came last. */
+  /** Ordered by when each key was last seen. */
   private readonly seen = new Map<string, Seen>()
 
   constructor(maxKeys: number, resetAfterMs: number) {
@@ -18,7 +18,7 @@ export class RepeatCounter {
     this.resetAfterMs = resetAfterMs
   }
 
-  /** How often the key has come, this time included, since it was last silent for long. */
+  /** Returns how often the key has been seen since its last long silence, including this time. */
   add(key: string, nowMs: number): number {
     const before = this.seen.get(key)
     const count = before === undefined || nowMs - before.lastMs > this.resetAfterMs ? 1 : before.count + 1

@@ -1,14 +1,14 @@
 /**
- * One clock for all threads of a process: `performance.now()` may begin with its thread (the web's rule, which Node.js
- * 20 does not keep), the system's monotonic clock does not. A thread adds the offset to its own readings.
+ * One clock for all threads of a process. `performance.now()` may start with its thread (the web's rule, which Node.js
+ * 20 doesn't follow), but the system's monotonic clock does not. Each thread adds an offset to its own readings.
  * Runs on: every thread, once. Touches: the two clocks that it is given.
  */
 
 const attempts = 8
 
 /**
- * What to add to `now()` for milliseconds of the monotonic clock; exact to the time between two readings, some
- * microseconds: of several attempts the one that was interrupted least counts.
+ * Returns what to add to `now()` to get milliseconds of the monotonic clock. It is accurate to the time between two
+ * readings, a few microseconds, because it uses the least interrupted of several attempts.
  */
 export function sharedClockOffsetMs(hrtime: () => readonly [number, number], now: () => number): number {
   let offsetMs = 0

@@ -1,5 +1,6 @@
 /**
- * Counters of one thread, and how main reads them: plain numbers here, published whole into shared memory now and then.
+ * One thread's counters, and how main reads them. The thread keeps plain numbers, and periodically publishes all of
+ * them to shared memory.
  * Runs on: every thread (writer), main (reader). Touches: the shared memory of its thread.
  *
  *  byte 0                64
@@ -37,7 +38,7 @@ function layoutOf(owner: MetricOwner): OwnerLayout {
   return layout
 }
 
-/** Of one row, for all its labels. */
+/** Returns the number of slots of one row, for all its labels. */
 export function slotsOf(row: MetricRow): number {
   return slotsPerLabel(row) * (row.labelValues?.length ?? 1)
 }
@@ -56,7 +57,10 @@ export function createMetricsMemory(owner: MetricOwner): SharedArrayBuffer {
   return new SharedArrayBuffer(metricsSizeBytes(owner))
 }
 
-/** The index to give to add, set and observe; look it up once. `labelIndex`: which of the row's labelValues. */
+/**
+ * Returns the index to pass to add, set and observe. Look it up once. `labelIndex` selects one of the row's
+ * labelValues.
+ */
 export function metricIndex(owner: MetricOwner, name: MetricName, labelIndex = 0): number {
   const first = layoutOf(owner).firstSlots.get(name)
   assert(first !== undefined, 'a metric that is not of this thread')
@@ -77,7 +81,7 @@ export class MetricsWriter {
     this.owner = owner
     this.version = new Int32Array(memory, 0, 1)
     this.shared = new Float64Array(memory, headerBytes, slotCount)
-    // A thread that follows another goes on with its counters: they never go back.
+    // A replacement thread continues its predecessor's counters, so that they never go back.
     this.values = this.shared.slice()
     for (const name of metricNamesOf(owner)) this.placeBuckets(name, metricRows[name])
   }
@@ -102,7 +106,7 @@ export class MetricsWriter {
     this.values[index] = value
   }
 
-  /** For a thread that has ended: nothing that it had is there any more. */
+  /** Resets the gauges of a thread that has ended, because what they measured is gone. */
   clearGauges(): void {
     for (const name of metricNamesOf(this.owner)) {
       const first = this.index(name)
@@ -120,7 +124,7 @@ export class MetricsWriter {
     this.observeMany(index, value, 1)
   }
 
-  /** Counts `value` as often as `count` says, for many requests that ended together. */
+  /** Counts `value` `count` times, for many requests that ended together. */
   observeMany(index: number, value: number, count: number): void {
     const buckets = this.bucketsAt[index]!
     let low = 0
@@ -134,7 +138,9 @@ export class MetricsWriter {
     this.values[index + buckets.length + 1]! += value * count
   }
 
-  /** Copies everything into shared memory, unless that was done less than 100 ms ago. Infinity: at once. */
+  /**
+   * Copies everything into shared memory, unless that was done less than 100 ms ago. Pass infinity to publish at once.
+   */
   publish(nowMs: number): void {
     if (nowMs - this.publishedMs < publishIntervalMs) return
     this.publishedMs = nowMs
@@ -157,7 +163,10 @@ export class MetricsReader {
     this.last = new Float64Array(this.shared.length)
   }
 
-  /** All slots as they were at one moment; the moment before when the writer is in the way. Valid until the next. */
+  /**
+   * Returns a consistent snapshot of all slots, or the previous one if the writer keeps interfering. It is valid until
+   * the next call.
+   */
   read(): Float64Array {
     for (let attempt = 0; attempt < readAttempts; attempt++) {
       const before = Atomics.load(this.version, 0)

@@ -4,9 +4,9 @@
  *
  *  word 0: parked (1: the owner is asleep or about to be)      word 32: rings of the bell, ever growing
  *
- * Producer: publish, then ring(). Consumer: park(), look into every ring again, then sleep. Either the consumer sees
- * what was published, or the producer sees `parked` and wakes it: both orders of the two stores are covered because
- * Atomics are sequentially consistent.
+ * The producer publishes, then calls ring(). The consumer calls park(), checks every ring again, then sleeps. Either
+ * the consumer sees what was published, or the producer sees `parked` and wakes it. Both orders of the two stores are
+ * covered, because Atomics are sequentially consistent.
  */
 
 const parkedIndex = 0
@@ -32,7 +32,7 @@ export class Doorbell {
     return Atomics.load(this.words, parkedIndex) === 1
   }
 
-  /** Owner: says that it is about to sleep. Look into every ring after this, before `sleep`. */
+  /** Owner: announces that it is about to sleep. Check every ring after this, before `sleep`. */
   park(): void {
     Atomics.store(this.words, parkedIndex, 1)
   }
@@ -49,8 +49,9 @@ export class Doorbell {
   }
 
   /**
-   * Owner, on a thread with an event loop: a promise that ends when rung, or undefined if it was rung already.
-   * At most one outstanding per thread; without a timeout (cancelled timeouts stay in memory).
+   * Owner, on a thread with an event loop: returns a promise that resolves when the bell is rung, or undefined if it
+   * already was. At most one may be outstanding per thread. It has no timeout, because cancelled timeouts stay in
+   * memory.
    */
   wait(): Promise<unknown> | undefined {
     const result = (Atomics as unknown as AtomicsWaitAsync).waitAsync(this.words, parkedIndex, 1)

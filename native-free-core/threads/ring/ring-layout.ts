@@ -1,5 +1,5 @@
 /**
- * Where the fields of a ring lie: one producer, one consumer, a fixed power-of-two capacity.
+ * The memory layout of a ring: one producer, one consumer, a fixed power-of-two capacity.
  * Runs on: every thread. Touches: nothing; constants only. After Agrona's ring buffer descriptor.
  *
  *  byte 0                128               256
@@ -7,8 +7,8 @@
  *  | tail: i32 | padding | head: i32 | ... | frames: capacity bytes             |
  *  +-----------+---------+-----------+-----+--------------------------- - - ----+
  *
- * tail and head count units of 8 bytes, only ever grow and wrap as 32-bit numbers; they are compared by difference.
- * Each lies 128 bytes from the other, so that two cores do not fight for one cache line.
+ * tail and head count units of 8 bytes. They only grow, wrap as 32-bit numbers, and are compared by difference. They
+ * are 128 bytes apart, so that two cores don't contend for one cache line.
  *
  * A frame is a multiple of 8 bytes and never wraps; what is left at the end of a lap is a padding frame.
  *

@@ -25,7 +25,10 @@ export function createRing(capacityBytes: number, largeBodyBytes = 0): SharedArr
   return memory
 }
 
-/** The largest body that always fits into an empty ring, wherever its lap stands. `memoryBytes`: of its `bytes`. */
+/**
+ * Returns the largest body that always fits in an empty ring, wherever it is in its lap. `memoryBytes` is the length of
+ * the ring's `bytes`.
+ */
 export function largestBodyBytes(memoryBytes: number): number {
   return memoryBytes / 2 - ringFrameHeaderBytes
 }
@@ -47,10 +50,10 @@ export class RingProducer {
   private tail: number
   private cachedHead: number
   private claimedUnits = 0
-  /** The last padding: where it ends, and how much of it lies beyond the usual lap. */
+  /** The last padding: where it ends, and how much of it is beyond the usual lap. */
   private skipEnd = 0
   private skippedUnits = 0
-  /** Without the room for large frames. */
+  /** Excludes the extra space for large frames. */
   readonly capacityBytes: number
 
   constructor(memory: SharedArrayBuffer) {
@@ -103,10 +106,13 @@ export class RingProducer {
     Atomics.store(this.counters, ringTailIndex, this.tail)
   }
 
-  /** For a frame that passes the usual end of the lap. It stays where it is if the room before it is too small. */
+  /**
+   * Returns the padding for a frame that passes the usual end of the lap. The frame stays where it is if the space
+   * before it is too small.
+   */
   private paddingBefore(units: number, index: number): number {
     if (this.lapUnits === this.countedUnits) return this.countedUnits - index
-    // There is never room for this.
+    // A frame of this size never fits.
     if (2 * (units << ringUnitShift) > this.bytes.length) return this.countedUnits
     return index < units ? 0 : this.countedUnits - index
   }
@@ -138,7 +144,7 @@ export class RingConsumer {
   private readonly mask: number
   private head: number
   private frameUnits = 0
-  /** Of the frame that `next` found: its type, where its body starts in `bytes`, how long it is. */
+  /** The frame that `next` found: its type, where its body starts in `bytes`, and the body's length. */
   type = 0
   bodyPosition = 0
   bodyBytes = 0
@@ -156,12 +162,12 @@ export class RingConsumer {
     return Atomics.load(this.counters, ringTailIndex) === this.head
   }
 
-  /** Everything that has been published lies before. See `hasPassed`. */
+  /** Returns a mark that follows everything published so far. See `hasPassed`. */
   mark(): number {
     return Atomics.load(this.counters, ringTailIndex)
   }
 
-  /** Everything before the mark has been released. */
+  /** Whether everything before the mark has been released. */
   hasPassed(mark: number): boolean {
     return ((this.head - mark) | 0) >= 0
   }
@@ -173,7 +179,7 @@ export class RingConsumer {
     let index = this.head & this.mask
     if (this.words[index * 2 + 1] === ringPaddingType) {
       this.advance(this.words[index * 2]! >> ringUnitShift)
-      // A padding frame is published together with the frame behind it.
+      // A padding frame is published together with the frame that follows it.
       index = this.head & this.mask
       assert(!this.isEmpty(), 'padding without a frame behind it')
     }

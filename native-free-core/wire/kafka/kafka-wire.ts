@@ -2,9 +2,9 @@
  * Kafka's primitive types: `KafkaReader` takes them from bytes, `KafkaWriter` puts them into a buffer that grows.
  * Runs on: every thread. Touches: the bytes it is given.
  *
- * `flexible` says how lengths are written: in flexible versions as an unsigned varint of length + 1 (0: null), in older
- * ones as i16 (strings) or i32 (the rest), -1: null. Malformed bytes throw MALFORMED_FRAME; nothing is allocated by a
- * length that the bytes don't have.
+ * `flexible` selects how lengths are written. Flexible versions use an unsigned varint of length + 1, with 0 for null.
+ * Older ones use i16 for strings and i32 for the rest, with -1 for null. Malformed bytes throw MALFORMED_FRAME, and
+ * nothing is allocated for a length that exceeds the bytes.
  */
 import { writeInt64 } from '#core/base/bytes/int64.js'
 import { decodeUtf8, encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
@@ -99,7 +99,7 @@ export class KafkaReader {
     try {
       return decodeUtf8(this.source, start, start + length)
     } catch {
-      // Kafka replaces such bytes, so programs run there with group names and client ids in other encodings.
+      // Kafka replaces invalid bytes, so programs with group names and client ids in other encodings work there.
       return textOfUtf8(this.source, start, start + length)
     }
   }
@@ -176,7 +176,7 @@ export class KafkaWriter {
     this.view = new DataView(this.buffer.buffer)
   }
 
-  /** A copy of what was written; the writer is empty again. */
+  /** Returns a copy of what was written, and empties the writer. */
   take(): Uint8Array {
     const bytes = this.buffer.slice(0, this.at)
     this.at = 0
@@ -237,7 +237,10 @@ export class KafkaWriter {
     if (bytes !== null) this.put(bytes)
   }
 
-  /** ASCII, in a tenth of the time that a TextEncoder takes. Returns false, and writes nothing, for anything else. */
+  /**
+   * Writes ASCII in a tenth of the time that a TextEncoder takes. For any other text, it writes nothing and returns
+   * false.
+   */
   private shortString(value: string, flexible: boolean): boolean {
     const { length } = value
     const start = this.at
@@ -265,7 +268,7 @@ export class KafkaWriter {
     if (value !== null) for (const item of value) write(item)
   }
 
-  /** `write` calls `tag` for each field to be written, by rising tags. */
+  /** `write` calls `tag` for each field to be written, in ascending order of tags. */
   tags(write: () => void): void {
     const outerCount = this.tagCount
     this.tagCount = 0

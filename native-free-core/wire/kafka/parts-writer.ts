@@ -1,5 +1,5 @@
 /**
- * Writes a frame of Kafka's protocol in parts, so that large fields go to the socket from where they are.
+ * Writes a Kafka protocol frame in parts, so that large fields go to the socket without being copied.
  * Runs on: Kafka worker, the command line. Touches: its own buffer.
  */
 import { KafkaWriter } from './kafka-wire.js'
@@ -17,7 +17,7 @@ export class PartsWriter extends KafkaWriter {
     this.uncopied.push({ at: this.at, bytes: value })
   }
 
-  /** Leaves room for the length. */
+  /** Reserves space for the length. */
   begin(): void {
     this.at = 4
     this.uncopied = []

@@ -9,7 +9,7 @@ export const scramSalt = 'StreamBus tokens'
 /** The least that clients accept. */
 export const scramIterations = 4096
 
-/** `scramKeys` holds the stored key and then the server key of each, from `position` on. */
+/** For each mechanism, `scramKeys` holds the stored key and then the server key, from `position` on. */
 export const scramMechanisms = [
   { name: 'SCRAM-SHA-256', hash: 'sha256', keyBytes: 32, position: 0 },
   { name: 'SCRAM-SHA-512', hash: 'sha512', keyBytes: 64, position: 64 },

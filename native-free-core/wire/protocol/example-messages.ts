@@ -1,5 +1,5 @@
 /**
- * An example of every message, as values: docs/protocol/frames.json has them as the real codecs write them.
+ * An example of every message, as values. docs/protocol/frames.json has them as the real codecs write them.
  * Runs on: tools and tests. Touches: nothing.
  * The type asks for one example per message, so a new message can't be forgotten.
  */

@@ -13,7 +13,7 @@ export const MessageFlag = { response: 1, error: 2 } as const
 
 /** Bytes before a message's body: length, api, flags, correlation id. */
 export const messageHeaderBytes = 12
-/** Of those, what the length field counts. */
+/** The header bytes that the length field counts. */
 const countedHeaderBytes = 8
 
 export interface MessageHeader {
@@ -88,8 +88,8 @@ export class FrameWriter {
 }
 
 /**
- * Calls `onMessage` for each message of a frame; the reader stands at the body and may not pass its end.
- * Throws MALFORMED_FRAME where lengths contradict the frame.
+ * Calls `onMessage` for each message of a frame. The reader starts at the message's body and can't pass its end. Throws
+ * MALFORMED_FRAME if the lengths contradict the frame.
  */
 export function readFrame(frame: Uint8Array, onMessage: (header: MessageHeader, body: ByteReader) => void): void {
   const reader = new ByteReader(frame)

@@ -43,10 +43,10 @@ export interface FieldRow {
 
 export interface MessageRow {
   readonly api: number
-  /** request: the client asks, the broker answers; push: the broker sends it by itself; oneway: has no answer. */
+  /** The broker answers a `request`, sends a `push` on its own, and doesn't answer a `oneway` message. */
   readonly kind: 'request' | 'push' | 'oneway'
   readonly since: number
-  /** The right that it takes: to do `operation` to `resource`. */
+  /** The permission that the message needs: to do `operation` to `resource`. */
   readonly operation: 'none' | 'read' | 'write' | 'describe' | 'create' | 'delete' | 'alter'
   readonly resource: 'none' | 'topic' | 'cluster' | 'group' | 'transaction'
   readonly about: string

@@ -1,5 +1,6 @@
 /**
- * The version of the protocol that this release speaks. Apart from the message table, which clients need not carry.
+ * The protocol version that this release speaks. It is separate from the message table, so that clients need not bundle
+ * the table.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
 export const protocolVersion = 3

@@ -1,20 +1,20 @@
 /**
- * Requests without an answer yet, by the numbers they were given in turn.
+ * Unanswered requests, indexed by their sequential numbers.
  * Runs on: main, clients, browsers. Touches: nothing.
  *
- * No Map: one whose keys come and go makes a new table every few dozen of them, and each old table keeps the new one
- * and what was in it. One old table that outlived a collection of young objects makes all later ones outlive theirs,
- * and with them every request, batch and buffer, until the next full one: at 50,000 requests a second, pauses of 6 to
- * 19 ms eight times a second.
+ * This avoids a Map. A Map whose keys come and go allocates a new table every few dozen keys, and each old table
+ * retains the new one and its contents. Once an old table survives a young-generation collection, all later ones do
+ * too. That keeps every request, batch and buffer alive until the next full collection. At 50,000 requests a second, it
+ * causes pauses of 6 to 19 ms eight times a second.
  */
 const minPlaces = 256
 const maxPlaces = 65_536
 
-/** A power of two of places, each for the numbers that are equal modulo their count. */
+/** The number of places is a power of two. A request's place is its number modulo that count. */
 export class RequestsByNumber<Request> {
   private requests = emptyPlaces<Request>(minPlaces)
   private numbers = new Uint32Array(minPlaces)
-  /** Those that a later request took the place of: they wait longer than so many others. */
+  /** Requests that waited so long that a later request took their place. */
   private readonly overtaken = new Map<number, Request>()
   private inPlaces = 0
   private lastNumber = 0
@@ -30,7 +30,7 @@ export class RequestsByNumber<Request> {
       : this.overtaken.get(number)
   }
 
-  /** `number`: uint32, not in use; the one after the last, or beyond. */
+  /** `number` is an unused uint32 that comes after the last one. It may skip numbers. */
   add(number: number, request: Request): void {
     if (this.inPlaces * 2 > this.requests.length && this.requests.length < maxPlaces) this.grow()
     this.lastNumber = number
@@ -54,7 +54,7 @@ export class RequestsByNumber<Request> {
     for (const [place, request] of requests.entries()) if (request !== undefined) this.put(numbers[place]!, request)
   }
 
-  /** Takes out the request; undefined: there is none. */
+  /** Removes and returns the request, or returns undefined if there is none. */
   take(number: number): Request | undefined {
     const place = this.placeOf(number)
     const request = this.requests[place]
@@ -70,7 +70,7 @@ export class RequestsByNumber<Request> {
 
   /** All of them, in the order in which they were added. */
   all(): Request[] {
-    // Numbers begin again after 2^32: the one that is furthest behind the last is the oldest.
+    // Numbers wrap at 2^32, so the oldest request is the one furthest behind the last.
     const behind = (number: number): number => (this.lastNumber - number) >>> 0
     const found: [number: number, request: Request][] = [...this.overtaken]
     for (const [place, request] of this.requests.entries()) {

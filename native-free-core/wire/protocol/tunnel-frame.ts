@@ -5,7 +5,7 @@
  */
 export const tunnelSubprotocol = 'streambus.streams.v1'
 
-/** An answer pauses when this much of it has been sent and not credited. */
+/** A response pauses when this much of it has been sent and not credited. */
 export const tunnelWindowBytes = 64 * 1024
 
 export type TunnelHeaders = Readonly<Record<string, string>>
