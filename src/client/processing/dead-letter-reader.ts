@@ -1,10 +1,10 @@
 /**
- * Reads a topic of dead letters as people think of it: those that wait, without those that were sent back. Counts them
- * by cause, and sends them back.
+ * Reads the pending letters of a dead-letter topic, leaving out those that were sent back. Counts them by cause, and
+ * sends them back.
  * Runs on: main thread of clients, browsers. Touches: consumers of its own.
  *
- * To send a letter back is to copy it within its partition, with a header that names the group. So a letter waits as
- * long as no copy of it comes later in the partition. One that fails again is a new letter.
+ * Sending a letter back copies it within its partition, with a header that names the group. So a letter is pending
+ * until a copy of it appears later in the partition. A record that fails again becomes a new letter.
  */
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Consumer } from '../consumer.js'
@@ -13,19 +13,19 @@ import type { Producer } from '../producer.js'
 import { againHeader, deadLetterPrefix, redriven } from './dead-letters.js'
 
 export interface DeadLetter {
-  /** As it is stored. */
+  /** The record as it is stored in the dead-letter topic. */
   readonly record: ConsumedRecord
-  /** Where it came from. */
+  /** Where the original record came from. */
   readonly topic: string
   readonly partition: number
   readonly offset: number
-  /** That failed. Empty: its consumer had none. */
+  /** The group that failed to process it, or empty if the consumer had no group. */
   readonly group: string
   readonly attempts: number
   readonly reason: string
 }
 
-/** Undefined: it is none, or a copy that was sent back. */
+/** Returns undefined if the record is not a dead letter, or is a copy that was sent back. */
 export function deadLetterOf(record: ConsumedRecord): DeadLetter | undefined {
   const texts = new Map<string, string>()
   const decoder = new TextDecoder()
@@ -49,7 +49,10 @@ function placeOf(textOf: (name: string) => string): Pick<DeadLetter, 'topic' | '
 
 /** Which letters were sent back, and where the last copy of each is. */
 class SentBack {
-  /** By group and first partition, the first offsets; numbers alone, because there may be a million. */
+  /**
+   * Maps original offsets to copy offsets, per group and original partition. It holds only numbers, because there may
+   * be a million.
+   */
   private readonly copies = new Map<string, Map<number, number>>()
 
   add(copy: ConsumedRecord): void {
@@ -72,21 +75,21 @@ function keyOf(storedPartition: number, group: string, topic: string, partition:
 }
 
 export interface DeadLetterQuery {
-  /** Of filters in general: docs/using/filters.md. */
+  /** A filter in the language of docs/using/filters.md. */
   readonly filter?: string | undefined
-  /** Only those of this group. */
+  /** Only the letters of this group. */
   readonly group?: string | undefined
   readonly signal?: AbortSignal | undefined
 }
 
-/** What of the client is needed. */
+/** The part of the client that the reader needs. */
 interface ReadingClient {
   consumer(options: ConsumerOptions): Consumer
 }
 
 /**
- * The topics of a group that hold its dead letters, judged by their newest records. A group that reads nothing but
- * letters, for example to raise alarms, has none: they are its input.
+ * Returns those of a group's topics that hold its dead letters, judging by their newest records. A group that reads
+ * only dead letters, for example to raise alarms, has none, because they are its input.
  */
 export async function deadLetterTopicsOf(
   client: ReadingClient,
@@ -105,13 +108,13 @@ export async function deadLetterTopicsOf(
 export async function hasDeadLetters(client: ReadingClient, topic: string, signal?: AbortSignal): Promise<boolean> {
   for await (const record of client.consumer({ topic, from: { last: 1 }, untilEnd: true, signal }).records()) {
     const origin = record.header(`${deadLetterPrefix}topic`)
-    // Somebody may have copied a letter to its first topic, headers and all.
+    // Someone may have copied a letter back to its original topic, headers and all.
     return origin !== undefined && new TextDecoder().decode(origin) !== topic
   }
   return false
 }
 
-/** Those that wait now. The order is that of each partition. Copy a record to keep it. */
+/** Yields the pending letters, in order within each partition. Copy a record if you keep it. */
 export async function* pendingDeadLetters(
   client: ReadingClient,
   topic: string,
@@ -128,16 +131,16 @@ export async function* pendingDeadLetters(
   }
 }
 
-/** In the topic of the letters, as `consume --from` takes it. */
+/** Returns the letter's position in the dead-letter topic, in the form that `consume --from` takes. */
 export function placeOfDeadLetter({ record }: DeadLetter): string {
   return `${record.partition}:${record.offset}`
 }
 
-/** Letters of one group and topic that failed alike. */
+/** The letters of one group and topic that failed in the same way. */
 export interface DeadLetterCause {
   readonly group: string
   readonly topic: string
-  /** Of the newest, as the others. */
+  /** `reason`, `place` and `newestMs` are those of the newest letter. */
   readonly reason: string
   readonly place: string
   readonly newestMs: number
@@ -145,7 +148,10 @@ export interface DeadLetterCause {
 }
 
 const maxCauses = 1000
-/** What differs between errors of one cause: numbers, ids in hexadecimal digits, quoted data and single characters. */
+/**
+ * Matches the parts that vary between errors with the same cause: numbers, hexadecimal ids, quoted data and single
+ * characters.
+ */
 const details = /"[^"]*"|'.'|\b[\da-f]{8,}(?:-[\da-f]+)*\b|\d+/gi
 
 export class DeadLetterCauses {
@@ -156,7 +162,7 @@ export class DeadLetterCauses {
     const { group, topic, reason, record } = letter
     this.count++
     const wanted = `${group}\n${topic}\n${reason.replace(details, '#')}`
-    // Reasons that have nothing in common would fill the screen, and the memory.
+    // Limit the number of causes, because unrelated reasons would fill the screen and the memory.
     const key = this.causes.has(wanted) || this.causes.size < maxCauses ? wanted : `${group}\n${topic}`
     const before = this.causes.get(key)
     const count = (before?.count ?? 0) + 1
@@ -171,21 +177,21 @@ export class DeadLetterCauses {
   }
 }
 
-/** How many are on their way at once: their bytes are in memory. */
+/** Limits the copies in flight, because their bytes stay in memory. */
 const maxUnacknowledged = 1000
 
 export interface SendBackOptions extends DeadLetterQuery {
-  /** Called before each letter, which waits for the promise. */
+  /** Called and awaited before each letter is sent. */
   readonly pace?: (() => Promise<void>) | undefined
-  /** Called when it is stored; or at once if it can't be sent back, because its consumer had no group. */
+  /** Called when the letter's copy is stored, or at once if it can't be sent back because its consumer had no group. */
   onDone(letter: DeadLetter): void
-  /** Ends it between two letters. */
+  /** Checked between letters. Return true to stop. */
   isEnough(): boolean
 }
 
 /**
- * Sends the waiting letters back to the groups that failed. The copies mark them: after an interruption, the next call
- * goes on with the others.
+ * Sends the pending letters back to the groups that failed on them. The copies mark them as sent, so the next call
+ * after an interruption continues with the rest.
  */
 export async function sendBack(
   client: ReadingClient & { producer(): Producer },
@@ -203,10 +209,10 @@ export async function sendBack(
         continue
       }
       await pace?.()
-      // Into its own partition: there it is later than the letter.
+      // Write the copy to the letter's own partition, so that it comes after the letter.
       const copy = { ...redriven(record, group), partition: record.partition }
       const sent = producer.send(copy).then(() => onDone(letter))
-      // It is awaited below.
+      // The promise is awaited below.
       sent.catch(() => {})
       waiting.push(sent)
       if (waiting.length < maxUnacknowledged) continue

@@ -1,6 +1,6 @@
 /**
- * Reports records that became dead letters, so that a program's log shows them: each, or of a flood the first and how
- * many followed.
+ * Warns about records that became dead letters, so that they show in the program's log. In a flood, it reports the
+ * first few and counts the rest.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -33,7 +33,7 @@ export class DeadLetterWarnings {
     this.warn(new StreamBusError('PROCESSING_FAILED', message, { cause, remedy: this.remedy }))
   }
 
-  /** Reports those that were only counted. */
+  /** Reports how many letters were counted without a warning of their own. */
   end(): void {
     const more = this.countInWindow - maxInWindow
     this.countInWindow = 0

@@ -1,10 +1,10 @@
 /**
- * Moves records that a program could not process to a topic of their own, with where they came from and why, and takes
- * them back.
+ * Moves records that a program could not process to a separate topic, with their origin and the reason, and reads back
+ * those that are sent back.
  * Runs on: main thread of clients, browsers. Touches: a producer of its own.
  *
- * A letter is sent back by a copy of it in the same topic, with a header that names the group. Only the consumers of
- * that group look there: the topic that the record came from gets nothing, and its other readers see nothing.
+ * A letter is sent back by copying it within the same topic, with a header that names the group. Only that group's
+ * consumers read the copy. The original topic is not written to, so its other readers see nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { NewTopic } from '../admin-types.js'
@@ -13,21 +13,21 @@ import type { Producer } from '../producer.js'
 import type { ProducerRecord } from '../producer-options.js'
 import type { HeaderPair } from '../text-bytes.js'
 
-/** The headers that a dead letter has beside its own; their names begin alike. */
+/** The name prefix of the headers that a dead letter has in addition to the record's own. */
 export const deadLetterPrefix = 'dead-letter-'
 /** Names the group that should try the record again. */
 export const againHeader = `${deadLetterPrefix}again`
 /** Stacks and long messages are in the program's log. */
 const maxReasonLength = 1000
 /**
- * The most that a topic may allow. The limit of the record's own topic is not enough: a letter has more headers, and
- * the record may have been compressed there.
+ * The highest limit that a topic may have. The original topic's limit is not enough, because a letter has more headers
+ * and the record may have been compressed there.
  */
 const maxLetterBytes = 16 * 1024 * 1024
 
-/** What of the client is needed. */
+/** The part of the client that dead letters need. */
 export interface DeadLetterClient {
-  /** Its address. */
+  /** The broker's address. */
   readonly server: string
   producer(): Producer
   admin(): { createTopic(topic: NewTopic): Promise<unknown> }
@@ -46,15 +46,15 @@ export class DeadLetters {
   }
 
   /**
-   * Creates the topic if there is none: better now than when the first record fails. A letter is work that somebody has
-   * still to do, so it does not expire.
+   * Creates the topic if it is missing, rather than waiting for the first record to fail. A letter is unfinished work,
+   * so it does not expire.
    */
   async prepare(): Promise<void> {
     const configs = { 'retention.ms': -1, 'max.message.bytes': maxLetterBytes }
     await this.client.admin().createTopic({ name: this.topic, ifNotExists: true, configs })
   }
 
-  /** Resolves when they are stored. */
+  /** Resolves when the letters are stored. */
   async add(records: Iterable<ConsumedRecord>, error: unknown, attempts: number): Promise<void> {
     this.producer ??= this.client.producer()
     await this.producer.sendBatch(Array.from(records, (record) => this.deadLetterOf(record, error, attempts)))
@@ -62,7 +62,7 @@ export class DeadLetters {
 
   private deadLetterOf(record: ConsumedRecord, error: unknown, attempts: number): ProducerRecord {
     const { topic, partition, offset, timestampMs, key, value, headers } = record
-    // One that failed again after it was sent back.
+    // Drop the old dead-letter headers of a record that was sent back and failed again.
     const own = headers.filter((header) => !header.key.startsWith(deadLetterPrefix))
     const facts = {
       topic,
@@ -82,24 +82,24 @@ export class DeadLetters {
   }
 }
 
-/** What to send to the dead letters' topic so that the group that failed gets the record again. */
+/** Returns the record to send to the dead-letter topic so that the group that failed gets it again. */
 export function redriven({ topic, key, value, headers }: ConsumedRecord, group: string): ProducerRecord {
   const kept = headers.filter((header) => header.key !== againHeader)
   return { topic, key, value, headers: [...kept, { key: againHeader, value: group }] }
 }
 
-/** A record that was sent back. It says that it is where it was at first. */
+/** A record that was sent back. It reports its original topic, partition and offset. */
 export interface SentBackRecord extends ConsumedRecord {
-  /** Where it is now. */
+  /** Its offset in the dead-letter topic. */
   readonly storedOffset: number
 }
 
-/** Whether a consumer gave up on it. Other records may be in the same topic. */
+/** Whether a consumer gave up on this record. The topic may hold other records too. */
 export function isDeadLetter(record: ConsumedRecord): boolean {
   return record.header(`${deadLetterPrefix}topic`) !== undefined
 }
 
-/** Undefined: the letter was not sent back to this group. */
+/** Returns undefined if the letter was not sent back to this group. */
 export function sentBack(letter: ConsumedRecord, group: string): SentBackRecord | undefined {
   const textOf = (name: string) => new TextDecoder().decode(letter.header(name))
   if (textOf(againHeader) !== group) return undefined

@@ -1,5 +1,5 @@
 /**
- * Looks after consumer groups: lists, describes, moves and deletes them, and watches how far they are behind.
+ * Administers consumer groups: lists, describes, resets and deletes them, and watches their lag.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
 import { LagTrack, lagSentence, readingOf } from '#core/client/lag-track.js'
@@ -50,7 +50,7 @@ const listNames: OptionNames<ListGroupsOptions> = { signal: 1, prefix: 1 }
 const watchNames: OptionNames<WatchLagOptions> = { signal: 1, intervalMs: 1 }
 const resetNames: OptionNames<ResetOffsetsOptions> = { signal: 1, topic: 1, partitions: 1, dryRun: 1 }
 
-/** What of the document of DescribeGroup is used. */
+/** The part of the DescribeGroup document that this file uses. */
 interface Document {
   readonly kind: GroupDescription['kind']
   readonly state: GroupDescription['state']
@@ -157,7 +157,7 @@ export class GroupAdmin {
     options: CallOptions,
   ): Promise<(Omit<OffsetReset, 'before'> & { readonly topicId: string })[]> {
     const { name: topic, topicId } = info
-    // Offsets for some partitions say nothing about the others.
+    // If offsets are given for only some partitions, leave the others alone.
     const named = typeof to === 'object' && 'offsets' in to ? Object.keys(to.offsets).map(Number) : undefined
     const partitions = wanted ?? named ?? info.partitions.map(({ partition }) => partition)
     const lookUp = (partition: number, timestampMs: number) => {

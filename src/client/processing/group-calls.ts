@@ -1,5 +1,5 @@
 /**
- * The requests about groups. All may be repeated: a member chooses its id, and the coordinator knows its epoch.
+ * The group requests. All are safe to repeat, because a member chooses its own id and the coordinator knows its epoch.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import {

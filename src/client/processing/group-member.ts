@@ -1,6 +1,6 @@
 /**
- * A consumer as a member of its group: reads the partitions that the group's coordinator gives it, hands over those
- * that others get, and stores how far it is.
+ * A consumer as a member of its group. It reads the partitions that the coordinator assigns, hands over those that are
+ * revoked, and commits its offsets.
  * Runs on: main thread of clients, browsers. Touches: the consumer's feed, the connection.
  *
  *   join -----> partitions with their positions: they are read at once
@@ -8,8 +8,8 @@
  *                 to give up: finish what is in hand -> onRevoked -> store the position -> sync without them
  *   fenced ---> the group went on without this member: onLost -> finish what is in hand -> join again
  *
- * A sync follows whenever the coordinator says that something has changed, by a push or with a heartbeat. The
- * partitions that stay are read on all the time.
+ * The member syncs whenever the coordinator signals a change, by a push or in a heartbeat response. It keeps reading
+ * the partitions that it retains throughout.
  */
 import { uuidFromRandom } from '#core/base/bytes/uuid.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
@@ -37,14 +37,17 @@ import { finishedAhead } from './offset-metadata.js'
 import { continueInRange } from './out-of-range.js'
 import { RetryingRequests } from './retrying-requests.js'
 
-/** The group went on without this member. */
+/** These errors mean that the group has removed this member. */
 const fencedErrors: ReadonlySet<ErrorName> = new Set(['UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH'])
-/** How long to wait for a topic that the coordinator knows and the metadata don't. */
+/** How long to wait for a topic that the coordinator knows but the metadata doesn't. */
 const unknownTopicMs = 2000
-/** To leave is a courtesy: without it the session ends by itself. */
+/** Leaving is best effort, because the session times out otherwise. */
 const leaveTimeoutMs = 5000
 const settledPollMs = 100
-/** The coordinator counts the session from a moment before its answer arrives. */
+/**
+ * The share of the session timeout that the member relies on. The coordinator starts counting before its response
+ * arrives.
+ */
 const sureShare = 0.8
 
 export class GroupMember implements ConsumerDriver {
@@ -56,29 +59,29 @@ export class GroupMember implements ConsumerDriver {
   private readonly commits: OffsetCommits
   private readonly heartbeat: Heartbeat
   private readonly user: ConnectionUser
-  /** Ends the waiting when the consumer does. */
+  /** Cancels waits when the consumer ends. */
   private readonly ending = new AbortController()
-  /** Ends what must still be done then, after a while. */
+  /** Cancels the remaining shutdown work after a timeout. */
   private readonly gone = new AbortController()
   private readonly sureForMs: number
   private memberId = newMemberId()
   private memberEpoch = 0
   private confirmedAtMs = 0
-  /** Read once for each record, when the feed asks whether it may be given out. */
+  /** The clock is read once per record, when the feed asks whether it may hand the record out. */
   private nowMs = 0
-  /** What the group knows as ours. */
+  /** The partitions that the group considers ours. */
   private held = new Map<string, FeedPart>()
-  /** Those that the program still works on, though others get them or have them. */
+  /** The revoked or lost partitions that the program is still working on. */
   private readonly leaving = new Map<string, Promise<void>>()
   private joining: Promise<void> | undefined
-  /** The answer to the last request to join. */
+  /** The response to the last join request. */
   private joined: Promise<unknown> | undefined
   private left: Promise<void> | undefined
   private fencedBy: StreamBusError | undefined
   private isSyncDue = false
   private isSteering = false
   private isSubscriptionNew = false
-  /** Beside those of the options. */
+  /** Topics to read in addition to those in the options. */
   private readonly moreTopics = new Set<string>()
   private isReplaced = false
 
@@ -120,7 +123,7 @@ export class GroupMember implements ConsumerDriver {
         if (api !== Api.GroupChanged) return
         const { position } = body
         if (readGroupChangedPush(body).memberId === this.memberId) this.syncSoon()
-        // The other members on this connection get the same reader.
+        // Rewind, because the other members on this connection get the same reader.
         body.window(position, body.position + body.remainingBytes)
       },
     }
@@ -132,18 +135,19 @@ export class GroupMember implements ConsumerDriver {
     await this.join()
   }
 
-  // The program reads.
+  // Records that the program is making progress.
 
   taking(): void {
     this.heartbeat.progress(this.nowMs)
   }
 
   /**
-   * A process that was frozen, or could not reach the broker, may have lost its partitions. It asks before it gives out
-   * more of them.
+   * A process that was frozen or could not reach the broker may have lost its partitions. It then syncs before it hands
+   * out more records.
    */
   isSure(): boolean {
-    // Before the program goes on, it may compute for long; and before the clock is read, because it takes a while.
+    // Commit first, because the program may compute for a long time. Read the clock afterwards, because committing
+    // takes a while.
     this.storeSometimes(this.nowMs)
     this.nowMs = Date.now()
     if (this.confirmedAtMs === 0 || this.nowMs - this.confirmedAtMs <= this.sureForMs) return true
@@ -152,7 +156,7 @@ export class GroupMember implements ConsumerDriver {
     return false
   }
 
-  /** `askedAtMs`: an answer may have waited here while the process was frozen. */
+  /** Takes the time of the request, because the response may have been waiting while the process was frozen. */
   private confirmed(askedAtMs: number): void {
     this.confirmedAtMs = Math.max(this.confirmedAtMs, askedAtMs)
     if (Date.now() - this.confirmedAtMs <= this.sureForMs) this.consumer.feed.hold(false)
@@ -165,7 +169,7 @@ export class GroupMember implements ConsumerDriver {
   }
 
   async commitAhead({ part, batch }: Taken): Promise<void> {
-    // The feed gives out nothing of a partition that was lost.
+    // The feed hands out no records of a lost partition.
     await this.storeAt(part, batch.lastOffset + 1)
   }
 
@@ -203,9 +207,9 @@ export class GroupMember implements ConsumerDriver {
     const { memberId } = this
     try {
       const sent = this.ask(() => {
-        // These are positions of the member that it was.
+        // These offsets belong to the previous member id.
         if (this.memberId !== memberId) throw new StreamBusError('STALE_MEMBER_EPOCH', 'the member has joined again')
-        // A frozen broker may pass this commit on long after later ones have arrived through another.
+        // A frozen broker may forward this commit long after later commits have arrived through another broker.
         const commit = direction === 'forward' && this.consumer.connection.isInCluster ? advanceOffsets : commitOffsets
         return commit({ ...this.identity, offsets })
       }, this.gone.signal)
@@ -221,7 +225,7 @@ export class GroupMember implements ConsumerDriver {
     warn(this.consumer.options, warning)
   }
 
-  /** An error that any request may bring: the group may have gone on without this member. */
+  /** Handles an error that any request may return, such as the group having removed this member. */
   private handleError(error: StreamBusError): void {
     if (error.name === 'FENCED_INSTANCE_ID') this.consumer.feed.fail(this.explained(error))
     if (!fencedErrors.has(error.name)) return
@@ -242,7 +246,7 @@ export class GroupMember implements ConsumerDriver {
     return this.joining
   }
 
-  /** Changes the subscription of the member, which is a member already or soon. */
+  /** Adds a topic to the subscription, whether the member has joined or is still joining. */
   alsoRead(topic: string): void {
     if (this.settings.request.topics.includes(topic) || this.moreTopics.has(topic)) return
     this.moreTopics.add(topic)
@@ -255,7 +259,7 @@ export class GroupMember implements ConsumerDriver {
     const topics = [...settings.request.topics, ...moreTopics]
     const request = { ...settings.request, topics, memberId: this.memberId }
     this.isSubscriptionNew = false
-    // What the answer names is looked up meanwhile.
+    // The topics that the response will name are looked up in parallel.
     const askedAtMs = Date.now()
     const joined = this.ask(() => joinGroup(request), this.gone.signal).then((answer) => {
       this.memberEpoch = answer.memberEpoch
@@ -272,7 +276,7 @@ export class GroupMember implements ConsumerDriver {
     this.heartbeat.start(this.identity, heartbeatMs)
     this.confirmed(askedAtMs)
     await this.adopt(assigned)
-    // The answer does not say whether there is more to come.
+    // The join response doesn't say whether more partitions will follow.
     if (this.consumer.feed.isUntilEnd) this.syncSoon()
   }
 
@@ -287,7 +291,7 @@ export class GroupMember implements ConsumerDriver {
     }, timeMs)
   }
 
-  /** Changes the membership, one step after the other. Never rejects. */
+  /** Applies membership changes one at a time. Never rejects. */
   private async steer(): Promise<void> {
     this.isSteering = true
     try {
@@ -331,7 +335,7 @@ export class GroupMember implements ConsumerDriver {
     if (!feed.isUntilEnd) return
     const hasAll = answer.isStable && this.leaving.size === 0
     feed.setMayEnd(hasAll)
-    // Nobody says so when others have settled, and there is nothing for this member.
+    // Poll, because there is no notification when the group becomes stable without a change for this member.
     if (!hasAll) this.syncLater(settledPollMs)
   }
 
@@ -349,7 +353,7 @@ export class GroupMember implements ConsumerDriver {
     try {
       if (this.settings.commit !== 'manual') await this.commits.storeAll(parts)
     } catch {
-      // The member was fenced, or the consumer has ended: whoever continues there begins at the last stored position.
+      // The member was fenced or the consumer has ended. The next owner starts at the last committed offset.
     }
     for (const [key, part] of given) if (this.held.get(key) === part) this.held.delete(key)
     this.syncSoon()
@@ -367,7 +371,9 @@ export class GroupMember implements ConsumerDriver {
     )
   }
 
-  /** Others may have these already: what the program does with them now, they do again. */
+  /**
+   * Drops partitions that other members may already own. They will repeat any work that the program still does on them.
+   */
   private async lose(lost: readonly (readonly [string, FeedPart])[]): Promise<void> {
     if (lost.length === 0) return
     for (const [key] of lost) this.held.delete(key)
@@ -380,16 +386,16 @@ export class GroupMember implements ConsumerDriver {
 
   private async joinAgain(error: StreamBusError): Promise<void> {
     const { feed } = this.consumer
-    // Without partitions, it would seem to have read everything.
+    // Without partitions, the feed would otherwise appear to have read everything.
     feed.setMayEnd(false)
     this.heartbeat.stop()
     this.warn(fencedWarning(this.settings.group, error))
     await this.lose([...this.held])
-    // Only now: more requests of the old member may have failed meanwhile.
+    // Clear this only here, because more requests of the old member may have failed in the meantime.
     this.fencedBy = undefined
     this.memberId = newMemberId()
     this.memberEpoch = 0
-    // A program that still hangs would block the partitions that it is given next.
+    // Wait first, because a program that still hangs would block the partitions that it is assigned next.
     await Promise.all(this.leaving.values())
     await (feed.isClosed ? this.leave() : this.join())
   }
@@ -410,7 +416,7 @@ export class GroupMember implements ConsumerDriver {
     const added = assigned.filter((one) => !this.held.has(keyOf(one)) && this.isFree(one))
     if (added.length === 0) return
     const places = await this.partitions.placesOf(added)
-    // One that is not known yet is not held, so the next answer names it again.
+    // A partition that is not known yet is not held, so the next sync response assigns it again.
     if (places.length < added.length) this.syncLater(unknownTopicMs)
     const stored = new Map(added.map((one) => [keyOf(one), one]))
     await this.storeStarts(places, stored)
@@ -427,7 +433,10 @@ export class GroupMember implements ConsumerDriver {
     }
   }
 
-  /** Stores where `from` points now. The next consumer would find another place, and miss the records in between. */
+  /**
+   * Commits the offsets that `from` resolves to now. Otherwise the next consumer would resolve it differently and miss
+   * the records in between.
+   */
   private async storeStarts(
     places: readonly FeedPlace[],
     stored: ReadonlyMap<string, AssignedPartition>,
@@ -442,18 +451,21 @@ export class GroupMember implements ConsumerDriver {
       }))
       .filter((start) => start.offset >= 0 && stored.get(keyOf(start))!.offset < 0)
     if (starts.length === 0) return
-    // It fails if the member was fenced or has ended. `sendOffsets` has dealt with that.
+    // This fails if the member was fenced or has ended, which `sendOffsets` has already handled.
     await this.sendOffsets(starts, 'forward').catch(() => {})
   }
 
-  /** It is ours again while the program still works on what it had of it: later, then. */
+  /**
+   * Returns false if the program is still working on the partition from an earlier assignment. A sync follows when it
+   * is done.
+   */
   private isFree(one: AssignedPartition): boolean {
     const busy = this.leaving.get(keyOf(one))
     if (busy !== undefined) void busy.then(() => this.syncSoon())
     return busy === undefined
   }
 
-  // What can go wrong with a partition.
+  // Partition failures.
 
   topicGone(topic: string, error: StreamBusError): void {
     const gone = [...this.held].filter(([, part]) => part.topic === topic)
@@ -465,14 +477,14 @@ export class GroupMember implements ConsumerDriver {
     )
   }
 
-  /** Retention took records before the group read them, or the partition has lost its end. */
+  /** Called when retention removed records before the group read them, or the partition lost its tail. */
   outOfRange(part: FeedPart): void {
     if (part.isSeeking) return
     part.isSeeking = true
     continueInRange(this.consumer.feed, part, this.settings.group)
       .then(
         (warning) => this.warn(warning),
-        // The next answer of the broker leads here again.
+        // The broker's next response leads here again.
         () => {},
       )
       .finally(() => {
@@ -499,11 +511,11 @@ export class GroupMember implements ConsumerDriver {
     const limit = setTimeout(() => this.gone.abort(ended), leaveTimeoutMs)
     this.ending.abort(ended)
     try {
-      // The coordinator may have a member of which this one does not know yet.
+      // Wait for a join in flight, because the coordinator may already have registered the member.
       await this.joined?.catch(() => {})
       const parts = [...this.held.values()]
       await this.invokeFinalCallback(parts)
-      // Another one has its place.
+      // Another member has taken this one's place.
       if (this.isReplaced) return
       if (this.settings.commit !== 'manual') await this.commits.storeAll(parts)
       await this.sayGoodbye(signal)
@@ -520,12 +532,12 @@ export class GroupMember implements ConsumerDriver {
     try {
       await this.consumer.connection.request(leaveGroup(this.identity), { signal })
     } catch (error) {
-      // It was sent again after a lost answer: the member has left already.
+      // The request was resent after a lost response, and the member has already left.
       if (!StreamBusError.is(error) || !fencedErrors.has(error.name)) throw error
     }
   }
 
-  /** What the program throws must not keep its positions from being stored. */
+  /** An error from the program's callback must not prevent the final commit. */
   private async invokeFinalCallback(parts: readonly FeedPart[]): Promise<void> {
     try {
       await this.invokeCallback(this.isReplaced ? 'onLost' : 'onRevoked', parts)

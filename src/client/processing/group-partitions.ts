@@ -1,5 +1,5 @@
 /**
- * The partitions that a group's coordinator names, as the client reads them: their topics, and where to begin.
+ * Resolves the partitions that a group's coordinator assigns into topics and start offsets.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
 import { latestOffset } from '#core/client/subscription.js'
@@ -13,7 +13,7 @@ import { fetchOffsets } from './group-calls.js'
 
 const earliest = -2
 
-/** A partition of the group as both sides name it. */
+/** Identifies a partition by topic id and number, as both the client and the coordinator do. */
 export const keyOf = ({ topicId, partition }: GroupPartition): string => `${topicId} ${partition}`
 
 export class GroupPartitions {
@@ -23,14 +23,14 @@ export class GroupPartitions {
   private more: readonly string[] = []
   private infos = new Map<string, TopicInfo>()
 
-  /** `ask` asks until there is an answer. */
+  /** `ask` retries until it gets a response. */
   constructor(consumer: DrivenConsumer, group: string, ask: GroupPartitions['ask']) {
     this.consumer = consumer
     this.group = group
     this.ask = ask
   }
 
-  /** Throws UNKNOWN_TOPIC_OR_PARTITION: a group that waits for a misspelt topic would read nothing, and say nothing. */
+  /** Throws UNKNOWN_TOPIC_OR_PARTITION. Otherwise a group would wait silently for a misspelt topic. */
   async requireTopics(more: readonly string[]): Promise<void> {
     this.more = more
     await this.lookUp()
@@ -45,7 +45,7 @@ export class GroupPartitions {
     this.infos = new Map(topics.map((info) => [info.topicId, info]))
   }
 
-  /** Without those whose topics the broker doesn't know yet, or any more. */
+  /** Leaves out partitions whose topics the broker doesn't know. */
   async placesOf(assigned: readonly AssignedPartition[]): Promise<FeedPlace[]> {
     const isKnown = ({ topicId, partition }: AssignedPartition) =>
       this.infos.get(topicId)?.partitions[partition] !== undefined
@@ -59,8 +59,8 @@ export class GroupPartitions {
   }
 
   /**
-   * Where to begin in partitions without a stored position. `from` is for topics that the group never read. Partitions
-   * that were added to a topic later are read from their beginning: all their records are new.
+   * Finds the start offsets of partitions without a committed offset. `from` applies to topics that the group never
+   * read. Partitions that were added to a topic later are read from the beginning, because all their records are new.
    */
   private async newStarts(added: readonly AssignedPartition[]): Promise<Map<string, number>> {
     const { feed, options } = this.consumer
@@ -76,7 +76,7 @@ export class GroupPartitions {
     const found = await this.consumer.topics.startPoints.offsets(from, ids, lookUp)
     const resolving = ids.map(async (id, index) => {
       const start = found.get(id)!
-      // The end as an offset, so that the group can store it.
+      // Resolve "latest" to a real offset, so that the group can commit it.
       const offset = start === latestOffset ? (await lookUp(id, specialTimestamps.latest)).offset : start
       starts.set(keyOf(neverRead[index]!), offset)
     })

@@ -1,5 +1,5 @@
 /**
- * The options of a consumer that only groups have, checked, and the request to join that comes of them.
+ * Checks a consumer's group options and builds the join request from them.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -11,13 +11,13 @@ import type { DrivenConsumer } from './consumer-driver.js'
 export interface GroupSettings {
   readonly group: string
   readonly instanceId: string
-  /** The group has one member at a time. */
+  /** Whether the group has only one member at a time. */
   readonly isName: boolean
   readonly commit: NonNullable<GroupOptions['commit']>
   readonly request: Omit<JoinGroupRequest, 'memberId'>
 }
 
-/** Whoever joins with it takes the place of the one before. */
+/** A member that joins with this instance id replaces the previous one. */
 const onlyInstance = '@name'
 const maxTimeoutMs = 2 ** 31 - 1
 
@@ -58,7 +58,7 @@ function usage(what: string, remedy: string): StreamBusError {
   return new StreamBusError('USAGE', `consumer(): ${what}`, { remedy })
 }
 
-/** The broker compares whole names, by RE2; a RegExp finds its pattern anywhere in them. */
+/** The broker matches whole names with RE2, whereas a RegExp matches anywhere in a name. */
 function patternOf({ source, flags }: RegExp): string {
   return `(?${flags.includes('i') ? 'i' : ''}s).*(?:${source}).*`
 }

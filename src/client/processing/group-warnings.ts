@@ -1,5 +1,5 @@
 /**
- * What a member of a group reports, in words that say what to do.
+ * The warnings and errors of a group member, each with a remedy.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -7,7 +7,7 @@ import type { TopicPartition } from '../consumer-options.js'
 import { reasonOf } from './dead-letters.js'
 import type { GroupSettings } from './group-settings.js'
 
-/** The group went on without the member. */
+/** For a member that the group has removed. */
 export function fencedWarning(group: string, cause: StreamBusError): StreamBusError {
   const message = `group "${group}" went on without this consumer: ${cause.message}`
   const remedy =
@@ -16,7 +16,7 @@ export function fencedWarning(group: string, cause: StreamBusError): StreamBusEr
   return new StreamBusError(cause.name, message, { cause, remedy })
 }
 
-/** Another one joined with the same name or instance id. */
+/** For a member replaced by another with the same name or instance id. */
 export function replacedError({ group, instanceId, isName }: GroupSettings, cause: StreamBusError): StreamBusError {
   const message = isName
     ? `another consumer uses the name "${group}" now`

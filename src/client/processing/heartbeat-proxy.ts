@@ -1,8 +1,9 @@
 /**
- * The program's end of the thread that sends heartbeats: one thread for the process, in it one line for each client.
+ * The program's side of the heartbeat thread. There is one thread per process, with one channel per client.
  * Runs on: main thread of clients, browsers. Touches: the thread.
  *
- * Where no thread can be started, nothing happens here: `Heartbeat` notices that no answers come, and sends by itself.
+ * Where no thread can be started, this does nothing. `Heartbeat` notices the missing responses and sends the heartbeats
+ * itself.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
@@ -26,28 +27,28 @@ export interface BeatListener {
   refused(error: StreamBusError): void
 }
 
-/** How long to wait before a new token is asked for, when the broker refused the last. */
+/** How long to wait before asking for a new token after the broker refused the last one. */
 const newTokenAfterMs = 1000
 const idleThreadMs = 2000
-/** The thread counts answers, and later versions bring pushes. */
+/** The thread counts responses, and later protocol versions would add pushes. */
 const protocolVersion = 2
 
 const channels = new Map<number, HeartbeatProxy>()
 const channelOf = new WeakMap<Connection, HeartbeatProxy>()
 let starting: Promise<void> | undefined
-/** Undefined: it has not started yet, or may not run here. */
+/** Undefined if the thread has not started yet or can't run here. */
 let thread: HeartbeatThread | undefined
 let endTimer: ReturnType<typeof setTimeout> | undefined
 let nextNumber = 1
 
-/** A browser's workers; this file is checked without the types of browsers, too. */
+/** A browser's Worker, declared here because this file is also type-checked without the DOM types. */
 interface BrowserWorker {
   onmessage: ((event: { readonly data: HeartbeatReply }) => void) | null
   postMessage(message: HeartbeatCommand): void
   terminate(): void
 }
 
-/** Pages may forbid workers: then this throws, or the worker fails later. */
+/** Pages may forbid workers, in which case this throws or the worker fails later. */
 const startInBrowser: StartHeartbeats = (onReply) => {
   const { Worker } = globalThis as unknown as { readonly Worker: new (url: string) => BrowserWorker }
   const worker = new Worker(URL.createObjectURL(new Blob([browserHeartbeats], { type: 'text/javascript' })))
@@ -59,10 +60,10 @@ export class HeartbeatProxy {
   private readonly connection: Connection
   private readonly number = nextNumber++
   private readonly listeners = new Map<number, BeatListener>()
-  /** For a thread that starts late. */
+  /** Kept for replay to a thread that starts late. */
   private readonly commands = new Map<number, HeartbeatCommand>()
   private url = ''
-  /** As the thread knows them, joined. Undefined: its line is not open. */
+  /** The spare URLs last sent to the thread, joined. Undefined while the channel is not open. */
   private spares: string | undefined
   private opened: Promise<void> = Promise.resolve()
 
@@ -70,7 +71,7 @@ export class HeartbeatProxy {
     this.connection = connection
   }
 
-  /** The line of a client, for all its members. */
+  /** Returns the client's proxy, which all its members share. */
   static of(connection: Connection): HeartbeatProxy {
     const channel = channelOf.get(connection) ?? new HeartbeatProxy(connection)
     channelOf.set(connection, channel)
@@ -78,15 +79,15 @@ export class HeartbeatProxy {
   }
 
   /**
-   * Starts the thread and the connection, if they are not there. Once this resolves, heartbeats go out by themselves,
-   * whatever the program does. Never rejects.
+   * Starts the thread and the connection if needed. Once this resolves, heartbeats are sent whatever the program does.
+   * Never rejects.
    */
   prepare(): Promise<void> {
     if (this.url === '') this.opened = this.open()
     return this.opened
   }
 
-  /** Begins to send the heartbeats of a member; returns their number. */
+  /** Starts sending a member's heartbeats, and returns the number that identifies them. */
   begin(member: MemberIdentity, everyMs: number, listener: BeatListener): number {
     const beat = nextNumber++
     void this.prepare()
@@ -110,7 +111,10 @@ export class HeartbeatProxy {
     thread?.post(command)
   }
 
-  /** The program takes something, or waits. The thread knows before this returns, and the program may hang. */
+  /**
+   * Reports that the program is taking work or waiting. The message is posted before this returns, so the program may
+   * hang afterwards.
+   */
   progress(beat: number, isWaiting: boolean): void {
     thread?.post({ kind: 'progress', channel: this.number, beat, isWaiting })
   }
@@ -122,7 +126,7 @@ export class HeartbeatProxy {
     this.endIfUnused()
   }
 
-  /** Ends the connection unless a member needs it, also one that was prepared for a member who never came. */
+  /** Closes the channel unless a member needs it, even if it was prepared for a member that never started. */
   endIfUnused(): void {
     if (this.listeners.size > 0 || this.url === '') return
     thread?.post({ kind: 'close', channel: this.number })
@@ -137,7 +141,7 @@ export class HeartbeatProxy {
     if (this.url !== '' && this.url !== this.connection.address.url) void this.open()
   }
 
-  /** The thread must know other brokers beforehand: its own may fail while the program is busy. */
+  /** Gives the thread the other brokers in advance, because its own broker may fail while the program is busy. */
   shareSpares(): void {
     const urls = this.connection.cluster?.spareUrls
     if (urls === undefined || this.spares === undefined || this.spares === urls.join()) return
@@ -155,14 +159,14 @@ export class HeartbeatProxy {
     if (thread === undefined) return
     try {
       const { tls, token } = await this.connection.credentials()
-      // The last member has left meanwhile.
+      // The last member left in the meantime.
       if (channels.get(this.number) !== this) return
       const opening = openingOf(this.connection.clientName, token)
       thread.post({ kind: 'open', channel: this.number, address: { url: this.url, tls }, opening })
       this.spares = ''
       for (const command of this.commands.values()) thread.post(command)
     } catch {
-      // The program's own function has no token now.
+      // The program's token function failed.
       this.openLater()
     }
   }
@@ -197,8 +201,8 @@ async function start(startThread: StartHeartbeats): Promise<void> {
 }
 
 /**
- * Programs that make one consumer after the other need not start it each time. Not much later: Node.js 22 and 24
- * sometimes keep a process alive for a thread that should not.
+ * Keeps the thread briefly, so that consecutive consumers don't restart it. The delay is short because Node.js 22 and
+ * 24 sometimes keep a process alive for a thread that shouldn't do so.
  */
 function endThreadLater(): void {
   clearTimeout(endTimer)
@@ -208,14 +212,14 @@ function endThreadLater(): void {
     thread = undefined
     starting = undefined
   }, idleThreadMs)
-  // A timer of Node.js would keep the process alive.
+  // In Node.js, the timer would keep the process alive.
   ;(endTimer as { unref?(): void }).unref?.()
 }
 
-/** As every connection begins. */
+/** Builds the handshake that starts every connection. */
 function openingOf(clientName: string, token: string | undefined): Opening {
   const writer = new FrameWriter()
-  // Numbers of beats are larger only by chance: answers are told apart by their api.
+  // These correlation ids may collide with beat numbers, so responses are told apart by their api.
   writeHelloRequest(writer.begin(Api.Hello, 0, 1), { protocolVersion, clientName })
   writer.end()
   if (token !== undefined) {

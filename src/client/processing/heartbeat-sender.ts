@@ -1,19 +1,21 @@
 /**
- * Sends the heartbeats of all consumers of a process, from a thread that a busy program can't stop.
+ * Sends the heartbeats of all consumers in a process, from a thread that a busy program can't block.
  * Runs on: a worker of clients and browsers. Touches: its sockets and timers.
  *
- * It does not speak the protocol: it gets ready-made frames, repeats them, and passes the answers on. The last four
- * bytes of a heartbeat say for how long the program has made no progress; they are all that it writes. The program's
- * thread tells it of progress, so a program that hangs falls silent here.
+ * It doesn't implement the protocol: it gets ready-made frames, repeats them, and passes the responses on. It writes
+ * only a heartbeat's last four bytes, which say how long the program has made no progress. The program's thread reports
+ * progress, so the reports stop when the program hangs.
  */
 
 import type { TlsOptions } from '../platform/platform.js'
 
-/** What a thread is told. */
+/** The commands that the thread receives. */
 export type HeartbeatCommand =
-  /** Opens a line to a broker, or opens it again elsewhere. `opening` holds requests with `answerCount` answers. */
+  /**
+   * Opens a channel to a broker, or reopens it to another. `opening` holds requests that get `answerCount` responses.
+   */
   | { readonly kind: 'open'; readonly channel: number; readonly address: ChannelAddress; readonly opening: Opening }
-  /** Other brokers of the cluster, which the line tries in turn when its own fails. */
+  /** Other brokers of the cluster, which the channel tries in turn when its own fails. */
   | { readonly kind: 'spares'; readonly channel: number; readonly urls: readonly string[] }
   | { readonly kind: 'close'; readonly channel: number }
   | {
@@ -24,12 +26,12 @@ export type HeartbeatCommand =
       everyMs: number
     }
   | { readonly kind: 'end'; readonly channel: number; readonly beat: number }
-  /** The program has taken something to work on, or waits. */
+  /** The program has taken something to work on, or is waiting. */
   | { readonly kind: 'progress'; readonly channel: number; readonly beat: number; readonly isWaiting: boolean }
 
 export interface ChannelAddress {
   readonly url: string
-  /** Of Node.js only. */
+  /** Node.js only. */
   readonly tls: TlsOptions | undefined
 }
 
@@ -38,17 +40,17 @@ export interface Opening {
   readonly answerCount: number
 }
 
-/** What a thread tells: a frame that came. */
+/** The thread's message to the program: a frame that it received. */
 export interface HeartbeatReply {
   readonly channel: number
-  /** When the heartbeat was sent that it answers: the answer may have waited in a frozen process. */
+  /** When the matching heartbeat was sent. The response may have been waiting in a frozen process. */
   readonly askedAtMs: number
   readonly frame: Uint8Array
 }
 
 export interface HeartbeatSocket {
   send(frame: Uint8Array): void
-  /** At once; `ended` is not called. */
+  /** Closes at once, without calling `ended`. */
   close(): void
 }
 
@@ -64,19 +66,19 @@ export type OpenHeartbeatSocket = (address: ChannelAddress, events: SocketEvents
 interface Beat {
   frame: Uint8Array
   readonly timer: ReturnType<typeof setInterval>
-  /** Undefined: the program waits. */
+  /** Undefined while the program is waiting. */
   progressAtMs: number | undefined
 }
 
 const firstRetryMs = 100
 const maxRetryMs = 2000
-/** So many unanswered heartbeats of each member mean that the connection is dead. */
+/** The connection counts as dead after this many unanswered heartbeats per member. */
 const maxUnanswered = 3
-/** With another broker at hand, an answer may take this long. Each miss doubles it, for the sake of slow networks. */
+/** The response timeout when a spare broker is available. Each miss doubles it, to allow for slow networks. */
 const firstAnswerTimeoutMs = 1500
-/** So many refused heartbeats of each member in a row mean that the broker can't reach the coordinator. */
+/** This many consecutive refused heartbeats per member mean that the broker can't reach the coordinator. */
 const maxRefused = 2
-/** The flag `error` of a frame's first message. */
+/** The location of the `error` flag of a frame's first message. */
 const errorFlag = { position: 7, bit: 2 }
 
 /** The connection to one broker, for all members there. */
@@ -94,9 +96,9 @@ class HeartbeatChannel {
   private refusedCount = 0
   private spares: readonly string[] = []
   private failureCount = 0
-  /** Answers to the opening that are missing; the broker takes heartbeats after them. */
+  /** The handshake responses still outstanding. The broker accepts heartbeats only after the handshake. */
   private missingAnswers = 0
-  /** When the unanswered heartbeats were sent. Their answers come in this order. */
+  /** The send times of the unanswered heartbeats. Their responses arrive in this order. */
   private unanswered: number[] = []
 
   constructor(openSocket: OpenHeartbeatSocket, onFrame: HeartbeatChannel['onFrame']) {
@@ -181,7 +183,7 @@ class HeartbeatChannel {
   send({ frame, progressAtMs }: Beat): void {
     const { socket } = this
     if (socket === undefined || this.missingAnswers > 0) return
-    // With another broker at hand, it does not wait until the session is over.
+    // If a spare broker is available, switch early rather than wait until the session expires.
     const unansweredLimit = this.spares.length > 0 ? 1 : maxUnanswered
     if (this.unanswered.push(Date.now()) > unansweredLimit * this.beats.size) return this.connectLater()
     const idleMs = progressAtMs === undefined ? 0 : performance.now() - progressAtMs

@@ -1,8 +1,9 @@
 /**
- * Tells the coordinator that a member lives, and for how long its program has made no progress.
+ * Reports to the coordinator that a member is alive, and how long its program has made no progress.
  * Runs on: main thread of clients, browsers. Touches: the thread that sends heartbeats, the connection.
  *
- * The thread goes on while the program computes. Where it can't run, or can't reach the broker, this thread sends.
+ * The heartbeat thread keeps running while the program computes. If it can't run or can't reach the broker, the
+ * program's thread sends the heartbeats.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { GroupHeartbeatResponse } from '#core/wire/protocol/codecs.generated.js'
@@ -25,9 +26,9 @@ export interface HeartbeatListener {
   failed(error: StreamBusError): void
 }
 
-/** How often the thread hears of progress, at most. */
+/** The minimum interval between progress reports to the thread. */
 const noteIntervalMs = 1000
-/** A program whose token takes longer begins without the thread. */
+/** If the token takes longer than this, the program starts without the thread. */
 const prepareLimitMs = 1000
 
 export class Heartbeat {
@@ -35,13 +36,16 @@ export class Heartbeat {
   private readonly proxy: HeartbeatProxy
   private readonly listener: HeartbeatListener
   private member: MemberIdentity | undefined
-  /** At the thread; another one after each change of the epoch, so that late answers to the old ones don't count. */
+  /**
+   * The heartbeat's number in the thread. It changes with each epoch, so that late responses for an old epoch are
+   * ignored.
+   */
   private beat = 0
   private everyMs = 0
   private answeredAtMs = 0
   private sentAtMs = 0
   private progressAtMs = 0
-  /** What the thread knows. */
+  /** The last progress report sent to the thread. */
   private notedAtMs = 0
   private isNotedAsWaiting = false
   private isReporting = false
@@ -52,7 +56,7 @@ export class Heartbeat {
     this.listener = listener
   }
 
-  /** Resolves when the program may be busy without harm. */
+  /** Resolves when it is safe for the program to block its thread. */
   async prepare(): Promise<void> {
     const enough = new AbortController()
     const limit = delay(prepareLimitMs, enough.signal).catch(() => {})
@@ -97,13 +101,13 @@ export class Heartbeat {
     this.member = undefined
   }
 
-  /** The member is gone for good, perhaps before it began. */
+  /** Call this when the member is gone for good, even if it never started. */
   end(): void {
     this.stop()
     this.proxy.endIfUnused()
   }
 
-  /** The program takes a record, or waits to try one again. */
+  /** Call this when the program takes a record or is waiting to retry one. */
   progress(nowMs: number): void {
     this.progressAtMs = nowMs
     if (this.isNotedAsWaiting || nowMs - this.notedAtMs >= noteIntervalMs) this.note(nowMs, false)
@@ -116,7 +120,7 @@ export class Heartbeat {
     this.proxy.progress(this.beat, isWaiting)
   }
 
-  /** Call it several times a second. `isWaiting`: the program has nothing to do. */
+  /** Call this several times a second. `isWaiting` is true if the program has nothing to do. */
   tick(nowMs: number, isWaiting: boolean): void {
     this.proxy.shareSpares()
     if (isWaiting) {
@@ -125,7 +129,7 @@ export class Heartbeat {
     }
     const { member, everyMs, connection } = this
     if (member === undefined || nowMs - this.answeredAtMs < 2 * everyMs || nowMs - this.sentAtMs < everyMs) return
-    // Nothing comes from the thread.
+    // No responses are coming from the thread, so send the heartbeat from here.
     if (!connection.isReady) return
     this.sentAtMs = nowMs
     void this.send(member, nowMs - this.progressAtMs)

@@ -1,6 +1,6 @@
 /**
- * What a page loads only if it shares work with other consumers, uses `run` or looks after groups. In the packages,
- * this is a file of its own beside the client for browsers.
+ * The code that a page loads only if it uses consumer groups, `run` or group administration. In the packages, it is a
+ * separate file next to the browser client.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { ConsumerDriver, DrivenConsumer } from './consumer-driver.js'
