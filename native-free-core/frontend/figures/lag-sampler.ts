@@ -1,7 +1,7 @@
 /**
  * Samples the lag of the groups that this broker coordinates, and sends the samples to all brokers. So each group is
  * sampled once, and its history outlives its coordinator.
- * Runs on: main. Touches: the coordinators and shards through the guard, the other brokers.
+ * Runs on: main. Touches: the coordinators and shards through FrontEndServices, the other brokers.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'

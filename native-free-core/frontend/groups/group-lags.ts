@@ -1,7 +1,7 @@
 /**
  * The lag of all groups, a few seconds old, for metrics and for lists sorted by lag. While there is demand, the groups
  * are sampled one after another, at a pace that costs about a hundredth of a core.
- * Runs on: front-end threads. Touches: the coordinators and shards through the guard.
+ * Runs on: front-end threads. Touches: the coordinators and shards through FrontEndServices.
  */
 import type { GroupLagSummary, PartitionLag } from '#core/wire/protocol/codecs.generated.js'
 import { lagOf, watcher } from './group-lag.js'

@@ -1,6 +1,6 @@
 /**
  * Checks that the offsets in a commit belong to topics that the caller may read.
- * Runs on: front-end threads. Touches: the rings through the guard.
+ * Runs on: front-end threads. Touches: the rings through FrontEndServices.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { refusals } from '#core/coordinators/group/refusals.js'

@@ -1,6 +1,6 @@
 /**
  * DescribeCopies and ListPartitions: the copies of topics and partitions. Both answer while brokers are down.
- * Runs on: front-end threads. Touches: the metadata's image, the rings through the guard.
+ * Runs on: front-end threads. Touches: the metadata's image, the rings through FrontEndServices.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

@@ -1,6 +1,6 @@
 /**
  * PartialGroupLag and GetGroupHistory: a group's lag for display, now and over the last hour.
- * Runs on: front-end threads. Touches: the coordinators and shards through the guard, the history of lags.
+ * Runs on: front-end threads. Touches: the coordinators and shards through FrontEndServices, the history of lags.
  */
 import { shown } from '#core/coordinators/common/names.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

@@ -1,7 +1,7 @@
 /**
  * Messages about consumer groups. The coordinator of a group carries them out; here they are checked, and passed on as
  * they are on the wire.
- * Runs on: front-end threads. Touches: the coordinators through the guard.
+ * Runs on: front-end threads. Touches: the coordinators through FrontEndServices.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { ByteWriter } from '#core/base/bytes/byte-writer.js'

@@ -1,6 +1,6 @@
 /**
  * Messages about the keys of a topic with a key index: GetKey, PutKey and ListKeys.
- * Runs on: main. Touches: the key index through the guard.
+ * Runs on: main. Touches: the key index through FrontEndServices.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { keyIndexModeOf } from '#core/base/config/topic-config.js'

@@ -1,6 +1,6 @@
 /**
  * Messages about a partition's offsets: ListOffsets finds one by time, DeleteRecords moves the log start.
- * Runs on: front-end threads. Touches: the rings through the guard.
+ * Runs on: front-end threads. Touches: the rings through FrontEndServices.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import * as frames from '#core/threads/mailbox/shard-frames.js'

@@ -1,6 +1,6 @@
 /**
  * Messages that create, change, delete and describe a topic.
- * Runs on: front-end threads. Touches: metadata through ClusterAccess, the rings through the guard.
+ * Runs on: front-end threads. Touches: metadata through ClusterAccess, the rings through FrontEndServices.
  */
 import { effectiveTopicConfig } from '#core/base/config/topic-config.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'

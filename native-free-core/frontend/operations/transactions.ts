@@ -1,6 +1,6 @@
 /**
  * Messages about transactions. Their records come with Produce.
- * Runs on: front-end threads. Touches: the coordinators through the guard.
+ * Runs on: front-end threads. Touches: the coordinators through FrontEndServices.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
@@ -57,7 +57,7 @@ export const listTransactions: Operation<codecs.ListTransactionsRequest, codecs.
   write: codecs.writeListTransactionsResponse,
   async run(services, caller, { transactionalId }) {
     services.admission.admit(caller, 'ListTransactions', '')
-    // It asks every partition.
+    // Run as a search, because it asks every partition.
     const list = await services.inspections.run(senderOf(caller), () =>
       inspection.listTransactions(services, caller, transactionalId),
     )

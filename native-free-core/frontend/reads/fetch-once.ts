@@ -6,7 +6,10 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FetchOptions } from './fetch.js'
 import type { Router } from '../shards/router.js'
 
-/** A copy of whole batches from the one that holds `offset` on. It doesn't wait, so it is empty at the end. */
+/**
+ * Returns a copy of whole batches, starting with the one that holds `offset`. It doesn't wait, so the result is empty
+ * at the end of the log.
+ */
 export function fetchOnce(
   router: Router,
   partitionId: number,

@@ -1,12 +1,12 @@
 /**
- * Fetches record batches of a partition for whoever asks: from the journal's memory, or by the read thread from a
- * segment file; at once, or when there is something (long poll, parked in the shard).
+ * Fetches a partition's record batches, from the journal's memory or, through the read thread, from a segment file. It
+ * answers at once, or parks a long poll in the shard until there is data.
  * Runs on: front-end threads. Touches: journals' memory (reads), rings through the proxies.
  *
- * A parked fetch holds reserved room of the reply ring for as long as it waits. A quarter of the ring is for fetches
- * with room for a full answer; after that a fetch waits with maxBytes 1, whose answer is small, and asks again when
- * there is something; beyond half of the ring they wait here and take turns. Clients' own fetches get half as much as
- * that, so that they never keep the feeds of subscriptions waiting.
+ * A parked fetch keeps space reserved in the reply ring for as long as it waits. A quarter of the ring is for fetches
+ * that reserve a full answer. After that, a fetch waits with maxBytes 1, whose answer is small, and asks again once
+ * there is data. Beyond half of the ring, fetches wait here and take turns. Clients' own fetches get half as much, so
+ * that they never hold up subscription feeds.
  */
 import { type QueueEntry, RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -35,12 +35,14 @@ import { type ColdRead, coldReadBytes, type ReadProxy } from './read-proxy.js'
 import type { ReplyHandler, ShardProxy } from '../shards/shard-proxy.js'
 
 export interface FetchSink {
-  /** Whether so many bytes can be taken now. If not, `keepBack` follows, and `FetchService.again` later. */
+  /**
+   * Returns whether the sink can take this many bytes now. If not, `keepBack` follows, and `FetchService.again` later.
+   */
   canTake(lengthBytes: number): boolean
   keepBack(fetch: Fetch): void
   /**
-   * The block is the sink's: release it to the pool. Undefined: the wait ended without data. With `keepsAborted`,
-   * `aborted` has at least the transactions that have records in the block.
+   * The sink owns the block and must release it to the pool. It is undefined if the wait ended without data. With
+   * `keepsAborted`, `aborted` has at least the transactions that have records in the block.
    */
   onBatches(
     block: Block | undefined,
@@ -53,7 +55,7 @@ export interface FetchSink {
 
 export interface FetchShard {
   readonly proxy: ShardProxy
-  /** By the ring that a range names: the journal, and the ring of memory alone (FetchRing). */
+  /** Indexed by a range's FetchRing: the journal, and the memory-only ring. */
   readonly rings: readonly JournalReader[]
 }
 
@@ -63,14 +65,14 @@ export interface FetchOptions {
   readonly maxBytes: number
   readonly minBytes: number
   readonly maxWaitMs: number
-  /** Whose fetch it is; undefined: a feed of subscriptions, which is never refused. */
+  /** The client that owns the fetch. Undefined for a subscription feed, which is never refused. */
   readonly client: object | undefined
   /**
-   * Also records of open and aborted transactions. Without it, aborted batches come empty, and the sink gets the last
-   * stable offset in place of the high watermark.
+   * Includes records of open and aborted transactions. Without it, aborted batches arrive empty, and the sink gets the
+   * last stable offset in place of the high watermark.
    */
   readonly readsUncommitted?: boolean
-  /** Aborted batches come whole, for a reader that drops them itself. Only on this broker's own copy. */
+  /** Aborted batches arrive whole, for a reader that drops them itself. This works only on this broker's own copy. */
   readonly keepsAborted?: boolean
 }
 
@@ -89,7 +91,7 @@ export interface FetchResult {
   readonly bytes: Uint8Array
 }
 
-/** Fetches that wait here, by client, for room in a shard's reply ring. */
+/** Fetches that wait here, by client, for space in a shard's reply ring. */
 class LongPolls extends RoundRobinQueue<Fetch> {
   /** How much of the reply ring the fetches that wait in the shard have reserved. */
   parkedBytes = 0
@@ -101,9 +103,12 @@ interface ShardPolls {
   readonly clients: LongPolls
 }
 
-/** While feeds wait here for their turn, none is parked for longer. */
+/** While feeds wait here for their turn, no feed stays parked longer than this. */
 const feedTurnMs = 250
-/** The same for fetches of clients, as soon as half of their room is taken, so that the next client waits no longer. */
+/**
+ * The same limit for clients' fetches. It applies once half of their space is taken, so that the next client waits no
+ * longer than this.
+ */
 const clientTurnMs = 1000
 const unknownTopicId = errorTable.UNKNOWN_TOPIC_ID.code
 const throttled = errorTable.THROTTLING_QUOTA_EXCEEDED.code
@@ -126,7 +131,7 @@ export class Fetch implements ReplyHandler, ColdRead {
   mode: Mode = 'now'
   requestId = -1
   isCancelled = false
-  /** Its place among the long polls that wait for room, if it has had to wait. */
+  /** Its entry in the queue of long polls that wait for space, if it has had to wait. */
   queueEntry: QueueEntry<Fetch> | undefined = undefined
   highWatermark = -1
   logStartOffset = -1
@@ -195,7 +200,7 @@ export class FetchService {
     )
   }
 
-  /** The sink hears exactly once, unless the fetch is cancelled. */
+  /** The sink is called back exactly once, unless the fetch is cancelled. */
   start(options: FetchOptions, sink: FetchSink): Fetch {
     if (this.remoteFetchOf === undefined) return this.startHere(options, sink)
     const fetch = new Fetch(this, this.shardFor(options.partitionId), options, sink, this.nowMs())
@@ -204,7 +209,7 @@ export class FetchService {
     return fetch
   }
 
-  /** Ends a fetch that took a detour. */
+  /** Completes a fetch that another thread or broker has served. */
   finish(fetch: Fetch, { code, highWatermark, logStartOffset, bytes }: FetchResult): void {
     const { sink } = fetch
     if (code !== 0) return sink.onFetchError(code, highWatermark, logStartOffset)
@@ -216,7 +221,7 @@ export class FetchService {
     sink.onBatches(block, highWatermark, logStartOffset)
   }
 
-  /** `start` on this broker's own copy. */
+  /** Like `start`, but reads this broker's own copy. */
   startHere(options: FetchOptions, sink: FetchSink): Fetch {
     const fetch = new Fetch(this, this.shardFor(options.partitionId), options, sink, this.nowMs())
     if (options.minBytes > 0 && options.maxWaitMs > 0) this.park(fetch)
@@ -224,7 +229,7 @@ export class FetchService {
     return fetch
   }
 
-  /** The sink hears nothing more of it. */
+  /** The sink gets no more calls for this fetch. */
   cancel(fetch: Fetch): void {
     if (fetch.isCancelled) return
     fetch.isCancelled = true
@@ -236,7 +241,7 @@ export class FetchService {
     }
   }
 
-  /** For a fetch that was kept back: there is room now. */
+  /** Resumes a fetch that was held back, once its sink has space. */
   again(fetch: Fetch): void {
     if (fetch.isCancelled) return
     if (fetch.remoteFetch === undefined) this.send(fetch, 'now')
@@ -261,7 +266,7 @@ export class FetchService {
     return polls
   }
 
-  /** How the next of these fetches may wait in the shard; undefined: it has to wait here. */
+  /** Returns how the next of these fetches may wait in the shard, or undefined if it has to wait here. */
   private modeFor(shard: FetchShard, polls: LongPolls): Mode | undefined {
     const { feeds, clients } = this.shardPolls(shard)
     const limitBytes = shard.proxy.longPollLimitBytes
@@ -342,7 +347,7 @@ export class FetchService {
   }
 
   private onNothing(fetch: Fetch, mode: Mode): void {
-    // Cut short because others wait for their turn too.
+    // The wait was cut short because other fetches are waiting for their turn.
     if (mode !== 'now' && this.nowMs() < fetch.deadlineMs - 1) {
       fetch.queueEntry = this.pollsOf(fetch).push(fetch.options.client, fetch)
       return
@@ -382,8 +387,8 @@ export class FetchService {
   onRead(fetch: Fetch, code: number, bytes: Uint8Array, start: number, end: number): void {
     this.metrics.readCold(end - start)
     if (fetch.isCancelled) return
-    // This thread knew of the deletion before any shard moved the folder: the file was missing, or that of another
-    // topic with the same name.
+    // This thread knew of the deletion before any shard moved the folder, so the file was either missing or belonged to
+    // another topic with the same name.
     if (!this.isKnown(fetch.partitionId)) {
       return fetch.sink.onFetchError(unknownTopicId, fetch.highWatermark, fetch.logStartOffset)
     }
@@ -407,7 +412,7 @@ function deliver({ sink, options, aborted, highWatermark, logStartOffset }: Fetc
   sink.onBatches(block, highWatermark, logStartOffset)
 }
 
-/** Of the reply at `replyAt`, in which they begin at `listAt`. */
+/** Reads the aborted ranges that begin at `listAt` within the reply at `replyAt`. */
 function abortedIn(view: DataView, replyAt: number, listAt: number): readonly AbortedRange[] {
   const length = view.getUint32(replyAt + FetchReply.abortedCountAt, true)
   if (length === 0) return noneAborted
@@ -421,7 +426,7 @@ function abortedIn(view: DataView, replyAt: number, listAt: number): readonly Ab
   })
 }
 
-/** False when the shard has overwritten some of it meanwhile. */
+/** Returns false if the shard has overwritten part of the data meanwhile. */
 function copyRanges(rings: readonly JournalReader[], replies: RingConsumer, at: number, block: Block): boolean {
   const { view } = replies
   const count = view.getUint32(at + FetchReply.rangeCountAt, true)

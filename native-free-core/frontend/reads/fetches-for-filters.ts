@@ -36,7 +36,7 @@ export class FetchesForFilters {
     this.running.set(id, fetch)
   }
 
-  /** The worker has ended. */
+  /** Call this when the worker has ended. */
   close(): void {
     this.isClosed = true
     for (const id of this.running.keys()) this.cancel(id)

@@ -1,11 +1,11 @@
 /**
- * Filtered subscriptions, as their front end has them: another thread looks at the records and sends what it found. One
- * answer at a time is under way for each; with the next request waits whoever has no credit, or a full socket.
+ * The front end's side of filtered subscriptions. Another thread scans the records and sends the matches. Each
+ * subscription has one answer in flight at a time, and requests the next only when it has credit and its socket isn't
+ * full.
  * Runs on: front-end threads. Touches: nothing; the filters' thread through its port.
  *
- * The thread starts with the first filter and ends when there was none for a while. One that hangs on a record or runs
- * out of memory is ended, and the filters go on in a new one. If that happens twice with the same filter, it ends with
- * an error.
+ * The thread starts with the first filter, and ends after a while without any. If it hangs on a record or runs out of
+ * memory, it is terminated and the filters continue in a new one. A filter that causes this twice ends with an error.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -21,7 +21,7 @@ export interface FilterPort {
   /** See FilterProgress. */
   readonly progress: SharedArrayBuffer
   post(message: ToFilter): void
-  /** Ends the thread, whatever it does. */
+  /** Terminates the thread, whatever it is doing. */
   close(): void
 }
 
@@ -48,7 +48,7 @@ const maxFilters = fixedLimits.filteredSubscriptions
 const idleMs = 30_000
 const maxFailureMs = 60_000
 const lookIntervalMs = 1000
-/** One record takes a fraction of a second at most: see Candidate. The rest is for a machine that has no time. */
+/** One record takes at most a fraction of a second: see Candidate. The rest is a margin for an overloaded machine. */
 const maxLooksWithoutProgress = 15
 const invalidFilter = errorTable.INVALID_FILTER.code
 const unknownTopicId = errorTable.UNKNOWN_TOPIC_ID.code
@@ -73,7 +73,7 @@ export class Filters {
   }
 
   /**
-   * Resolves when the filter was understood. Rejects with INVALID_FILTER, or with THROTTLING_QUOTA_EXCEEDED when there
+   * Resolves once the filter has been parsed. Rejects with INVALID_FILTER, or with THROTTLING_QUOTA_EXCEEDED when there
    * are too many. `sender` is as `senderOf` returns it.
    */
   open(request: FilterRequest, sender: unknown): Promise<FilteredSource> {
@@ -87,7 +87,7 @@ export class Filters {
     })
   }
 
-  /** Returns the number of the sender; undefined: it has no other filter. */
+  /** Returns the sender's number, or undefined if it has no other filter. */
   private refuseTooMany(sender: unknown): number | undefined {
     const own = Array.from(this.sources.values()).filter((source) => source.sender === sender)
     const count = own.length
@@ -104,7 +104,7 @@ export class Filters {
   private start(): FilterPort {
     const port = this.options.start({
       received: (message) => {
-        // One that was ended may still have something to say, which a new one finds again.
+        // Ignore late messages from a terminated thread. The new one finds the same records again.
         if (this.port === port) this.sources.get(message.id)?.received(message)
       },
       ended: () => {
@@ -115,7 +115,7 @@ export class Filters {
     return port
   }
 
-  /** The subscription has ended. */
+  /** Call this when the subscription has ended. */
   delete(id: number): void {
     if (!this.sources.delete(id)) return
     this.options.metrics.setFilters(this.sources.size)
@@ -139,10 +139,10 @@ export class Filters {
     const culprit = Atomics.load(new Int32Array(this.port.progress), FilterProgress.idIndex)
     this.close()
     const suspect = this.sources.get(culprit)
-    // Once may be chance.
+    // A single failure may be a coincidence.
     if (suspect?.isSuspect === true) suspect.end(invalidFilter)
     else if (suspect !== undefined) suspect.isSuspect = true
-    // A thread that ends again and again though no record is to blame would end for ever.
+    // A thread that keeps failing with no record to blame would otherwise restart forever.
     const nowMs = this.options.loop.nowMs()
     const isHopeless = culprit === 0 && nowMs - this.lastFailureMs < maxFailureMs
     if (culprit === 0) this.lastFailureMs = nowMs
@@ -173,9 +173,9 @@ export class FilteredSource implements SubscriptionSource {
   readonly request: OpenMessage
   private readonly opened: { resolve(): void; reject(error: StreamBusError): void }
   private subscription: Subscription | undefined
-  /** The thread was told that there is room, and has not answered. */
+  /** Whether the thread was asked for more and has not answered yet. */
   private hasRequested = false
-  /** Came when there was no room any more. */
+  /** Matches that arrived while the subscription couldn't take them. */
   private found: Found | undefined
 
   constructor(filters: Filters, id: number, request: OpenMessage, sender: unknown, opened: FilteredSource['opened']) {
@@ -226,7 +226,7 @@ export class FilteredSource implements SubscriptionSource {
     metrics.delivered(subscription.partitionId, recordCount, end - headroomBytes)
   }
 
-  /** In a new thread, from where the subscriber is. */
+  /** Reopens the filter in a new thread, from the subscriber's position. */
   openAgain(): void {
     const offset = this.found?.nextOffset ?? this.subscription?.nextOffset ?? this.request.offset
     this.filters.post({ kind: 'open', id: this.id, ...this.request, offset })

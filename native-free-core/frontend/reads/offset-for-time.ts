@@ -1,6 +1,6 @@
 /**
- * The first record at or after a time, for every protocol. A shard can't unpack batches and only names the start of a
- * compressed one, so the front end looks inside.
+ * Finds the first record at or after a time, for every protocol. A shard can't unpack batches and only returns the
+ * start of a compressed one, so the front end searches inside it.
  * Runs on: front-end threads. Touches: the shards' rings, the codecs.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
@@ -54,7 +54,7 @@ export async function offsetForTime(
   return { offset: best.offset, timestampMs: best.timestamp }
 }
 
-/** Undefined: the batch can't be read here. */
+/** Returns undefined if the batch can't be read here. */
 async function searchBatch(
   services: BaseServices,
   caller: SearchCaller,

@@ -1,8 +1,8 @@
 /**
  * The sending end of the read thread's ring: reads of segment files, one at a time, in order.
  * Runs on: front-end threads. Touches: the read thread's two rings and its doorbell.
- * One at a time because an answer may be as large as the largest batch, and room for it is reserved beforehand; the
- * thread reads one file at a time anyway.
+ * Reads run one at a time, because an answer may be as large as the largest batch, and its space is reserved in
+ * advance. The thread reads one file at a time anyway.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import {
@@ -20,19 +20,22 @@ import type { ReplySource } from '../shards/reply-pump.js'
 export interface ColdRead {
   readonly partitionId: number
   readonly path: string
-  /** The shard has named this file before, and it was gone. */
+  /** Whether the shard has named this file before, when it turned out to be gone. */
   readonly isRepeated: boolean
   /** The file is settled up to here. */
   readonly limit: number
   /** The RewriteCounter when the shard named the file. */
   readonly rewrites: number
   readonly offset: number
-  /** Nothing from here on is read, though the file may hold it. */
+  /** Nothing from this offset on is read, even if the file holds it. */
   readonly endOffset: number
   readonly maxBytes: number
   /** Nobody waits for it any more. */
   readonly isCancelled: boolean
-  /** The batches in bytes[start, end), to be copied during the call; or an error code and nothing. */
+  /**
+   * Receives the batches in bytes[start, end), which must be copied during the call, or else an error code and no
+   * bytes.
+   */
   onRead(code: number, bytes: Uint8Array, start: number, end: number): void
 }
 
@@ -42,7 +45,7 @@ export interface ReadRings {
   readonly doorbell: SharedArrayBuffer
 }
 
-/** One read brings about this much, or one batch. */
+/** One read returns about this much, or one batch. */
 export const coldReadBytes = 1 << 20
 const nothing = new Uint8Array(0)
 

@@ -1,11 +1,11 @@
 /**
- * Subscriptions with credit. A partition that is followed has one tail feed: always at most one fetch that waits at
- * its offset; what it brings is copied once and goes to everybody who stands there. Who is behind fetches for himself
- * until he meets the feed.
+ * Subscriptions with credit. Each followed partition has one tail feed, with at most one fetch waiting at its offset.
+ * The result is copied once and goes to every subscriber at that offset. A lagging subscriber fetches on its own until
+ * it catches up with the feed.
  * Runs on: front-end threads. Touches: nothing but its maps; fetches and sessions do the rest.
  *
- * A subscription without credit, or whose socket is too full, gets nothing and stands still: nothing is ever dropped.
- * Fan-out is a cursor that stops when its time is over and goes on in the next turn.
+ * A subscription without credit, or whose socket is too full, is paused: nothing is ever dropped. Fan-out is a cursor
+ * that stops when its time is up and continues in the next turn.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '#core/storage/log/record-batch.js'
@@ -17,9 +17,9 @@ import type { ReadEncoding } from '../requests/json-rules.js'
 
 export interface Subscriber {
   readonly traffic: ConnectionTraffic
-  /** Whether the socket may be given more now. */
+  /** Returns whether the socket can take more now. */
   hasRoom(): boolean
-  /** `isWhole`: block[from, to) begins where the block does, so that there is room for a head before it. */
+  /** `isWhole` means that block[from, to) starts where the block does, so there is space for a header before it. */
   deliver(
     subscription: Subscription,
     block: Block,
@@ -33,7 +33,7 @@ export interface Subscriber {
 
 /** Sends a subscription's records in place of its own fetches. */
 export interface SubscriptionSource {
-  /** The subscription may have room now. If it has, the source sets its state to 'searching'. */
+  /** Called when the subscription may be able to receive again. If it is, the source sets its state to 'searching'. */
   advance(subscription: Subscription): void
   remove(): void
 }
@@ -53,17 +53,17 @@ export interface SubscriptionOptions {
   readonly partitionId: number
   readonly offset: number
   readonly creditBytes: number
-  /** Credit is given back by itself as the socket takes the bytes. */
+  /** Whether credit is replenished automatically as the socket takes the bytes. */
   readonly isAutomatic: boolean
   readonly label?: SubscriptionLabel | undefined
-  /** Undefined: the partition's batches as they are. */
+  /** If undefined, the partition's batches are sent as they are. */
   readonly source?: SubscriptionSource | undefined
 }
 
 const outOfRange = errorTable.OFFSET_OUT_OF_RANGE.code
-/** About what a fetch for deliveries brings. */
+/** Roughly how much one fetch for deliveries returns. */
 const deliveryBytes = 1 << 20
-/** Offsets of batches are looked at in chunks of so many sends before the clock. */
+/** The clock is checked after this many sends. */
 const sendsPerLook = 8
 
 export class Subscription implements FetchSink {
@@ -75,12 +75,12 @@ export class Subscription implements FetchSink {
   readonly source: SubscriptionSource | undefined
   nextOffset: number
   creditBytes: number
-  /** The most that it had at a time. */
+  /** The most credit that it has had at one time. */
   maxCreditBytes: number
   state: State = 'idle'
-  /** Since when it has stood still, in state blocked. */
+  /** When it entered the state 'blocked'. */
   blockedMs = 0
-  /** Since when it hasn't had all records; -1: it has. */
+  /** When it fell behind, or -1 if it has all records. */
   lateMs = -1
   /** Its own fetch, while it is behind. */
   fetch: Fetch | undefined
@@ -134,7 +134,7 @@ class TailFeed implements FetchSink {
   offset: number
   members: Subscription[] = []
   fetch: Fetch | undefined
-  /** What is being handed out, to whom, and how far that has come. */
+  /** The block being fanned out, its recipients, and the progress so far. */
   block: Block | undefined
   ends: number[] = []
   lastOffsets: number[] = []
@@ -176,7 +176,7 @@ export class Subscriptions {
   private readonly busyFeeds: TailFeed[] = []
   private readonly kick: () => void
   private subscriptionCount = 0
-  // Of the block at hand, reused.
+  // Reused for the current block.
   private readonly ends: number[] = []
   private readonly lastOffsets: number[] = []
 
@@ -205,7 +205,7 @@ export class Subscriptions {
     return this.feeds.size
   }
 
-  /** Call `advance` when its answer is on its way: deliveries come after it. */
+  /** Call `advance` once the answer is on its way, so that deliveries follow it. */
   add(options: SubscriptionOptions): Subscription {
     this.subscriptionCount++
     return new Subscription(this, options)
@@ -222,20 +222,20 @@ export class Subscriptions {
     if (feed !== undefined) this.leave(feed, subscription)
   }
 
-  /** Ends it and tells the subscriber why. */
+  /** Ends the subscription and reports the reason to the subscriber. */
   end(subscription: Subscription, code: number, logStartOffset: number): void {
     if (subscription.state === 'ended') return
     this.remove(subscription)
     subscription.subscriber.endSubscription(subscription, code, logStartOffset)
   }
 
-  /** After a grant of credit, or when the socket has drained. */
+  /** Call this after a grant of credit, or when the socket has drained. */
   resume(subscription: Subscription): void {
     const { state } = subscription
     if (state === 'blocked' || state === 'searching') this.advance(subscription)
   }
 
-  /** Puts it where it belongs: to the feed, behind it with a fetch of its own, or aside. */
+  /** Joins the subscription to the feed, starts a catch-up fetch for it, or blocks it. */
   advance(subscription: Subscription): void {
     const { state } = subscription
     if (state === 'ended' || state === 'tail' || state === 'behind') return
@@ -289,7 +289,7 @@ export class Subscriptions {
     )
   }
 
-  /** Keeps one fetch going while anybody follows; ends the feed when nobody does. */
+  /** Keeps one fetch running while the feed has members, and ends the feed when it has none. */
   private follow(feed: TailFeed): void {
     if (feed.block !== undefined) return
     if (feed.members.length === 0) return this.endFeed(feed)
@@ -331,7 +331,7 @@ export class Subscriptions {
     feed.members = []
     this.endFeed(feed)
     for (const member of members) {
-      // Who joined from further up may stand at an offset that is there: a feed of its own will tell.
+      // A member that joined at a higher offset may still be in range. A feed of its own will find out.
       const isConcerned = code !== outOfRange || member.nextOffset <= feed.offset
       if (isConcerned) this.end(member, code, logStartOffset)
       else member.state = 'idle'
@@ -339,7 +339,7 @@ export class Subscriptions {
     for (const member of members) if (member.state === 'idle') this.advance(member)
   }
 
-  /** Hands blocks out until `deadlineMs`; true when some are left. */
+  /** Delivers blocks until `deadlineMs`. Returns true if some are left. */
   fanOut(deadlineMs: number): boolean {
     let untilLook = sendsPerLook
     while (this.busyFeeds.length > 0) {
@@ -381,7 +381,10 @@ export class Subscriptions {
     this.blocks.release(block)
   }
 
-  /** Whole batches from the one with the next offset on, as many as the credit covers but at least one. */
+  /**
+   * Delivers whole batches, starting with the one that holds the next offset: as many as the credit covers, but at
+   * least one.
+   */
   private deliver(
     subscription: Subscription,
     block: Block,

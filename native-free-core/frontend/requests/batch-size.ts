@@ -25,7 +25,7 @@ export interface SizedBroker {
 
 interface BatchLimit {
   readonly sizeBytes: number
-  /** What sets it, and how to lift it. Both go into the message, because only that reaches every client. */
+  /** Says what sets the limit and how to raise it. Both go into the message, because only that reaches every client. */
   readonly explain: (wantedBytes: number) => string
 }
 
@@ -48,7 +48,7 @@ export function jsonBytesOf(topic: TopicImage | undefined, usualBytes: number = 
   return sizeBytes > defaultBytes ? Math.max(usualBytes, Math.ceil(1.5 * sizeBytes)) : usualBytes
 }
 
-/** The same for a request whose topic is not known yet. */
+/** Like `jsonBytesOf`, for a request whose topic is not known yet. */
 export function jsonBytesOfAny(image: MetadataImage): number {
   let known = jsonBytesByImage.get(image)
   if (known?.version !== image.version) {
@@ -59,7 +59,9 @@ export function jsonBytesOfAny(image: MetadataImage): number {
   return known.sizeBytes
 }
 
-/** The shard decides for all sizes. This only keeps a large batch that it would refuse out of its ring's memory. */
+/**
+ * The shard enforces the limit for all sizes. This check only keeps a large batch that it would refuse out of its ring.
+ */
 export function isFarTooLarge(topic: TopicImage, sizeBytes: number): boolean {
   if (sizeBytes <= defaultBytes) return false
   return sizeBytes > (isMigrating(topic.configs) ? largestBatchBytes : maxMessageBytesOf(topic))
@@ -80,12 +82,14 @@ export function batchTooLarge(broker: SizedBroker, topic: TopicImage, where: str
   return new StreamBusError('MESSAGE_TOO_LARGE', message, highest === '' ? {} : { remedy: 'Send smaller batches.' })
 }
 
-/** Throws INVALID_CONFIG. A limit that the topic has already may stay, so that its other settings can change. */
+/**
+ * Throws INVALID_CONFIG. A topic may keep the limit that it already has, so that its other settings can still change.
+ */
 export function checkBatchLimit(broker: SizedBroker, command: MetadataCommand): void {
   if (!('configs' in command) || isForDeadLetters(command)) return
   const { image } = broker
   const topic = command.name === undefined ? image.topicById(command.topicId!) : image.topicByName(command.name)
-  // The metadata has a better answer for a topic that exists already, or doesn't.
+  // The metadata has a better error for creating a topic that exists, or altering one that doesn't.
   if ((topic === undefined) === (command.type === 'alterTopicConfig')) return
   const before = topic?.configs ?? {}
   const merged = Object.entries({ ...before, ...command.configs })
@@ -102,7 +106,7 @@ export function checkBatchLimit(broker: SizedBroker, command: MetadataCommand): 
   throw new StreamBusError('INVALID_CONFIG', message, { remedy: `Or choose a lower ${setting}.` })
 }
 
-/** Clients create their topic of dead letters with exactly these settings, and would stop at a refusal. */
+/** Clients create their dead-letter topic with exactly these settings, and would stop if it were refused. */
 function isForDeadLetters({ type, configs }: Extract<MetadataCommand, { configs: unknown }>): boolean {
   const isSame = configs['retention.ms'] === '-1' && configs[setting] === String(largestBatchBytes)
   return type === 'createTopic' && isSame && Object.keys(configs).length === 2
@@ -129,7 +133,7 @@ function transportLimits(config: BrokerConfig): BatchLimit[] {
   return [ofShare('maxFrameBytes', 1), ofShare('maxInFlightBytes', 1.25), ...ofKafka]
 }
 
-/** The setting has to be `factor` times a batch. */
+/** The setting must be `factor` times the size of a batch. */
 function limitOf(key: BrokerConfigKey, sizeBytes: number, factor: number): BatchLimit {
   const explain = (wantedBytes: number): string =>
     `The broker's ${key} allows batches of up to ${sizeBytes} bytes; ` +

@@ -8,29 +8,29 @@ import type { ProduceOwner } from '../shards/shard-proxy.js'
 import type { Subscriber, Subscription } from '../reads/subscriptions.js'
 import type { Usage } from '../connections/usage.js'
 
-/** The connection that asks. */
+/** The connection that sent the request. */
 export interface Caller extends ProduceOwner, Subscriber, Watcher {
   /** Unique on this broker since its start. */
   readonly connectionId: number
   readonly principal: Principal
   readonly remoteAddress: string
-  /** Bits by codec id; batches with others are unpacked first. */
+  /** A mask with one bit per codec id. Batches with other codecs are unpacked first. */
   readableCodecs: number
   /** The program and its version, from Hello. */
   clientName: string
-  /** As the connection learned it in Hello. A later change applies to new connections only. */
+  /** The value that the connection received in Hello. A later change applies to new connections only. */
   readonly idleTimeoutMs: number
   /** The largest frame that the connection takes. */
   readonly maxFrameBytes: number
-  /** Of batches without an answer yet. */
+  /** The size of its unanswered batches. */
   inFlightBytes: number
   inFlightRequests: number
   readonly usage: Usage
   readonly subscriptions: Map<number, Subscription>
   readonly isClosed: boolean
-  /** The connection is the principal's from now on. If the principal has too many, it ends. */
+  /** Assigns the connection to the principal, or closes it if the principal has too many. */
   become(principal: Principal): void
-  /** A member of a consumer group that it joined has other partitions from now on. */
+  /** Reports that the partitions have changed for a group member that joined over this connection. */
   groupChanged(group: string, memberId: string): void
   /** For clients that leave the choice to the broker. */
   newSubscriptionId(): number

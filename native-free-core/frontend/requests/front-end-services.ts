@@ -59,10 +59,10 @@ export interface OperationContext {
   readonly metrics: FrontEndMetrics
   /** What the front end adds to the document of ClusterStatus. */
   status(): Readonly<Record<string, unknown>>
-  /** For admins: who is furthest behind. */
+  /** Returns the subscriptions that are furthest behind, for admins. */
   slowestSubscriptions(): Promise<readonly object[]>
   readonly isStopping: () => boolean
-  /** For people to look at. */
+  /** Figures for display. */
   readonly figures: Figures
 }
 
@@ -92,7 +92,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     this.packed = new PackedBatches(loop, router.waitingBudget, () => router.flushShards(), codecs, needsKeys)
   }
 
-  /** Of what the caller may not see it is not said whether it exists. */
+  /** Authorizes first, so that the error doesn't reveal whether the topic exists. */
   topicNamed(caller: Requester, name: string): TopicImage {
     this.admission.rights.require(caller, rowOf('DescribeTopic'), name)
     const topic = this.context.cluster.image().topicByName(name)
@@ -100,7 +100,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name.slice(0, 300)}"`)
   }
 
-  /** What an answer of a shard means, with the partition that it is about. */
+  /** Converts a shard's error code into an error that names the partition. */
   errorOf(code: number, partitionId: number, detail = ''): StreamBusError {
     const name: ErrorName = errorNameOf(code)
     const place = this.context.cluster.image().partitionById(partitionId)
@@ -119,7 +119,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     return place === undefined ? `partition id ${partitionId}` : nameOf(place)
   }
 
-  /** Why a shard refused a batch. `detail`: the number that came with its answer, or -1. */
+  /** Returns the error for a batch that a shard refused. `detail` is the number that came with its answer, or -1. */
   refusalOf(answer: number, partitionId: number, detail: number): StreamBusError {
     const code = errorCodeIn(answer)
     const problem = problemIn(answer)
@@ -144,14 +144,14 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
   }
 }
 
-/** The guard of main, which also has what only StreamBus's own protocols offer. */
+/** The services on main, which add what only StreamBus's own protocols offer. */
 export class FrontEndServices extends BaseServices<OperationContext> {
   readonly lags: GroupLags = new GroupLags(this)
   readonly lagSampler: LagSampler = new LagSampler(this)
   readonly connections: ConnectionFinder = new ConnectionFinder(this)
   readonly keys = new KeyIndex(this)
-  /** Of groups. As many wait as connections may have requests in flight. */
+  /** Queues descriptions of groups. It is bounded only by the requests that connections may have in flight. */
   readonly descriptions = new Searches(Number.POSITIVE_INFINITY)
-  /** Of transactions. */
+  /** Queues inspections of transactions. */
   readonly inspections = new Searches()
 }

@@ -16,7 +16,10 @@ export class InternalTopics {
     this.cluster = cluster
   }
 
-  /** Undefined: nothing has needed it yet. Throws INVALID_TOPIC_EXCEPTION if a user created a topic with its name. */
+  /**
+   * Returns undefined if nothing has needed the topic yet. Throws INVALID_TOPIC_EXCEPTION if a user created a topic
+   * with its name.
+   */
   find(name: InternalTopicName): TopicImage | undefined {
     const topic = this.cluster.image().topicByName(name)
     if (topic === undefined || topic.isInternal === true) return topic
@@ -29,7 +32,7 @@ export class InternalTopics {
 
   /** Creates it if need be; resolves when every shard has it. Rejects as creating any topic does. */
   async ensure(name: InternalTopicName): Promise<TopicImage> {
-    // The metadata has it before every shard does.
+    // Check for a pending creation, because the metadata has the topic before every shard does.
     let creation = this.pending.get(name)
     if (creation === undefined && this.find(name) === undefined) {
       creation = this.create(name)
@@ -50,7 +53,7 @@ export class InternalTopics {
     try {
       await this.cluster.change({ type: 'createInternalTopic', version: 1, ...topic })
     } catch (error) {
-      // Another thread or broker was first.
+      // Another thread or broker created it first.
       if (!StreamBusError.is(error) || error.name !== 'TOPIC_ALREADY_EXISTS') throw error
     } finally {
       this.pending.delete(name)

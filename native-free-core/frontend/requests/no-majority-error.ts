@@ -1,11 +1,11 @@
 /**
- * What a broker without a majority says to readers that would wait in vain.
+ * The error that a broker without a majority returns to readers that would wait in vain.
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FrontEndServices } from './front-end-services.js'
 
-/** For a broker that is cut off. Undefined: it still reaches the leaders of all those partitions. */
+/** Call this on a broker that is cut off. Returns undefined if it still reaches the leaders of all those partitions. */
 export function noMajorityError(
   { context }: FrontEndServices,
   reads: Iterable<{ readonly partitionId: number }>,

@@ -25,7 +25,7 @@ export function nameOf({ topic, partition }: PartitionPlace): string {
   return `${topic.name} partition ${partition.partition}`
 }
 
-/** Of a request that may hold megabytes of them. */
+/** Truncates the settings, because a request may hold megabytes of them. */
 export function shownConfigs(configs: readonly ConfigEntry[]): Record<string, string> {
   return Object.fromEntries(configs.slice(0, 20).map(({ name, value }) => [name.slice(0, 100), value.slice(0, 100)]))
 }

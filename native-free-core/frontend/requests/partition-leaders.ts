@@ -44,8 +44,8 @@ function inSet(
 }
 
 /**
- * It names no topic and no partition, so all principals get the same few bytes. A broker that is cut off lists its own
- * side as unreachable: clients believe that list, and would avoid the brokers that work.
+ * The push names no topic or partition, so all principals get the same few bytes. A broker that is cut off lists its
+ * own side as unreachable, because clients trust that list and would otherwise avoid the brokers that work.
  */
 export function leadersPushOf(image: MetadataImage, leaders: Leaders, self: number): LeadersPush {
   const { sets = [], placementVersion = 0 } = image.cluster ?? {}

@@ -1,6 +1,6 @@
 /**
- * A front end's time for work that may be long: a few milliseconds in each turn of the event loop, for everything
- * that asks here together. What needs more goes on in a later turn: one sender after the other, each in order.
+ * Gives a front end's long-running work a few milliseconds in each turn of the event loop, shared by all callers. Work
+ * that needs more continues in a later turn. Senders take turns, and each sender's work stays in order.
  * Runs on: front-end threads. Touches: nothing.
  */
 import type { EventLoop } from '../event-loop.js'

@@ -1,11 +1,11 @@
 /**
- * Buffers for record batches on their way from a ring or journal to sockets: each has room for a header in front.
+ * Buffers for record batches on their way from a ring or journal to sockets. Each has space for a header in front.
  * Runs on: front-end threads. Touches: its own memory.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { batchRecordCount, batchSizeBytes } from '#core/storage/log/record-batch.js'
 
-/** Room before the batches, for the head of the message that carries them. */
+/** Space before the batches, for the header of the message that carries them. */
 export const headroomBytes = 64
 const smallestBytes = 16 * 1024
 const keptBytes = 8 << 20
@@ -45,7 +45,7 @@ export class BlockPool {
   }
 }
 
-/** In the headers of its batches. */
+/** Sums the record counts in the headers of the block's batches. */
 export function recordCountOf({ view, start, end }: Pick<Block, 'view' | 'start' | 'end'>): number {
   let count = 0
   for (let at = start; at < end; at += batchSizeBytes(view, at)) count += batchRecordCount(view, at)
@@ -57,7 +57,7 @@ function newBlock(size: number, lengthBytes: number): Block {
   return { bytes, view: new DataView(bytes.buffer), start: headroomBytes, end: headroomBytes + lengthBytes }
 }
 
-/** The next power of two, so that blocks fit again. */
+/** Rounds up to a power of two, so that blocks can be reused. */
 function sizeFor(bytes: number): number {
   let size = smallestBytes
   while (size < bytes) size *= 2

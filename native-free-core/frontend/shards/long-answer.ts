@@ -16,7 +16,7 @@ import type { ReplyHandler, ShardProxy } from './shard-proxy.js'
 
 /** What the request has to reserve in the reply ring. */
 export const firstPartBytes = CoordinateReply.bytesAt + shortAnswerBytes
-/** What one request brings of a long answer. */
+/** How much of a long answer one request returns. */
 const answerPartBytes = 64 * 1024
 
 interface Asked {

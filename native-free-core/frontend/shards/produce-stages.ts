@@ -1,5 +1,5 @@
 /**
- * The front end's part of the stage timing of a produce: which requests are followed, and when they passed here.
+ * The front end's part of timing a produce stage by stage: which requests are sampled, and when they passed here.
  * Runs on: front-end threads. Touches: its counters.
  *
  *   frame arrives -> in the ring        receive   (front end)
@@ -9,9 +9,9 @@
  *   -> taken off the reply ring         reply     (front end)
  *   -> handed to the socket             send      (front end)
  *
- * A request that is followed carries the time of its entry into the ring; its answer the time of the commit's end.
- * At most one in a millisecond is followed: 0.6 µs each on both threads together, 1 to 5 ns for the others (measured),
- * so 0.06 % of a core however many come.
+ * A sampled request carries the time it entered the ring, and its answer carries the time the commit ended. At most one
+ * per millisecond is sampled. That takes a measured 0.6 µs on both threads together, and 1 to 5 ns for other requests,
+ * so sampling costs 0.06 % of a core at any rate.
  */
 import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 import { stageLabels } from '#core/threads/metrics/metric-table.js'
@@ -28,14 +28,14 @@ export class ProduceStages {
   private readonly totalAt: number
   private nextMs = Number.NEGATIVE_INFINITY
   /**
-   * Answers that were taken and wait for the end of the turn: when they were taken, and when their frames came. The
-   * first `waiting` of each; arrays that were emptied would be made anew each turn.
+   * For answers that were taken and wait for the end of the turn: when each was taken, and when its frame arrived. Only
+   * the first `waiting` elements count, because emptying the arrays would reallocate them each turn.
    */
   private readonly takenMs: number[] = []
   private readonly startedMs: number[] = []
   private waiting = 0
 
-  /** `clockOffsetMs`: what to add to `nowMs()` for the clock that all threads share. */
+  /** Adding `clockOffsetMs` to `nowMs()` gives the clock that all threads share. */
   constructor(writer: MetricsWriter, nowMs: () => number, clockOffsetMs: number) {
     this.writer = writer
     this.nowMs = nowMs
@@ -48,7 +48,7 @@ export class ProduceStages {
     this.totalAt = indexOf('total')
   }
 
-  /** Called for each request: the stamp that it carries into the ring, or 0, when it is not followed. */
+  /** Called for each request. Returns the timestamp that it carries into the ring, or 0 if it is not sampled. */
   enter(startedMs: number): number {
     if (startedMs < this.nextMs) return 0
     this.nextMs = startedMs + sampleIntervalMs
@@ -57,7 +57,7 @@ export class ProduceStages {
     return nowMs + this.clockOffsetMs
   }
 
-  /** The answer to one that is followed was taken off the ring. */
+  /** Records that a sampled request's answer was taken off the ring. */
   taken(startedMs: number, committedMs: number): void {
     const nowMs = this.nowMs()
     this.writer.observe(this.replyAt, Math.max(0, nowMs + this.clockOffsetMs - committedMs) / 1000)
@@ -66,7 +66,7 @@ export class ProduceStages {
     this.waiting++
   }
 
-  /** All answers taken so far were handed to their sockets. */
+  /** Records that all answers taken so far were handed to their sockets. */
   sent(): void {
     if (this.waiting === 0) return
     const nowMs = this.nowMs()

@@ -1,6 +1,6 @@
 /**
- * A front end's loop over its reply rings: woken by its doorbell, it drains for half a millisecond, lets sessions send,
- * moves the fan-out on, and gives the event loop back.
+ * A front end's loop over its reply rings. When its doorbell rings, it drains replies for half a millisecond, lets
+ * sessions send, advances the fan-out, and yields to the event loop.
  * Runs on: front-end threads. Touches: the front end's doorbell, a timer. Never blocks.
  */
 import type { EventLoop } from '../event-loop.js'
@@ -8,9 +8,9 @@ import { Doorbell } from '#core/threads/ring/doorbell.js'
 
 /** How long one turn may drain, and how long it may fan out. */
 const turnMs = 0.5
-/** A lost wake-up would be a bug; it costs this much, not for ever. Also keeps the process alive. */
+/** A lost wake-up would be a bug, and this bounds the delay that it causes. The timer also keeps the process alive. */
 const watchdogIntervalMs = 1000
-/** When something waits for room in a ring: shards do not say that they made some. */
+/** The retry interval while requests wait for space in a ring, because shards don't signal when they free some. */
 const retryMs = 1
 
 export interface ReplySource {
@@ -24,9 +24,9 @@ export interface ReplySource {
 export interface PumpWork {
   /** At the start of a turn. */
   onTurn(nowMs: number): void
-  /** After replies were taken: acknowledgements go out first. */
+  /** Called after replies were taken, so that acknowledgements go out first. */
   afterDrain(): void
-  /** Moves deliveries on until `deadlineMs`; true when there is more to do. */
+  /** Advances deliveries until `deadlineMs`. Returns true if there is more to do. */
   fanOut(deadlineMs: number): boolean
 }
 
@@ -37,10 +37,10 @@ export class ReplyPump {
   private readonly work: PumpWork
   private isArmed = false
   private isScheduled = false
-  /** A turn is under way: what it makes is sent at its end. */
+  /** Whether a turn is running. Its output is sent when it ends. */
   isRunning = false
   private isRetrying = false
-  /** Undefined: the pump has stopped. */
+  /** Undefined once the pump has stopped. */
   private stopWatchdog: (() => void) | undefined
   private readonly turn = (): void => {
     this.isScheduled = false
@@ -68,7 +68,7 @@ export class ReplyPump {
   stop(): void {
     this.stopWatchdog?.()
     this.stopWatchdog = undefined
-    // The last waiter of the doorbell resolves: no promise is left behind.
+    // Resolve the doorbell's last waiter, so that no promise is left pending.
     this.doorbell.ring()
   }
 
@@ -120,7 +120,7 @@ export class ReplyPump {
     })
   }
 
-  /** At most one wait is outstanding; if the old one is still there, the bell will end that. */
+  /** At most one wait is outstanding. If the old one is still pending, the doorbell resolves that one. */
   private arm(): void {
     if (this.isArmed) return
     const rung = this.doorbell.wait()

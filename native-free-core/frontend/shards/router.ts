@@ -1,6 +1,6 @@
 /**
- * One thread's way to the shards: requests into their rings, answers out of them, fetches and subscriptions on top, and
- * the turns that move all of it on.
+ * One thread's access to the shards. It puts requests into their rings, takes answers out, runs fetches and
+ * subscriptions on top, and drives all of that in turns.
  * Runs on: front-end threads. Touches: this thread's rings, journals' memory (reads). Never: the disk.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -28,14 +28,14 @@ export interface RouterOptions {
   readonly config: Pick<BrokerConfig, 'maxInFlightBytes' | 'maxFetchWaitMs'>
   /** By shard; the rings are this thread's own. */
   readonly shards: readonly ShardChannel[]
-  /** This thread's bell, which shards and the read thread ring. */
+  /** This thread's doorbell, which shards and the read thread ring. */
   readonly doorbell: SharedArrayBuffer
   /** Called at the first read of a segment. */
   readonly startReader: () => ReadRings
   /** The size of the data folder's absolute path. */
   readonly dataFolderBytes: number
   readonly metrics: FrontEndMetrics
-  /** Absent: no request is timed. */
+  /** If absent, no request is timed. */
   readonly stages?: ProduceStages
   /** Whether the metadata still has the partition. */
   readonly isKnown: (partitionId: number) => boolean
@@ -43,7 +43,7 @@ export interface RouterOptions {
   readonly onTurn?: (nowMs: number) => void
 }
 
-/** Of what follows the data folder in the path of a segment: topics/NAME-PARTITION/OFFSET.log. */
+/** The longest part of a segment's path after the data folder: topics/NAME-PARTITION/OFFSET.log. */
 const longestNameBytes = 300
 
 export class Router {
@@ -52,7 +52,7 @@ export class Router {
   readonly subscriptions: Subscriptions
   /** By shard. */
   readonly proxies: readonly ShardProxy[]
-  /** Of requests that wait outside the rings. */
+  /** The budget for requests that wait outside the rings. */
   readonly waitingBudget: WaitingBudget
   /** In a cluster, requests go through it. Only it knows which partitions the shards here serve. */
   forwarder: Forwarder | undefined
@@ -115,7 +115,7 @@ export class Router {
     this.pump.stop()
   }
 
-  /** The values of the configuration have changed. */
+  /** Call this after the configuration's values have changed. */
   reconfigure(): void {
     this.waitingBudget.maxBytes = this.config.maxInFlightBytes
   }
@@ -136,11 +136,13 @@ export class Router {
   /** Wakes the shards that got requests. */
   flushShards(): void {
     for (const proxy of this.proxies) proxy.flush()
-    // Nothing else would look at what had to wait.
+    // Nothing else would retry the requests that had to wait.
     for (const proxy of this.proxies) if (proxy.hasWaiting) return this.kick()
   }
 
-  /** The same once for all sockets of this turn, for transports that bring one request at a time. */
+  /**
+   * Like `flushShards`, but once for all sockets of this turn. It is for transports that deliver one request at a time.
+   */
   flushShardsSoon(): void {
     if (this.isFlushDue) return
     this.isFlushDue = true
@@ -156,7 +158,7 @@ export class Router {
     this.kick()
   }
 
-  /** The session has ended. */
+  /** Call this when the session has ended. */
   delete(session: Flushable): void {
     this.unflushed.delete(session)
   }

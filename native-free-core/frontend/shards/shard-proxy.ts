@@ -2,10 +2,9 @@
  * The sending end of one shard's request ring, and the drain of its replies.
  * Runs on: front-end threads. Touches: the shard's two rings and its doorbell. Never blocks, never spins.
  *
- * Invariant: room for the answer is reserved in the reply ring before a request enters the request ring; else two
- * threads could wait for each other's full ring. What does not fit waits here, each sender's in order, bounded by
- * maxInFlightBytes.
- * Produce requests live in slots of plain arrays: no object and no promise for each.
+ * Invariant: space for the answer is reserved in the reply ring before a request enters the request ring. Otherwise two
+ * threads could wait for each other's full ring. Requests that don't fit wait here, in order for each sender, bounded
+ * by maxInFlightBytes. Produce requests live in slots of plain arrays, so they need no object or promise.
  */
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -26,7 +25,7 @@ import { RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 
 /** A record batch on its way to a shard: bytes[start, start + length). */
 export interface ProducedBatch {
-  /** What the owner knows the request by. */
+  /** The owner's id for the request. */
   token: number
   partitionId: number
   acks: number
@@ -37,15 +36,18 @@ export interface ProducedBatch {
   startedMs: number
 }
 
-/** What became of a produced batch. One object for all of a shard's answers: it is valid during the call. */
+/**
+ * The outcome of a produced batch. One object is reused for all of a shard's answers, so it is valid only during the
+ * call.
+ */
 export interface ProduceOutcome {
   token: number
-  /** 0: it was appended. */
+  /** 0 if the batch was appended. */
   code: number
-  /** With an error: the number that belongs to it, or -1. */
+  /** After an error, this holds the error's detail number, or -1. */
   baseOffset: number
   logStartOffset: number
-  /** The time that the broker gave the records; -1: they have their producer's. Only a local shard reports it. */
+  /** The time that the broker gave the records, or -1 if they keep their producer's. Only a local shard reports it. */
   appendMs?: number
   partitionId: number
   batchBytes: number
@@ -57,19 +59,19 @@ export interface ProduceOwner {
   produced(outcome: ProduceOutcome): void
 }
 
-/** A shard, or the way to a partition's leader. */
+/** A shard, or the route to a partition's leader. */
 export interface ProduceTarget {
   readonly largestBatchBytes: number
   /** Copies the batch. Returns 0, or the error's code. With acks 0 the owner gets no answer. */
   produce(owner: ProduceOwner, batch: ProducedBatch): number
 }
 
-/** Gets one answer; reads it off the ring during the call. */
+/** Receives one answer, and must read it off the ring during the call. */
 export interface ReplyHandler {
   onReply(replies: RingConsumer): void
 }
 
-/** What waits outside the rings, of all shards together. */
+/** The budget for requests that wait outside the rings, shared by all shards. */
 export interface WaitingBudget {
   usedBytes: number
   maxBytes: number
@@ -81,7 +83,7 @@ export interface ShardProxyOptions {
   readonly doorbell: SharedArrayBuffer
   readonly budget: WaitingBudget
   readonly nowMs: () => number
-  /** Absent: no request is timed. */
+  /** If absent, no request is timed. */
   readonly stages?: ProduceStages
 }
 
@@ -99,11 +101,14 @@ const produceReserve = ringFrameBytes(ProduceReply.sizeBytes)
 const noSlot = 0xffff_ffff
 /** What a waiting request takes beyond its body. */
 export const waitingOverheadBytes = 128
-/** One sender's waiting requests may take so many times what is left: alone, eight ninths of all. */
+/**
+ * One sender's waiting requests may take this many times the remaining budget, so a lone sender gets eight ninths of
+ * it.
+ */
 const mostOfLeft = 8
-/** Sender of all but produce requests: a cancel must not overtake its fetch. */
+/** All requests except produces share this sender, because a cancel must not overtake its fetch. */
 const everybody = 'everybody'
-/** Time is looked at after so many small replies. */
+/** The clock is checked after this many small replies. */
 const repliesPerLook = 32
 
 export class ShardProxy {
@@ -167,7 +172,7 @@ export class ShardProxy {
     return this.requests.capacityBytes
   }
 
-  /** Half of the reply ring may be reserved by what waits for data, which can be long. */
+  /** Long polls, which may wait for a long time, can reserve half of the reply ring. */
   get longPollLimitBytes(): number {
     return this.reserveLimit / 2
   }
@@ -202,8 +207,8 @@ export class ShardProxy {
   }
 
   /**
-   * Any other request. `fill` writes what follows request and partition id; `handler` gets the one answer, for which
-   * `replyBytes` are reserved. Returns the request's id; -1 when throttled.
+   * Sends any other request. `fill` writes what follows the request id and partition id. `handler` gets the one answer,
+   * for which `replyBytes` are reserved. Returns the request's id, or -1 if it is throttled.
    */
   request(
     type: number,
@@ -252,7 +257,7 @@ export class ShardProxy {
     this.needsRing = true
   }
 
-  /** Wakes the shard if anything was put into its ring since the last call: once for each frame of a socket. */
+  /** Wakes the shard if anything was put into its ring since the last call. Call it once for each frame of a socket. */
   flush(): void {
     if (!this.needsRing) return
     this.needsRing = false
@@ -263,7 +268,7 @@ export class ShardProxy {
     return !this.replies.isEmpty()
   }
 
-  /** Takes replies until there are none (false) or `deadlineMs` has passed (true). */
+  /** Takes replies until there are none or `deadlineMs` has passed. Returns true in the latter case. */
   drain(deadlineMs: number): boolean {
     const { replies } = this
     let untilLook = repliesPerLook
@@ -277,7 +282,7 @@ export class ShardProxy {
     return false
   }
 
-  /** Moves what waits into the ring, as far as there is room. */
+  /** Moves waiting requests into the ring, as long as there is space. */
   pumpWaiting(): void {
     for (let request = this.waiting.peek(); request !== undefined; request = this.waiting.peek()) {
       if (this.reservedBytes + request.reserveBytes > this.reserveLimit) break
@@ -346,7 +351,7 @@ export class ShardProxy {
     this.freeSlots.push(slot)
   }
 
-  /** True for the small kind. */
+  /** Returns true for a small reply, which is that of a produce. */
   private takeReply(): boolean {
     const { replies } = this
     const at = replies.bodyPosition
@@ -366,7 +371,7 @@ export class ShardProxy {
     const startedMs = this.startTimes[slot]!
     if (this.isTimed[slot] === true) {
       const committedMs = view.getFloat64(at + ProduceReply.committedMsAt, true)
-      // 0: it was refused, or was a duplicate.
+      // It is 0 if the batch was refused or was a duplicate.
       if (committedMs > 0) this.stages?.taken(startedMs, committedMs)
     }
     const { outcome } = this
@@ -383,8 +388,8 @@ export class ShardProxy {
 }
 
 /**
- * Whether a sender that has `waitingBytes` outside the rings may add `costBytes`. However many flood it, some room is
- * left for one that has nothing here.
+ * Returns whether a sender that has `waitingBytes` outside the rings may add `costBytes`. However many senders flood
+ * the budget, some of it is left for one that has nothing waiting.
  */
 export function mayWait(budget: WaitingBudget, waitingBytes: number, costBytes: number): boolean {
   const leftBytes = budget.maxBytes - budget.usedBytes

@@ -1,5 +1,5 @@
 /**
- * Questions that a shard answers with a few numbers: where a partition stands, and offsets.
+ * Queries that a shard answers with a few numbers: a partition's state, and offsets.
  * Runs on: front-end threads. Touches: the rings through proxies.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -33,7 +33,7 @@ interface ShardQueryContext {
   readonly config: { readonly maxInFlightBytes: number }
 }
 
-/** What refusals are called. */
+/** Builds the errors for refusals. */
 interface ShardQueryErrors {
   errorOf(code: number, partitionId: number): StreamBusError
   throttled(key: string, limit: number): StreamBusError
@@ -53,7 +53,7 @@ function foundIn(view: DataView, at: number): TimestampOffset {
   return isRough ? { ...found, isRough } : found
 }
 
-/** All reject with what the shard refused, or when there is no room for another question. */
+/** Every method rejects with the shard's error, or when there is no space for another query. */
 export class ShardQueries {
   private readonly context: ShardQueryContext
   private readonly errors: ShardQueryErrors

@@ -17,7 +17,7 @@ export async function createDefaultTopic({ cluster, audit }: OperationContext, r
   try {
     await audited(audit, requester, what, () => cluster.change({ type: 'createTopic', version: 1, ...topic }))
   } catch (error) {
-    // Another broker was first.
+    // Another broker created it first.
     if (StreamBusError.from(error).name !== 'TOPIC_ALREADY_EXISTS') throw error
   }
 }

@@ -5,14 +5,14 @@
  *   create: reserve an id at the target -> count it at the source -> create the target, if the id is still reserved
  *   remove: remove the fork -> uncount it -> a deleted source goes with its last fork, and so on up the chain
  *
- * A crash between steps leaves a count too many, never one too few. A deleted source drops such a count after fencing
- * its id at the target, so a creation that was only slow can't succeed afterwards.
+ * A crash between steps can leave one count too many, but never too few. A deleted source drops such a count after
+ * fencing its id at the target, so a creation that was only slow can't succeed afterwards.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type * as commands from '#core/coordinators/streams/stream-commands.js'
 import type { CountedFork, ForkOrigin } from '#core/coordinators/streams/stream-state.js'
 
-/** To the leader of the key's partition. Calls for one key arrive in their order. */
+/** Sends a command to the leader of the key's partition. Calls for one key arrive in order. */
 export type AskMachine = (key: string, command: commands.KeyCommand) => Promise<commands.StreamReply>
 
 export class ForkSteps {
@@ -34,7 +34,7 @@ export class ForkSteps {
     throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'the creation of the fork was interrupted')
   }
 
-  /** For a deleted stream. One fork that exists is enough to keep it. */
+  /** Call this for a deleted stream. One existing fork is enough to keep it. */
   async dropDeadForks(key: string): Promise<void> {
     for (;;) {
       const oldest = await this.step(key, { kind: 'oldestFork' })

@@ -3,7 +3,8 @@
  * storage at its own pace, so a slow reader holds a position and no data.
  * Runs on: main. Touches: its stream, its sink.
  *
- * It watches the tail before it looks at the stream, so every change is in what it saw or comes from the tail.
+ * It watches the tail before it reads the stream's state, so every change is either in that state or comes from the
+ * tail.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Seek } from '#core/coordinators/streams/stream-commands.js'
@@ -27,7 +28,7 @@ export interface Reading {
 export interface ReaderHost {
   /** Milliseconds since 1970. */
   timeMs(): number
-  /** Calls `wake` after about that delay, in place of an earlier call. */
+  /** Calls `wake` after about that delay, and replaces any earlier schedule. */
   wakeAfter(reader: LiveReader, delayMs: number): void
   delete(reader: LiveReader): void
 }
@@ -36,11 +37,11 @@ export class LiveReader implements Following, Watcher {
   readonly reading: Reading
   readonly tail: PartitionTail
   private readonly host: ReaderHost
-  /** The tail had passed everything below this offset when the reader came. */
+  /** The tail had passed everything below this offset when the reader joined. */
   private readonly joinOffset: number
-  /** The newest that it knows of its key, which may be another stream by now. */
+  /** The newest known state of its key, which may belong to another stream by now. */
   private state: StreamState | undefined
-  /** Identifies the stream that it reads. Undefined until the first look. */
+  /** Identifies the stream that it reads. Undefined until the state is first read. */
   private firstOffset: number | undefined
   private position = 0
   private seek: Seek | undefined
@@ -125,12 +126,14 @@ export class LiveReader implements Following, Watcher {
     this.learn(state)
     this.host.wakeAfter(this, this.nextLookMs(state))
     if (endOffset >= this.joinOffset && this.tail.coverFrom(endOffset)) return
-    // The answer was overtaken, so a change may lie between it and the tail.
+    // The tail has overtaken the answer, so a change may lie between the two.
     if (isFirst) this.mustLook = true
     else this.onLost()
   }
 
-  /** A stream with a reader is in use, so its TTL is renewed. A fixed expiry is noticed only when somebody asks. */
+  /**
+   * A stream with a reader is in use, so its TTL is renewed. A fixed expiry is noticed only when the stream is queried.
+   */
   private nextLookMs({ ttlSeconds, expiresAtMs = Number.POSITIVE_INFINITY }: StreamState): number {
     return ttlSeconds === undefined ? expiresAtMs - this.host.timeMs() : (ttlSeconds * 1000) / 3
   }
@@ -154,7 +157,7 @@ export class LiveReader implements Following, Watcher {
     this.isPaused = !this.reading.sink.onChunk(chunk)
   }
 
-  /** Once it has begun, it waits for as long as its partition can come back. */
+  /** After its first delivery, a reader keeps waiting for as long as its partition can recover. */
   private fail(error: StreamBusError): void {
     if (this.isStopped) return
     if (error.retriable && this.hasDelivered) return this.onLost()

@@ -1,5 +1,5 @@
 /**
- * Finds the headers from which a machine loads a stream. Usually that is the one of its last record.
+ * Finds the headers from which a machine loads a stream. Usually that is just the header of its last record.
  * Runs on: main. Touches: the key index.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'

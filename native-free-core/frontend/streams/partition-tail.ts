@@ -1,5 +1,5 @@
 /**
- * Follows the end of one partition for all its live readers, and hands each batch to those who watch its key.
+ * Follows the end of one partition for all its live readers, and passes each batch to the watchers of its key.
  * Runs on: main. Touches: one fetch at a time.
  */
 import { streamLimits } from '#core/base/config/stream-limits.js'
@@ -28,7 +28,7 @@ const maxWaitMs = 30_000
 export class PartitionTail implements FetchSink {
   /** Where the next fetch begins: a watcher that is added now gets every batch from there on. */
   nextOffset = 0
-  /** Undefined: it isn't running. */
+  /** Undefined while the tail isn't running. */
   private startOffset: number | undefined
   private fetch: Fetch | undefined
   private readonly watchers = new Map<string, Set<Watcher>>()
@@ -58,7 +58,7 @@ export class PartitionTail implements FetchSink {
     if (this.isEmpty && this.fetch !== undefined) this.sources.fetches.cancel(this.fetch)
   }
 
-  /** Starts at `offset` unless it is running. False: it started later than that. */
+  /** Starts the tail at `offset` unless it is running. Returns false if it started after that offset. */
   coverFrom(offset: number): boolean {
     if (this.startOffset !== undefined) return this.startOffset <= offset
     this.startOffset = this.nextOffset = offset
@@ -78,7 +78,7 @@ export class PartitionTail implements FetchSink {
     else this.handOut(block).catch(() => this.onFetchError())
   }
 
-  /** Watchers find out what is wrong when they look at their streams again. */
+  /** Watchers find the cause when they read their streams' state again. */
   onFetchError(): void {
     this.fetch = this.startOffset = undefined
     for (const watchers of this.watchers.values()) for (const watcher of watchers) watcher.onLost()

@@ -42,7 +42,7 @@ export async function readChunk(stream: StoredStream, snapshot: StreamSnapshot, 
   return { state: snapshot.state, from, to: chunk.to, parts: chunk.parts, seek }
 }
 
-/** Where the append ends that holds the data at `position`. At the end of the stream, that position. */
+/** Returns the end of the append that holds the data at `position`, or `position` itself at the end of the stream. */
 export async function endOfAppend(stream: StoredStream, snapshot: StreamSnapshot, position: number): Promise<number> {
   const leg = (await legsOf(stream, snapshot, position))[0]!
   if (position === leg.until) return position
@@ -126,7 +126,7 @@ async function findOffset({ stream, state, seek }: Leg, position: number): Promi
   return low.offset
 }
 
-/** Records may vanish under a reader only after their stream was deleted. A hole is never passed over. */
+/** Records may vanish under a reader only after their stream was deleted. A hole is never skipped. */
 async function whyMissing(stream: StoredStream, state: StreamState, position: number): Promise<StreamBusError> {
   const found = await stream.ask({ kind: 'head', touches: false })
   if (found.kind !== 'found' || found.state.firstOffset !== state.firstOffset) return deletedMeanwhile(stream.path)

@@ -1,5 +1,5 @@
 /**
- * One stream's way to its shard and to the key index. It checks no rights.
+ * One stream's access to its shard and to the key index. It checks no rights.
  * Runs on: main. Touches: the stream proxy, the key index.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'

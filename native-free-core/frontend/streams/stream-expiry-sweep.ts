@@ -1,6 +1,6 @@
 /**
- * One pass over all streams of a partition, for those that nobody asks for any more: it expires what is due, drops
- * forks that don't exist, counts each principal's streams, and finds how much of the log's start is dead.
+ * One pass over all streams of a partition, for those that are no longer accessed. It expires the ones that are due,
+ * drops forks that don't exist, counts each principal's streams, and finds how much of the log's start is dead.
  * Runs on: main of the partition's leader. Touches: the key index, the log (reads), the machines.
  *
  * Only the machine decides that a stream ends, so a sweep may see old states, and may stop anywhere.
@@ -29,7 +29,7 @@ export interface SweepContext {
   readonly loader: StreamLoader
   readonly steps: ForkSteps
   readonly index: StreamIndex
-  /** Some whole batches from the offset on. */
+  /** Returns some whole batches, starting at the offset. */
   fetch(offset: number): Promise<Uint8Array>
   timeMs(): number
   /** Leaves time for clients. Rejects when the sweep should end. */
@@ -37,7 +37,7 @@ export interface SweepContext {
 }
 
 const pageStreams = 256
-/** A deleted stream normally goes with its last fork. Only a crash in between needs another look. */
+/** A deleted stream is normally removed with its last fork. Only a crash in between makes another review necessary. */
 const forkReviewMs = 3_600_000
 
 export class StreamExpirySweep {
@@ -103,9 +103,9 @@ export class StreamExpirySweep {
   }
 
   /**
-   * Where the oldest stream that exists begins. Files are deleted on this answer, so it comes from the log itself, and
-   * a stream counts as dead only if a later record of its key says so. A gap in the index can't cost data.
-   * Every batch is checked, because damage in this copy would otherwise delete the stream from all copies.
+   * Returns where the oldest existing stream begins. Files are deleted based on this, so it is read from the log
+   * itself, and a stream counts as dead only if a later record of its key says so. A gap in the index therefore can't
+   * lose data. Every batch is checked, because damage in this copy would otherwise delete the stream from all copies.
    */
   private async findFirstKept({ deadBelow, endOffset }: SweepOrder): Promise<number> {
     let offset = deadBelow

@@ -1,10 +1,10 @@
 /**
- * The only way to the machines on this broker. When a machine doesn't have a stream in memory, the loader looks it up
- * in the key index and sends the stream's requests again, in their order.
+ * All requests to the machines on this broker go through the loader. When a machine doesn't have a stream in memory,
+ * the loader looks it up in the key index and resends the stream's requests in order.
  * Runs on: main. Touches: this broker's shards, the key index.
  *
- * Requests wait here and not on the shard: there they could take all the room of the reply ring, and keep out the
- * `load` that they wait for.
+ * Requests wait here rather than on the shard, where they could fill the reply ring and block the `load` that they wait
+ * for.
  */
 import { streamLimits } from '#core/base/config/stream-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -32,11 +32,11 @@ interface StreamQueue {
   readonly key: string
   sentCount: number
   heldBytes: number
-  /** Came back because the stream isn't in memory. While there are any, new requests wait in `later`. */
+  /** Requests that came back because the stream isn't in memory. While there are any, new requests wait in `later`. */
   readonly returned: Pending[]
   readonly later: Pending[]
   endOffset: number
-  /** Since a request was last served. */
+  /** The number of loads since a request was last served. */
   loadCount: number
   failure: StreamBusError | undefined
 }

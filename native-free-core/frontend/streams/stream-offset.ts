@@ -14,7 +14,7 @@ export function offsetOf(state: StreamState, position = state.position): string 
   return `${digits(state.generation)}_${digits(position)}`
 }
 
-/** The position that an offset names, before the stream is known. Undefined: its end. */
+/** Returns the position that an offset names, before the stream is known. Undefined means the stream's end. */
 export function wantedPosition(offset: string): number | undefined {
   if (offset === 'now') return undefined
   if (offset === '-1') return 0
@@ -22,7 +22,7 @@ export function wantedPosition(offset: string): number | undefined {
   throw invalid(`${quoted(offset)} is not an offset`, 'Use -1, now, or the Stream-Next-Offset of an earlier answer.')
 }
 
-/** Throws unless the offset lies in this very stream. */
+/** Throws unless the offset belongs to this exact stream. */
 export function positionIn(state: StreamState, offset: string): number {
   const position = wantedPosition(offset) ?? state.position
   if (offset.includes('_') && offset !== zero && !offset.startsWith(digits(state.generation))) {

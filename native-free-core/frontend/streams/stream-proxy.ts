@@ -1,5 +1,5 @@
 /**
- * The way to a stream, through any broker. It checks no rights.
+ * Sends commands to a stream, through any broker. It checks no rights.
  * Runs on: main. Touches: the shards' rings, the key index, the forwarder.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'

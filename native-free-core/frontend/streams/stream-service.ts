@@ -112,7 +112,7 @@ export class StreamService {
     return this.readFrom(stream, found, positionIn(found.state, offset))
   }
 
-  /** The caller stops it when the client leaves or loses its right. */
+  /** The caller must stop it when the client leaves or loses its right. */
   follow(caller: StreamCaller, name: StreamName, offset: string, sink: StreamSink): Following {
     const stream = this.open(caller, name, 'read')
     return this.readers.add({ stream, offset, sink, read: (snapshot, from) => this.readFrom(stream, snapshot, from) })
@@ -163,7 +163,7 @@ export class StreamService {
     return { contentType, ttlSeconds, expiresAtMs, fork }
   }
 
-  /** The metadata has the topic before every shard does, so all wait for a creation that is under way. */
+  /** The metadata has the topic before every shard does, so all callers wait for a creation in progress. */
   private ensureDefaultTopic(caller: StreamCaller): Promise<void> | undefined {
     if (this.topicNamed(defaultTopic) !== undefined) return this.topicCreation
     this.topicCreation ??= createDefaultTopic(this.services.context, caller).finally(() => {

@@ -7,7 +7,7 @@ import type { Lifetime, ProducerClaim, StreamState } from '#core/coordinators/st
 import type { Requester } from '../auth/audit.js'
 
 export interface StreamCaller extends Requester {
-  /** Its reads that still wait for their turn are dropped. */
+  /** Once this is true, its reads that still wait for their turn are dropped. */
   readonly isClosed: boolean
 }
 
@@ -20,7 +20,7 @@ export interface StreamName {
 export interface ForkPoint {
   /** The source, in the same topic. */
   readonly path: string
-  /** Absent: the end of the source. */
+  /** Defaults to the end of the source. */
   readonly offset?: string | undefined
   /** Bytes or messages into the append that follows `offset`. */
   readonly subOffset?: number | undefined
@@ -43,7 +43,7 @@ export interface AppendOptions {
   /** Must sort after that of the previous append. */
   readonly seq?: string | undefined
   readonly producer?: ProducerClaim | undefined
-  /** From an earlier state: a stream that was recreated since then counts as missing. */
+  /** Taken from an earlier state. A stream that was recreated since then counts as missing. */
   readonly firstOffset?: number | undefined
 }
 
@@ -60,11 +60,14 @@ export interface StreamChunk {
 /** Never called before `follow` has returned, or after `stop`. */
 export interface StreamSink {
   /**
-   * The first chunk comes at once and may be empty. Later ones have data or are the end.
-   * Returns false to get nothing more until `resume`.
+   * The first chunk comes at once and may be empty. Later ones have data or mark the end. Return false to pause until
+   * `resume`.
    */
   onChunk(chunk: StreamChunk): boolean
-  /** Ends the reading, for example because the stream was deleted. A change of leader doesn't. */
+  /**
+   * Called when reading fails for good, for example because the stream was deleted. A change of leader doesn't cause
+   * it.
+   */
   onError(error: StreamBusError): void
 }
 

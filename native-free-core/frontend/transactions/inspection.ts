@@ -32,7 +32,7 @@ const maxListed = 1000
 const maxListedPartitions = 10_000
 const everything = { id: '', producerId: -1, visible: Grant.all, onlyUnfinished: true }
 
-/** Those in a transaction come first. */
+/** Returns the partition's producers, those in a transaction first. */
 export function producersOf({ questions }: BaseServices, partitionId: number): Promise<Producer[]> {
   const read = (view: DataView, at: number): Producer[] =>
     Array.from({ length: view.getUint32(at + ProducersReply.countAt, true) }, (_, index) => {
@@ -58,7 +58,7 @@ async function openingsIn(services: BaseServices, partitionIds: readonly number[
   return { openings, isComplete: isComplete && openings.length < maxListedPartitions }
 }
 
-/** Of the topics that the caller may see, and that have a leader to ask. */
+/** Returns the partitions that the caller may see and that have a reachable leader. */
 function partitionsFor({ context }: BaseServices, { principal }: CoordinatorCaller): number[] {
   return context.cluster
     .image()
@@ -108,7 +108,7 @@ export async function listTransactions(
     ({ producerId, partitionId }) =>
       id === '' && isKnown[producerId % isKnown.length]! && !explained.has(`${producerId} ${partitionId}`),
   )
-  // Most of them have merely ended between the two questions.
+  // Most of them have merely ended between the two queries.
   const again = await openingsIn(services, [...new Set(suspects.map(({ partitionId }) => partitionId))])
   const stillOpen = new Set(again.openings.map((one) => `${one.partitionId} ${one.transactionFirstOffset}`))
   const hanging = suspects.filter((one) => stillOpen.has(`${one.partitionId} ${one.transactionFirstOffset}`))
@@ -175,8 +175,8 @@ function describeHanging(services: BaseServices, hanging: readonly Opening[]): U
 }
 
 /**
- * Aborts the producer's transaction of this epoch. Its coordinator does that if it knows the transaction, so all of it
- * is aborted. Otherwise the partitions are told directly: those named, or all. Rejects with INVALID_TXN_STATE.
+ * Aborts the producer's transaction of this epoch. If the coordinator knows the transaction, it aborts all of it.
+ * Otherwise markers go directly to the given partitions, or to all. Rejects with INVALID_TXN_STATE.
  */
 export async function abortTransaction(
   services: BaseServices,
@@ -190,7 +190,8 @@ export async function abortTransaction(
     `producer ${producerId} has no open transaction with epoch ${epoch}`,
   )
   if (transactions.topic === undefined || producerId < 0) throw none
-  // Partitions first: what is still open there after the coordinator has forgotten it will never get a marker.
+  // Ask the partitions first: a transaction that is still open there after the coordinator has dropped it will never
+  // get a marker.
   const { openings } = await openingsIn(services, partitionIds)
   const known = await unfinishedOf(services, producerId)
   const own = openings.filter((one) => one.producerId === producerId && one.epoch === epoch)

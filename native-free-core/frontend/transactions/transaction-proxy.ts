@@ -1,9 +1,9 @@
 /**
- * The way to the coordinators of transactions. The caller has checked the client's rights.
+ * The proxy for transaction coordinators. The caller has checked the client's rights.
  * Runs on: front-end threads. Touches: the rings through the group proxy, metadata when it creates their topic.
  *
- * A transactional id belongs to a partition by its hash, as in Kafka. Its producer ids leave the number of
- * that partition as their remainder, so a batch alone says who has to confirm it.
+ * A transactional id maps to a partition by its hash, as in Kafka. Its producer ids modulo the partition count give
+ * that partition's number, so a batch alone identifies the coordinator that must confirm it.
  */
 import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
 import { decode, encode } from '#core/coordinators/common/shapes.js'
@@ -51,12 +51,15 @@ export class TransactionProxy {
     this.topics = new InternalTopics(context.cluster)
   }
 
-  /** Undefined: no transactional id was ever used. */
+  /** Undefined if no transactional id was ever used. */
   get topic(): TopicImage | undefined {
     return this.topics.find(transactionTopic)
   }
 
-  /** Creates it on first need. Rejects with COORDINATOR_NOT_AVAILABLE, or if the cluster has older brokers. */
+  /**
+   * Returns the state topic, and creates it on first use. Rejects with COORDINATOR_NOT_AVAILABLE, or if the cluster has
+   * older brokers.
+   */
   async stateTopic(): Promise<TopicImage> {
     requireLevel(this.context.cluster.image(), 3, 'a transaction')
     return this.topics.ensure(transactionTopic).catch((error: unknown) => {
@@ -131,7 +134,7 @@ export class TransactionProxy {
     )
   }
 
-  /** One at a time: callers that took turns could each get the wrong remainder for ever. */
+  /** Allocations run one at a time, because interleaved callers could each get the wrong remainder forever. */
   private allocate(remainder: number, divisor: number): Promise<number> {
     const allocation = this.lastAllocation.then(async () => {
       for (;;) {

@@ -3,7 +3,8 @@
  * part of the open transaction (KIP-890). Otherwise it could begin one that nobody would ever end.
  * Runs on: front-end threads. Touches: the batch's leader epoch, which no CRC covers and the shard overwrites.
  *
- * That field takes the transaction's serial to the shard, which refuses the batch if it has that marker already.
+ * That field carries the transaction's serial to the shard, which refuses the batch if it already has that
+ * transaction's marker.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -19,7 +20,7 @@ export interface TransactionalWriter {
   readonly owner: ProduceOwner
   /** Its producer uses each epoch for one transaction, and a write adds its partition. Older clients add first. */
   readonly addsPartitions: boolean
-  /** Passes a confirmed batch on. Returns as `ShardProxy.produce`. */
+  /** Passes a confirmed batch on. Returns the same codes as `ShardProxy.produce`. */
   send(batch: ProducedBatch): number
 }
 
@@ -38,7 +39,7 @@ interface ProducerQueue {
   confirmed?: { readonly epoch: number; readonly serial: number; readonly partitionIds: Set<number>; untilMs: number }
 }
 
-/** Far less than a partition remembers a marker. */
+/** Far shorter than the time for which a partition remembers a marker. */
 const confirmedMs = 10_000
 
 export function isTransactional({ bytes, start, length }: ProducedBatch): boolean {
@@ -63,7 +64,7 @@ export class TransactionalWrites {
     this.proxy = proxy
   }
 
-  /** As `ShardProxy.produce`, for a batch that `isTransactional`. */
+  /** Like `ShardProxy.produce`, for a batch that `isTransactional`. */
   produce(writer: TransactionalWriter, batch: ProducedBatch): number {
     const header = headerOf(batch)
     const producerId = Number(header.getBigInt64(BatchLayout.producerIdAt))
@@ -101,16 +102,16 @@ export class TransactionalWrites {
     this.sweepAt = 2 * this.queues.size + 256
   }
 
-  /** -1: the coordinator has to be asked. */
+  /** Returns -1 if the coordinator has to be asked. */
   private knownSerial({ confirmed }: ProducerQueue, { writer, batch, epoch }: Waiting): number {
     const isKnown = writer.addsPartitions && confirmed?.epoch === epoch && confirmed.partitionIds.has(batch.partitionId)
     return isKnown && this.context.loop.nowMs() < confirmed.untilMs ? confirmed.serial : -1
   }
 
-  /** One question at a time, for all the batches that have come meanwhile. */
+  /** Sends one query at a time, which covers all batches that have arrived meanwhile. */
   private async work(queue: ProducerQueue): Promise<void> {
     const { router } = this.context
-    // The other batches of the same request come first.
+    // Let the other batches of the same request queue up first.
     await Promise.resolve()
     while (queue.waiting.length > 0) {
       const [first] = queue.waiting as [Waiting]

@@ -1,6 +1,6 @@
 /**
- * Messages between a front end and the thread that runs its filters. They are few: a filter speaks some ten times a
- * second, or when it has found enough for a frame.
+ * Messages between a front end and the thread that runs its filters. They are infrequent: a filter reports about ten
+ * times a second, or when it has found enough for a frame.
  * Runs on: front-end threads, filter workers. Touches: types only.
  *
  *   open -> opened | refused      more -> found (one answer each) -> more ...      close, ended: nothing follows
@@ -14,7 +14,7 @@ export interface FilterSettings {
   readonly reader: Omit<RingPair, 'doorbell'> & { readonly doorbell: SharedArrayBuffer }
   /** The thread's counters. */
   readonly metrics: SharedArrayBuffer
-  /** Of the data folder's absolute path. */
+  /** The length of the data folder's absolute path. */
   readonly dataFolderBytes: number
   readonly maxInFlightBytes: number
   readonly isInCluster?: boolean
@@ -22,7 +22,7 @@ export interface FilterSettings {
   readonly progress: SharedArrayBuffer
 }
 
-/** Two words: how far the thread has come, ever growing, and the id of the filter that it works for; 0: none. */
+/** Two words: a progress count that only grows, and the id of the filter that the thread is running, or 0 if none. */
 export const FilterProgress = { countIndex: 0, idIndex: 1, sizeBytes: 8 } as const
 
 /** In a cluster, main fetches what this broker's own copy doesn't have. */
@@ -47,10 +47,10 @@ export type ToFilter =
       /** The partition's number in its topic. */
       readonly partition: number
       readonly offset: number
-      /** Where the partition ends now: reaching it is worth a message. */
+      /** The partition's current end. The filter sends a message when it reaches it. */
       readonly endOffset: number
     }
-  /** There is room for what is found next. */
+  /** The subscription can take the next matches. */
   | { readonly kind: 'more'; readonly id: number }
   | { readonly kind: 'close'; readonly id: number }
 

@@ -39,7 +39,7 @@ export interface FrontEndSettings<View extends ClusterView = ClusterView> {
   readonly dataFolder: string
   readonly maxSockets: number
   readonly image: SharedArrayBuffer
-  /** Undefined: the broker is on its own. */
+  /** Undefined on a standalone broker. */
   readonly view: View | undefined
   readonly tokens: readonly TokenEntry[] | undefined
   readonly tls: FrontEndTls | undefined

@@ -6,7 +6,7 @@ import type { KafkaAddresses } from '#core/cluster/reports/broker-report.js'
 import type { ListedBroker } from '#core/cluster/reports/listed-brokers.js'
 import type { ClusterView, FrontEndSettings } from './front-end-messages.js'
 
-/** -1: closed. */
+/** A port is -1 if it is closed. */
 export interface KafkaPorts {
   readonly internal: number
   readonly external: number
@@ -14,7 +14,7 @@ export interface KafkaPorts {
 
 export interface KafkaClusterView extends ClusterView {
   readonly brokers: readonly ListedBroker[]
-  /** The broker is cut off and leads nothing, while the others may work: clients should take it for dead. */
+  /** The broker is cut off and leads nothing, while the others may work, so clients should treat it as down. */
   readonly refusesClients?: boolean
 }
 

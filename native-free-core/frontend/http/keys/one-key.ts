@@ -1,6 +1,6 @@
 /**
  * The key that a request names, in its partition.
- * Runs on: main. Touches: the key index through the guard.
+ * Runs on: main. Touches: the key index through FrontEndServices.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

@@ -1,6 +1,6 @@
 /**
  * Which partitions a request means, where they start and end, and the offsets of a start such as `-15m` or a token.
- * Runs on: front-end threads. Touches: the shards through the guard.
+ * Runs on: front-end threads. Touches: the shards through FrontEndServices.
  */
 import { lastOffsets, specialTimestamps } from '#core/client/last-offsets.js'
 import { isResumeToken, offsetsOfToken } from '#core/client/resume-token.js'

@@ -1,6 +1,6 @@
 /**
  * One page of a topic's records, forward or backward. Partitions are merged by timestamp, and each keeps its order.
- * Runs on: front-end threads. Touches: the shards through the guard.
+ * Runs on: front-end threads. Touches: the shards through FrontEndServices.
  *
  * A page takes an unbroken stretch of each partition, so paging never skips or repeats a record. Partitions are read
  * one after another and merged at once: however many there are, a request holds about two pages.

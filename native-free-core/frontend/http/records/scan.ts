@@ -1,6 +1,6 @@
 /**
  * Reads a range of one partition, a step at a time: by fetches, or by a filtered subscription.
- * Runs on: front-end threads. Touches: the shards through the guard.
+ * Runs on: front-end threads. Touches: the shards through FrontEndServices.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { fetch } from '../../operations/fetch.js'
