@@ -30,8 +30,9 @@ export function leftOutNote(folders, scripts) {
   const left = folders.filter((folder) => !quickSuites.includes(folder) && !helperFolders.includes(folder))
   const width = Math.max(...left.map((folder) => folder.length))
   const lines = left.map((folder) => {
-    const named = [`test:${folder}`, folder === 'simulation' ? 'simulate' : folder].find((name) => name in scripts)
-    const script = named ?? Object.keys(scripts).find((name) => scripts[name].split(' ').includes(`test/${folder}`))
+    const naming = Object.keys(scripts).find((name) => scripts[name].split(' ').includes(`test/${folder}`))
+    const names = [`test:${folder}`, naming, folder === 'simulation' ? 'simulate' : folder]
+    const script = names.find((name) => name in scripts)
     return `  test/${folder.padEnd(width)}  ${script ? `npm run ${script}` : `npm test -- test/${folder}`}`
   })
   return ['Left out, because they take long or need other programs (see test/README.md):', ...lines].join('\n')

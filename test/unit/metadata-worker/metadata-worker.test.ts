@@ -11,8 +11,9 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import type { MetadataSettings } from '#core/cluster/metadata/metadata-control.js'
 import { type MetadataListeners, MetadataProxy } from '#src/broker/threads/metadata-proxy.js'
 import { MetadataHandle } from '#src/broker/threads/metadata-handle.js'
+import { findWorkers } from '#src/broker/worker-files.js'
 
-const workerUrl = new URL('../../../workers/metadata/main.js', import.meta.url)
+const workerFile = `${findWorkers()}/metadata.js`
 const register: MetadataCommand = {
   type: 'registerBroker',
   version: 1,
@@ -57,7 +58,7 @@ describe('metadata worker', () => {
   }
 
   async function start(listeners: MetadataListeners = {}): Promise<MetadataProxy> {
-    const thread = new MetadataHandle((_, options) => new Worker(workerUrl, options))
+    const thread = new MetadataHandle((_, options) => new Worker(workerFile, options))
     const proxy = await MetadataProxy.start(thread, settings(), listeners)
     running.push(proxy)
     return proxy
@@ -167,7 +168,7 @@ describe('metadata worker', () => {
   })
 
   it('touches no folder before it is told which', async () => {
-    const worker = new Worker(workerUrl)
+    const worker = new Worker(workerFile)
     const thread = new MetadataHandle(() => worker)
     // It is up when it has answered; to what it can't do yet with its end.
     thread.send({ kind: 'ping', token: 1 })

@@ -56,7 +56,7 @@ describe('the note on what was left out', () => {
   it('names every other suite with its command, also one that has no script', async () => {
     // The tool is JavaScript and has no declarations.
     const tool = (await import(`${root}/tools/run-mocha.mjs`)) as RunMocha
-    const scripts = { chaos: '', 'test:kafka': '', 'test:slow': 'node tools/test.mjs test/docs test/slow' }
+    const scripts = { chaos: '', docs: '', 'test:kafka': '', 'test:slow': 'node tools/test.mjs test/docs test/slow' }
     const note = tool.leftOutNote(['chaos', 'docs', 'kafka', 'new', 'support', 'unit'], scripts)
     expect(note.split('\n').slice(1)).to.deep.equal([
       '  test/chaos  npm run chaos',
