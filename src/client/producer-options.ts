@@ -1,5 +1,5 @@
 /**
- * What a producer is given and what it tells: records, options, reports; options are checked here.
+ * A producer's records, options and delivery reports. The options are checked here.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { maxBatchesInFlight } from '#core/client/partition-producer.js'
@@ -40,7 +40,7 @@ export type Partitioner = (record: PartitionerRecord) => number
 /** The options of `client.producer`. */
 export interface ProducerOptions {
   /**
-   * Who acknowledges a record. -1 (default): all in-sync copies; 1: the leader; 0: no broker, so records may be lost.
+   * Who acknowledges a record. -1 (default): all in-sync replicas; 1: the leader; 0: no broker, so records may be lost.
    */
   readonly acks?: -1 | 0 | 1 | undefined
   /** A batch is sent when it reaches this size. Default 256 KiB. */
@@ -57,8 +57,8 @@ export interface ProducerOptions {
    */
   readonly idempotent?: boolean | undefined
   /**
-   * The compression of batches, default none. gzip works everywhere. snappy, lz4 and zstd work in Node.js, if a package
-   * is installed; the error names it.
+   * The compression codec for batches. Default: none. gzip works everywhere. snappy, lz4 and zstd work in Node.js if a
+   * package is installed; the error names the package.
    */
   readonly compression?: CodecName | undefined
   /**
@@ -69,27 +69,30 @@ export interface ProducerOptions {
   /** Called once for each batch, when it is acknowledged or has failed. */
   readonly onDelivery?: ((report: DeliveryReport) => void) | undefined
   /**
-   * Called when the broker refuses a batch for now, for example because its disk is full. The producer sends the batch
-   * again until `deliveryTimeoutMs` is over.
+   * Called when the broker temporarily refuses a batch, for example because its disk is full. The producer retries the
+   * batch until `deliveryTimeoutMs` expires.
    */
   readonly onRetry?: ((error: StreamBusError) => void) | undefined
   /**
-   * Makes it a producer for `transaction` and `transform`. Keep the id across restarts: a new producer with the same id
-   * aborts what the old one left open, and locks the old one out.
+   * Enables `transaction` and `transform`. Keep the id across restarts: a new producer with the same id aborts what the
+   * old one left open, and locks the old one out.
    */
   readonly transactionalId?: string | undefined
-  /** The broker aborts a transaction that is open for longer. Readers wait until then. Default 30,000. */
+  /** The broker aborts a transaction that stays open longer than this. Readers wait until then. Default 30,000. */
   readonly transactionTimeoutMs?: number | undefined
-  /** True: an unknown option or field of a record is an error. Default: as in `connect`. */
+  /** If true, an unknown option or record field is an error. Default: as in `connect`. */
   readonly strict?: boolean | undefined
 }
 
 /** The result of a batch. */
 export interface DeliveryReport {
   readonly topic: string
-  /** -1: the topic could not be looked up. */
+  /** -1 if the topic could not be looked up. */
   readonly partition: number
-  /** The offset of its first record. -1: unknown, because the batch failed, `acks` is 0, or it was stored long ago. */
+  /**
+   * The offset of the first record, or -1 if it is unknown because the batch failed, `acks` is 0, or the batch was
+   * stored long ago.
+   */
   readonly baseOffset: number
   readonly recordCount: number
   /** How many times the client sent it again. */
@@ -102,7 +105,7 @@ export interface DeliveryReport {
 export interface RecordMetadata {
   readonly topic: string
   readonly partition: number
-  /** -1: unknown, because `acks` is 0 or the record was stored long ago. */
+  /** -1 if the offset is unknown, because `acks` is 0 or the record was stored long ago. */
   readonly offset: number
 }
 
@@ -129,12 +132,15 @@ export function checkRecordNames(record: ProducerRecord, isStrict: boolean | und
   if (hasUnknownField(record)) checkOptions('a record', record, recordNames, isStrict)
 }
 
-/** The same for a record of a typed topic, which names no topic. */
+/** Reports the unknown fields of a typed topic's record, which has no `topic` field. */
 export function checkTypedRecordNames(record: object, isStrict: boolean | undefined): void {
   if (hasUnknownField(record) || 'topic' in record) checkOptions('a typed record', record, typedRecordNames, isStrict)
 }
 
-/** Runs for every record. `for in` takes the names from the object's shape, and they are compared by address. */
+/**
+ * Runs for every record. It is cheap because `for in` takes the names from the object's shape, and they are compared by
+ * address.
+ */
 function hasUnknownField(record: object): boolean {
   for (const name in record) {
     const isUsual = name === 'topic' || name === 'value' || name === 'key'
@@ -167,7 +173,7 @@ export function senderOptionsOf(
   const partition = {
     batchBytes: inRange('batchBytes', options.batchBytes ?? 256 * KiB, 1, 64 * MiB),
     deliveryTimeoutMs: inRange('deliveryTimeoutMs', options.deliveryTimeoutMs ?? 120_000, 1, 2 ** 31),
-    // Without sequence numbers a batch must not overtake one that is sent again.
+    // Without sequence numbers, allow only one batch in flight, so that none overtakes a retry.
     maxInFlight: isIdempotent || acks === 0 ? maxBatchesInFlight : 1,
     ...(codec === 0 ? {} : { codec, compress: compressWith(platform, codec) }),
   }

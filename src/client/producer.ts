@@ -1,5 +1,6 @@
 /**
- * Sends records in batches: by size and time, idempotent, in order per partition, again after lost connections.
+ * Sends records in batches, by size and time. It is idempotent, keeps the order within a partition, and retries after
+ * lost connections.
  * Runs on: main thread of clients, browsers. Touches: the batch sender, what is known of topics.
  *
  * `write` is the fast path: nothing is allocated for a record beyond what the caller made. `send` gives a promise for
@@ -44,10 +45,10 @@ interface ProducerTopic {
   info: TopicInfo | undefined
   partitioner: StickyPartitioner
   readonly slots: (Slot | undefined)[]
-  /** Records that came before the broker told the partitions, oldest first. */
+  /** Records waiting for the broker to report the topic's partitions, oldest first. */
   held: HeldRecord[]
   resolving: Promise<void> | undefined
-  /** Why the broker has not told them yet. */
+  /** Why the last lookup of the partitions failed. */
   lookUpError: StreamBusError | undefined
 }
 
@@ -55,7 +56,7 @@ type Settle = (batch: ProduceBatch, index: number, partition: number) => void
 
 interface HeldRecord {
   readonly record: ProducerRecord
-  /** Of `send`; both absent for `write`. */
+  /** `settle` and `fail` are set for `send`, and undefined for `write`. */
   readonly settle: Settle | undefined
   readonly fail: ((error: StreamBusError) => void) | undefined
   readonly deadlineMs: number
@@ -63,7 +64,7 @@ interface HeldRecord {
 
 /** Producers start at different partitions. */
 const firstPartitionRange = 1 << 20
-/** What a held record counts for beyond its bytes. */
+/** The memory charged for a held record, in addition to its bytes. */
 const heldRecordBytes = 200
 
 /** Sends records to any topic. Get one from `client.producer()`, and close it when you are done. */
@@ -223,8 +224,9 @@ export class Producer {
   }
 
   /**
-   * Calls `eachRecord` for all that a consumer with a `group` or `name` reads. What it sends through `tx` is committed
-   * together with the consumer's position, so each record takes effect exactly once. Resolves when the consumer ends.
+   * Calls `eachRecord` for every record that a consumer with a `group` or `name` reads. What it sends through `tx` is
+   * committed together with the consumer's position, so each record takes effect exactly once. Resolves when the
+   * consumer ends.
    * @example
    * await producer.transform(consumer, (record, tx) => tx.write({ topic: 'loud', value: record.text().toUpperCase() }))
    */
@@ -242,7 +244,7 @@ export class Producer {
     return this.transactions
   }
 
-  /** Resolves when there is room for more records. */
+  /** Resolves when the buffer has space for more records. */
   ready(options?: CallOptions): Promise<void> {
     checkCallOptions(options, this.isStrict)
     if (this.hasBufferSpace()) return Promise.resolve()
@@ -301,7 +303,7 @@ export class Producer {
     done()
   }
 
-  /** Flushes and closes. Records that are not acknowledged when `signal` fires have failed. */
+  /** Flushes and closes. Records that are still unacknowledged when `signal` fires fail. */
   async close(options: CallOptions = {}): Promise<void> {
     if (this.refusal !== undefined) return this.flush()
     if (this.isClosed) return
@@ -313,7 +315,7 @@ export class Producer {
     }
   }
 
-  /** `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
@@ -430,7 +432,7 @@ export class Producer {
 
   private finished(batch: ProduceBatch, slot: Slot): void {
     if (batch.pieces === undefined) this.report(batch, slot)
-    // The whole comes after its last piece.
+    // For a split batch, this is called again for the whole after its last piece.
     if (batch.whole !== undefined) return
     this.bufferedBytes -= batch.memoryBytes
     if (batch.waiting !== undefined) for (const listener of batch.waiting) listener(batch)
@@ -454,7 +456,7 @@ export class Producer {
     for (const waiter of this.readyWaiters) waiter.resolve()
   }
 
-  // Topics that are not known yet, or not any more.
+  // Unknown and deleted topics.
 
   private hold(topic: ProducerTopic, record: ProducerRecord, settle?: Settle, fail?: HeldRecord['fail']): void {
     topic.held.push({ record, settle, fail, deadlineMs: Date.now() + this.deliveryTimeoutMs })
@@ -467,7 +469,7 @@ export class Producer {
     return topic.info === undefined || isUnknown(partition, topic)
   }
 
-  /** Asks for the topic of a record. Rejects if there is none. */
+  /** Looks up a record's topic. Rejects if it doesn't exist. */
   private async lookUp(record: ProducerRecord, signal: AbortSignal | undefined): Promise<void> {
     await this.known.getWith(record.topic, record.partition ?? 0, { signal })
     const topic = this.topicOf(record.topic)
@@ -475,7 +477,7 @@ export class Producer {
     await topic.resolving
   }
 
-  /** Never rejects: held records hear of errors themselves. Asks for as long as the time of one of them lasts. */
+  /** Retries the lookup while any held record is within its deadline. Never rejects: errors go to the held records. */
   private async resolve(topic: ProducerTopic): Promise<void> {
     for (let attempt = 0; attempt === 0 || topic.held.length > 0; attempt++) {
       if (attempt > 0) await delay(backoffMs(attempt - 1, retryBackoff, Math.random()))
@@ -504,7 +506,7 @@ export class Producer {
   private adopt(topic: ProducerTopic, reported: TopicInfo): void {
     const known = topic.info ?? reported
     const isOther = known.topicId !== reported.topicId
-    // A topic never shrinks, so that broker's metadata is behind.
+    // A topic never shrinks, so fewer partitions mean that the broker's metadata is stale.
     const info = !isOther && reported.partitions.length < known.partitions.length ? known : reported
     if (topic.info?.partitions.length !== info.partitions.length) {
       topic.partitioner = new StickyPartitioner(info.partitions.length, Math.floor(Math.random() * firstPartitionRange))
@@ -572,7 +574,7 @@ export class Producer {
     }
   }
 
-  /** The broker does not know a partition: the topic was deleted, perhaps made anew. */
+  /** Called when the broker doesn't know a partition, because the topic was deleted and perhaps recreated. */
   private lookAgain(name: string): void {
     const topic = this.topics.get(name)
     if (topic === undefined || topic.resolving !== undefined) return
@@ -584,7 +586,7 @@ export class Producer {
     try {
       this.adopt(topic, await this.known.get(topic.name))
     } catch (error) {
-      // Other errors pass; the tick sends again, and the broker's answer leads back to here.
+      // Other errors are transient. The tick resends, and the broker's response leads back here.
       if (StreamBusError.is(error) && error.name === 'UNKNOWN_TOPIC_OR_PARTITION') this.dropTopic(topic, error)
     } finally {
       topic.resolving = topic.held.length > 0 ? this.resolve(topic) : undefined
@@ -602,7 +604,7 @@ export class Producer {
     if (this.lastTopic === topic) this.lastTopic = undefined
   }
 
-  /** Another cluster answers at the address: its topics have other ids. */
+  /** Called when a different cluster answers at the address, so the topics have new ids. */
   private clusterChanged(): void {
     this.sender.clusterChanged()
     for (const topic of this.topics.values()) this.lookAgain(topic.name)
@@ -635,7 +637,7 @@ function whenDone(batch: ProduceBatch, listener: (batch: ProduceBatch) => void):
   batch.waiting.push(listener)
 }
 
-/** An error of a program's callback is the program's, not the connection's. */
+/** Rethrows a callback's error as an uncaught error, so that it doesn't break the connection. */
 function callSafely(callback: () => void): void {
   try {
     callback()

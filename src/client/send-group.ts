@@ -10,7 +10,7 @@ interface Place {
   readonly topic: string
   readonly partition: number
   readonly batch: ProduceBatch
-  /** Of the record in the batch. */
+  /** The record's index in the batch. */
   readonly index: number
 }
 
@@ -19,7 +19,9 @@ export class SendGroup {
   private readonly unfinished = new Set<ProduceBatch>()
   private onDone: (() => void) | undefined
 
-  /** The record that was added to the batch last. True: `finished` must be called when the batch is done. */
+  /**
+   * Registers the batch's last record. If this returns true, the caller must call `finished` when the batch is done.
+   */
   add(topic: string, partition: number, batch: ProduceBatch): boolean {
     this.places.push({ topic, partition, batch, index: batch.recordCount - 1 })
     batch.awaitedCount++
@@ -28,7 +30,7 @@ export class SendGroup {
     return true
   }
 
-  /** A record that went into no batch. */
+  /** Registers a record that failed before it entered a batch. */
   addFailed(error: StreamBusError): void {
     this.places.push(error)
   }

@@ -1,5 +1,5 @@
 /**
- * Where brokers are: HOST:PORT as people write it, and the list of them that a client tries in turn.
+ * Parses broker addresses such as HOST:PORT, and holds the list that a client tries in turn.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -10,13 +10,13 @@ const defaultPort = 9400
 export interface ServerAddress {
   readonly url: string
   readonly isSecure: boolean
-  /** HOST:PORT, or wss://HOST:PORT: for messages, and good as an address again. */
+  /** HOST:PORT or wss://HOST:PORT. It is used in messages, and is itself a valid address. */
   readonly text: string
 }
 
 /**
- * Takes HOST, HOST:PORT, [IPV6]:PORT, and the same after ws:// or wss://. `isSecure`: without a scheme it is wss://.
- * Throws USAGE.
+ * Accepts HOST, HOST:PORT and [IPV6]:PORT, optionally after ws:// or wss://. If `isSecure` is true, an address without
+ * a scheme means wss://. Throws USAGE.
  */
 export function parseServerAddress(server: string, isSecure = false): ServerAddress {
   const match = /^(?:(wss?):\/\/)?(\[[0-9a-fA-F:.%]+\]|[^\s:/?#[\]]+)(?::(\d{1,5}))?\/?$/.exec(server.trim())
@@ -32,14 +32,14 @@ export function parseServerAddress(server: string, isSecure = false): ServerAddr
   return { url: `ws://${hostAndPort}/`, isSecure: false, text: hostAndPort }
 }
 
-/** The brokers of a client: one is tried after the other. */
+/** A client's brokers, which are tried in turn. */
 export class ServerList {
   readonly count: number
   readonly addresses: readonly ServerAddress[]
-  /** Another broker of the cluster, which is tried once before the list goes on. */
+  /** Another broker of the cluster, which is tried once before the list continues. */
   private detour: ServerAddress | undefined
   private index = 0
-  /** Why each was not reached since one was last, in the order of the attempts. */
+  /** The errors since the last successful connection, in the order of the attempts. */
   private errors: StreamBusError[] = []
 
   /** Throws USAGE. */
@@ -61,7 +61,7 @@ export class ServerList {
     this.detour = address
   }
 
-  /** The next one is the current from now on. */
+  /** Moves on to the next address. */
   advance(): void {
     this.detour = undefined
     this.index = (this.index + 1) % this.count
@@ -79,12 +79,12 @@ export class ServerList {
     return this.errors.length
   }
 
-  /** Whether each has been tried since one was last reached. */
+  /** Whether every address has been tried since the last successful connection. */
   get isExhausted(): boolean {
     return this.errors.length === this.count
   }
 
-  /** Why none can be reached; what is not cured by waiting counts for more than what may be. */
+  /** Explains why no broker can be reached. A permanent error takes precedence over a retriable one. */
   get error(): StreamBusError | undefined {
     const worst = this.errors.find((error) => !error.retriable) ?? this.errors[this.errors.length - 1]
     if (worst === undefined || this.errors.length === 1) return worst

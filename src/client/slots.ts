@@ -1,5 +1,5 @@
 /**
- * How many calls may run at once.
+ * Limits how many calls run at once.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 export class Slots {
@@ -10,7 +10,7 @@ export class Slots {
     this.freeCount = count
   }
 
-  /** Undefined: the slot is yours now. */
+  /** Returns undefined if a slot was free, or a promise that resolves when one is. */
   take(): Promise<void> | undefined {
     if (this.freeCount > 0) {
       this.freeCount--
@@ -21,7 +21,7 @@ export class Slots {
     })
   }
 
-  /** Who has waited longest gets it. */
+  /** Passes the slot to the caller that has waited longest. */
   giveBack(): void {
     const next = this.waiting.shift()
     if (next === undefined) this.freeCount++

@@ -1,5 +1,5 @@
 /**
- * Where a consumer begins: what people say (earliest, five minutes ago, the last ten records) made offsets.
+ * Turns a consumer's start point (earliest, five minutes ago, the last ten records) into offsets.
  * Runs on: clients, browsers. Touches: the clock, for times ago; asks the broker through the function it is given.
  */
 import { lastOffsets, type OffsetLookUp, specialTimestamps } from '#core/client/last-offsets.js'
@@ -39,7 +39,7 @@ type Kind =
   | { readonly kind: 'last'; readonly count: number }
   | { readonly kind: 'token'; readonly token: string }
 
-/** Throws USAGE for what is no start point, naming it. */
+/** Throws USAGE, naming the value, if it is not a valid start point. */
 export function checkStartPoint(from: StartPoint, nowMs = Date.now()): Kind {
   if (from === 'earliest') return { kind: 'offset', offset: () => earliestOffset }
   if (from === 'latest') return { kind: 'offset', offset: () => latestOffset }
@@ -58,7 +58,7 @@ export function checkStartPoint(from: StartPoint, nowMs = Date.now()): Kind {
   throw notUnderstood(from)
 }
 
-/** For the broker's ListOffsets. Throws USAGE for what is no time. */
+/** Returns the timestamp for the broker's ListOffsets. Throws USAGE if `spec` is not a time. */
 export function timestampOf(
   spec: keyof typeof specialTimestamps | TimeAgo | Date | { readonly timestampMs: number },
 ): number {

@@ -7,7 +7,10 @@ import type { CallOptions } from './connection.js'
 import type { Token } from './link.js'
 import type { TlsOptions } from './platform/platform.js'
 
-/** How streams travel: over one WebSocket for all tabs, over the client's own, or by `fetch` and server-sent events. */
+/**
+ * The transport for streams: one WebSocket shared by all tabs, the client's own WebSocket, or `fetch` and server-sent
+ * events.
+ */
 export type StreamTransport = 'shared-websocket' | 'websocket' | 'http'
 
 /** The options of `streamClient`. */
@@ -16,7 +19,7 @@ export interface StreamClientOptions {
   readonly server?: string | undefined
   /** Several brokers instead of one. When one fails, the client continues with the next. */
   readonly servers?: readonly string[] | undefined
-  /** A token or ticket, or a function that fetches one. The client calls it again before the ticket ends. */
+  /** A token or ticket, or a function that fetches one. The client calls it again before the ticket expires. */
   readonly token?: Token | undefined
   /** Certificates for TLS, in Node.js only. With this option, the client never falls back to HTTP. */
   readonly tls?: TlsOptions | undefined
@@ -26,7 +29,7 @@ export interface StreamClientOptions {
   readonly workerUrl?: string | undefined
   /** How long a call keeps trying. Default 30,000. Readers that follow a stream never give up. */
   readonly requestTimeoutMs?: number | undefined
-  /** True: an unknown option is an error. Default false: each gets one warning. */
+  /** If true, an unknown option is an error. Default false: each gets one warning. */
   readonly strict?: boolean | undefined
   /** Called with the transport whenever it changes, and with `lost` and the reason while requests fail. */
   readonly onStateChange?: ((state: StreamTransport | 'lost', error?: StreamBusError) => void) | undefined
@@ -36,7 +39,10 @@ export interface StreamClientOptions {
 export interface StreamOptions {
   /** A topic with `kind: streams`. Default `streams`. */
   readonly topic?: string | undefined
-  /** What you write. Default `application/json`: any JSON value. Other types take strings and bytes. */
+  /**
+   * The type of the data that you write. Default `application/json`, which takes any JSON value. Other types take
+   * strings and bytes.
+   */
   readonly contentType?: string | undefined
   /** A token or ticket for this stream, instead of the client's. */
   readonly token?: Token | undefined

@@ -1,13 +1,14 @@
 /**
- * `run` with `orderBy: 'key'`: records of a partition are worked on at once, those with the same key one after another.
+ * Implements `run` with `orderBy: 'key'`. Records of a partition are processed concurrently, but those with the same
+ * key in order.
  * Runs on: main thread of clients, browsers. Touches: the feed's partitions.
  *
  *   partition 3   k1  k2  k1  k3  k2      read in order, into one lane for each key
  *                 |
  *                 +- fails, and waits to be tried again: the second k1 waits, k2 and k3 go on
  *
- * A partition is finished up to its first unfinished record. What is finished beyond that is in `part.ahead`, so that
- * it is left out if the partition is read again from there.
+ * A partition counts as finished up to its first unfinished record. Finished records beyond that are kept in
+ * `part.ahead`, so that they are skipped if the partition is reread from there.
  */
 import type { BatchReader } from '../batch-reader.js'
 import type { ConsumedBatch } from '../consumed-batch.js'
@@ -17,11 +18,14 @@ import type { Slots } from '../slots.js'
 
 /** What a run does with records. */
 export interface RecordCalls {
-  /** Undefined: it is not for this consumer. */
+  /** Returns undefined if the record is not for this consumer. */
   recordOf(batch: ConsumedBatch, reader: BatchReader): ConsumedRecord | undefined
-  /** Undefined: done already. False: the record is for later. Rejects with what ends the run. */
+  /**
+   * Returns undefined if the call finished synchronously. Resolves to false if the record is left for later. Rejects
+   * with an error that ends the run.
+   */
   call(taken: Taken, record: ConsumedRecord): Promise<boolean> | undefined
-  /** Whether to go on behind what can't be read. */
+  /** Resolves to true if the run should continue after the unreadable records. */
   unreadable(taken: Taken, reader: BatchReader, error: unknown): Promise<boolean>
   failed(error: unknown): void
 }
@@ -33,7 +37,7 @@ const maxBytesAhead = 16 * 1024 * 1024
 interface Job {
   readonly taken: Taken
   readonly record: ConsumedRecord
-  /** In the partition that is read; a record that was sent back names another. */
+  /** The offset in the partition being read. A record that was sent back reports its original offset instead. */
   readonly offset: number
 }
 
@@ -41,14 +45,14 @@ interface Job {
 interface KeyedPart {
   readonly part: FeedPart
   readonly subscription: Taken['subscription']
-  /** Records that were read, from the first unfinished one on. */
+  /** The offsets that were read, from the first unfinished one on. */
   offsets: number[]
-  /** Batches with such records. */
+  /** The batches that hold those offsets. */
   batches: { readonly lastOffset: number; readonly sizeBytes: number }[]
   readonly lanes: Map<string | number, Job[]>
-  /** Lanes with a call in progress. */
+  /** The number of lanes with a call in progress. */
   callCount: number
-  /** Nothing more is begun: the partition was paused, sought, or is no longer ours. */
+  /** Set when no more calls may start, because of a pause, a seek or the loss of the partition. */
   isInterrupted: boolean
   changed: (() => void)[]
   readonly interrupt: () => void
@@ -66,7 +70,7 @@ export class KeyOrder {
     this.calls = calls
   }
 
-  /** Begins to work on a batch; resolves when the next of its partition may come. Never rejects. */
+  /** Starts work on a batch, and resolves when the partition's next batch may follow. Never rejects. */
   async work(taken: Taken): Promise<void> {
     const { feed } = this
     const keyed = await this.keyedOf(taken.part)
@@ -105,7 +109,7 @@ export class KeyOrder {
     return keyed
   }
 
-  /** Waits for the calls in progress. What was read and not finished is read again later, if it is still ours. */
+  /** Waits for the calls in progress. Unfinished records are reread later if we still own the partition. */
   private async end(keyed: KeyedPart): Promise<void> {
     const { part } = keyed
     keyed.isInterrupted = true
@@ -152,7 +156,7 @@ export class KeyOrder {
     }
   }
 
-  /** Undefined: the next may be added at once. */
+  /** Returns undefined if the next job may be added at once, or else a promise to wait for. */
   private add(keyed: KeyedPart, job: Job): Promise<void> | undefined {
     const { record, offset } = job
     const key = record.keyText() ?? offset
@@ -174,7 +178,7 @@ export class KeyOrder {
     void this.workOff(keyed, key, jobs)
   }
 
-  /** Calls for one record of the key after another, and gives the slot back. Never rejects. */
+  /** Processes one key's records in order, then releases the slot. Never rejects. */
   private async workOff(keyed: KeyedPart, key: string | number, jobs: Job[]): Promise<void> {
     const { part, subscription } = keyed
     keyed.callCount++
@@ -184,7 +188,7 @@ export class KeyOrder {
         const called = this.calls.call(job.taken, job.record)
         if (called !== undefined && !(await called)) break
         jobs.shift()
-        // The program may have sought to another place meanwhile.
+        // The program may have called seek() in the meantime.
         if (part.subscription !== subscription) break
         part.ahead.add(job.offset)
         this.passFinished(keyed, job.taken)
@@ -199,7 +203,7 @@ export class KeyOrder {
     wake(keyed)
   }
 
-  /** Moves the first unfinished record on. */
+  /** Advances the partition's first unfinished offset past the finished records. */
   private passFinished(keyed: KeyedPart, taken: Taken): void {
     const { offsets, part } = keyed
     let count = 0
@@ -207,7 +211,7 @@ export class KeyOrder {
     if (count === 0) return
     keyed.offsets = offsets.slice(count)
     const first = keyed.offsets[0] ?? Number.POSITIVE_INFINITY
-    // The last one is being read.
+    // Keep the last batch, which is still being read.
     while (keyed.batches.length > 1 && keyed.batches[0]!.lastOffset < first) keyed.batches.shift()
     this.feed.workOnSeveral(taken, part.position, keyed.offsets[0] ?? -1)
     wake(keyed)

@@ -1,5 +1,6 @@
 /**
- * Stores how far a group has read: what is finished in all partitions goes out in one request, one at a time.
+ * Commits a group's offsets. One request carries the finished offsets of all partitions, and only one is in flight at a
+ * time.
  * Runs on: main thread of clients, browsers. Touches: the connection; reads the feed's partitions.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -7,7 +8,7 @@ import type { OffsetToCommit, PartitionProblem } from '#core/wire/protocol/codec
 import { type FeedPart, finishedOffset } from '../consumer-feed.js'
 import { metadataOf } from './offset-metadata.js'
 
-/** While records are finished all the time, their positions are stored this often. */
+/** How often offsets are committed while records keep finishing. */
 const intervalMs = 100
 
 interface Change {
@@ -22,7 +23,10 @@ export class OffsetCommits {
     direction: 'forward' | 'back',
   ) => Promise<readonly PartitionProblem[]>
   private readonly onProblem: (part: FeedPart, problem: StreamBusError) => void
-  /** What was stored last, by partition. Without metadata: the highest offset that may have been stored. */
+  /**
+   * The last commit for each partition. An entry without metadata holds the highest offset that may have been
+   * committed.
+   */
   private readonly stored = new WeakMap<FeedPart, { offset: number; metadata?: string }>()
   private sending: Promise<void> | undefined
   private sentAtMs = 0
@@ -32,7 +36,7 @@ export class OffsetCommits {
     this.onProblem = onProblem
   }
 
-  /** The group has this position already. */
+  /** Records that the group has already committed this offset. */
   isStored(part: FeedPart, offset: number, metadata: string): void {
     this.stored.set(part, { offset, metadata })
   }
@@ -42,19 +46,22 @@ export class OffsetCommits {
     return this.sending === undefined && nowMs - this.sentAtMs >= intervalMs
   }
 
-  /** Errors are for whoever waits with `storeAll`. */
+  /** Commits in the background. Errors surface only for callers of `storeAll`. */
   storeSome(parts: Iterable<FeedPart>, nowMs: number): void {
     this.sentAtMs = nowMs
     void this.store(changesOf([...parts]).filter((change) => this.isNew(change)))
   }
 
-  /** Resolves when all that is finished now is stored, or never will be. Rejects if nobody can say. */
+  /** Resolves when everything finished so far is committed, or never will be. Rejects if the outcome is unknown. */
   async storeAll(parts: readonly FeedPart[]): Promise<void> {
     while (this.sending !== undefined) await this.sending
     await this.storeOrThrow(changesOf(parts).filter((change) => this.isNew(change)))
   }
 
-  /** Stores one position, whatever is finished. False: the partition was lost while earlier commits were under way. */
+  /**
+   * Commits one position, regardless of what is finished. Returns false if the partition was lost while earlier commits
+   * were in flight.
+   */
   async storeAt(part: FeedPart, position: number, isHeld: () => boolean): Promise<boolean> {
     while (this.sending !== undefined) await this.sending
     if (!isHeld()) return false
@@ -72,7 +79,7 @@ export class OffsetCommits {
     try {
       await this.storeOrThrow(changes)
     } catch {
-      // What was not stored is still new, and the member has heard why.
+      // The offsets still count as uncommitted, and the member has already seen the error.
     }
   }
 
@@ -99,7 +106,7 @@ export class OffsetCommits {
 
   private refused(changes: readonly Change[], { topicId, partition, code, message }: PartitionProblem): void {
     const found = changes.find(({ part }) => part.topicId === topicId && part.partition === partition)
-    // It is not sent again until more is finished.
+    // The offset is not sent again until more records are finished.
     if (found !== undefined) this.onProblem(found.part, StreamBusError.fromCode(code, message))
   }
 }

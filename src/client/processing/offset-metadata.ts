@@ -1,12 +1,12 @@
 /**
- * The text that is stored with a position: which records beyond it are finished, and why a partition has stopped.
+ * The metadata that is committed with an offset: which records beyond it are finished, and why a partition has stopped.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  *
- * `{"ahead":"BQ=="}`: bit n says that the record n + 1 offsets behind the position is finished. The member that
- * continues there leaves those out. `{"stopped":"why"}`: the record at the position has failed for good.
+ * In `{"ahead":"BQ=="}`, bit n means that the record at position + n + 1 is finished, so the next member skips it.
+ * `{"stopped":"why"}` means that the record at the position has failed permanently.
  */
 
-/** 4 KiB may be stored, and base64 takes four characters for three bytes. */
+/** Metadata is limited to 4 KiB, and base64 takes four characters for three bytes. */
 const maxAheadBytes = 2048
 const maxReasonLength = 300
 
@@ -23,7 +23,7 @@ function bitsOf(position: number, ahead: ReadonlySet<number>): string {
   for (const offset of ahead) {
     const bit = offset - position - 1
     const index = Math.floor(bit / 8)
-    // What does not fit comes again after a crash.
+    // Records that don't fit are redelivered after a crash.
     if (bit < 0 || index >= maxAheadBytes) continue
     bytes[index] = bytes[index]! | (1 << (bit % 8))
     length = Math.max(length, index + 1)
@@ -31,7 +31,7 @@ function bitsOf(position: number, ahead: ReadonlySet<number>): string {
   return btoa(String.fromCharCode(...bytes.subarray(0, length)))
 }
 
-/** The offsets that are finished beyond `position`. Text of other programs says nothing. */
+/** Returns the finished offsets beyond `position`. Metadata from other programs is ignored. */
 export function finishedAhead(position: number, metadata: string): Set<number> {
   const offsets = new Set<number>()
   try {
@@ -41,12 +41,12 @@ export function finishedAhead(position: number, metadata: string): Set<number> {
       if ((bits.charCodeAt(bit >> 3) >> (bit % 8)) & 1) offsets.add(position + 1 + bit)
     }
   } catch {
-    // It is not ours.
+    // Another program wrote this metadata.
   }
   return offsets
 }
 
-/** Undefined: the partition has not stopped. */
+/** Returns undefined if the partition has not stopped. */
 export function stopReasonOf(metadata: string): string | undefined {
   try {
     const { stopped } = JSON.parse(metadata) as { stopped?: unknown }

@@ -1,6 +1,6 @@
 /**
- * What a group does when a partition has no record at its stored position: it goes on with the next that there is, and
- * reports the gap.
+ * Handles a committed offset that is out of range: the group continues with the next available record and reports the
+ * gap.
  * Runs on: main thread of clients, browsers. Touches: the feed.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -10,7 +10,7 @@ import { specialTimestamps } from '../start-point.js'
 const keepLonger = "Raise the topic's retention.ms or retention.bytes, or add consumers to the group."
 const lostEnd = 'It continues with the next record. The broker has lost records: look in its log.'
 
-/** Returns the warning. Rejects if the broker can't say now what there is. */
+/** Returns the warning. Rejects if the broker can't report the partition's offsets now. */
 export async function continueInRange(feed: ConsumerFeed, part: FeedPart, group: string): Promise<StreamBusError> {
   const { topic, partition, partitionId, subscription } = part
   const at = subscription.nextOffset

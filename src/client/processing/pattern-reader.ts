@@ -1,6 +1,5 @@
 /**
- * Reads all topics whose names match a pattern, without a group: those that there are, and those that are created
- * later.
+ * Reads all topics whose names match a pattern, including those created later, without a group.
  * Runs on: main thread of clients, browsers. Touches: the consumer's feed, the connection.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -44,7 +43,7 @@ export class PatternReader implements ConsumerDriver {
     if (this.isLooking) return
     this.isLooking = true
     try {
-      // Every record of a new topic is new.
+      // Read a new topic from the start, because all its records are new.
       await this.look('earliest')
     } catch (error) {
       const { name, retriable } = StreamBusError.from(error)
@@ -66,7 +65,7 @@ export class PatternReader implements ConsumerDriver {
   }
 
   private isMatch(name: string): boolean {
-    // A pattern with the flag g remembers where it was.
+    // A pattern with the g flag remembers where its last match ended.
     this.pattern.lastIndex = 0
     return this.pattern.test(name)
   }

@@ -1,5 +1,5 @@
 /**
- * Requests that are sent until there is an answer: a coordinator may be loading, or its broker may be starting.
+ * Retries requests until they get a response, because a coordinator may be loading or its broker may be starting.
  * Runs on: main thread of clients, browsers. Touches: the connection.
  */
 import { backoffMs } from '#core/client/backoff.js'
@@ -8,7 +8,7 @@ import type { Call, Connection } from '../connection.js'
 import { delay } from '../waiter.js'
 
 const backoff = { firstMs: 50, maxMs: 2000 }
-/** After so many attempts in vain the program hears of it. */
+/** The program gets a warning after this many failed attempts. */
 const warnAfterAttempts = 8
 
 export class RetryingRequests {
@@ -20,7 +20,9 @@ export class RetryingRequests {
     this.warn = warn
   }
 
-  /** `callOf` makes the request anew for each attempt. Rejects with what asking again can't cure, and by `signal`. */
+  /**
+   * `callOf` builds the request for each attempt. Rejects on an error that is not retriable, or when `signal` aborts.
+   */
   async ask<Response>(callOf: () => Call<Response>, signal: AbortSignal): Promise<Response> {
     for (let attempt = 1; ; attempt++) {
       try {

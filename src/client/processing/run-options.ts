@@ -1,5 +1,5 @@
 /**
- * The options of `run`, checked, with their defaults.
+ * Defines and checks the options of `run`, with their defaults.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import type { BackoffOptions } from '#core/client/backoff.js'
@@ -11,9 +11,9 @@ import type { ConsumedRecord } from '../consumed-record.js'
 import type { ConsumerOptions } from '../consumer-options.js'
 import { millisecondsAgo } from '../start-point.js'
 
-/** When `run` calls your function again after it has failed. */
+/** How `run` retries your function after it fails. */
 export interface RetryOptions {
-  /** How often your function is called for a record, the first call included. Default 5. */
+  /** How many times your function is called for a record, including the first call. Default 5. */
   readonly attempts?: number | undefined
   /** The first and the longest wait between two calls, such as `1s..1m` (default). Each wait is twice the last. */
   readonly backoff?: string | undefined
@@ -33,20 +33,21 @@ export interface RunOptions {
    */
   readonly orderBy?: 'partition' | 'key' | undefined
   /**
-   * What happens when your function fails. With a `group` or `name`, it is called up to five times for a record, and
-   * other partitions go on meanwhile; otherwise once. False: once. Errors with `retriable: false` are final.
+   * What happens when your function fails. With a `group` or `name`, it is called up to five times for a record while
+   * other partitions continue. Otherwise, or with `false`, it is called once. Errors with `retriable: false` are never
+   * retried.
    */
   readonly retry?: RetryOptions | false | undefined
   /**
-   * The topic for records for which your function has failed for good. The record is stored there, with where it came
-   * from and why it failed in its headers, before the consumer moves on. The topic is for dead letters only: the
-   * consumer must not read it itself. If there is none, it is created, and keeps its records until you delete them.
+   * The topic for records on which your function has failed permanently. Each record is stored there before the
+   * consumer moves on, with its origin and the reason in its headers. Use the topic for dead letters only; the consumer
+   * must not read it itself. If it doesn't exist, it is created, and keeps its records until you delete them.
    */
   readonly deadLetters?: string | undefined
   /**
-   * Decides what happens if your function has failed for good, or records can't be read: `skip` continues behind them,
-   * `stop` ends the run with the error. Without a decision, the record moves to `deadLetters`. If there is no such
-   * topic, its partition stops if the consumer has a `group` or `name`; otherwise the run ends.
+   * Decides what happens if your function has failed permanently, or records can't be read. `skip` continues after
+   * them, and `stop` ends the run with the error. Without a decision, the record moves to `deadLetters`. If that is not
+   * set, the partition stops if the consumer has a `group` or `name`; otherwise the run ends.
    */
   readonly onError?: ((error: unknown, at: FailedAt) => ErrorDecision | Promise<ErrorDecision>) | undefined
   /**
@@ -55,7 +56,7 @@ export interface RunOptions {
    * Default true. Node.js only.
    */
   readonly endOnSignal?: boolean | undefined
-  /** An older name of `concurrency`. */
+  /** An older name for `concurrency`. */
   readonly partitionConcurrency?: number | undefined
 }
 
@@ -107,8 +108,8 @@ export function checkRunOptions(options: RunOptions, isStrict: boolean | undefin
 }
 
 /**
- * Throws USAGE if the consumer reads the topic of its dead letters itself. Of that topic it takes only letters that
- * were sent back, so it would skip all other records.
+ * Throws USAGE if the consumer reads its own dead-letter topic. From that topic it takes only letters that were sent
+ * back, so it would skip all other records.
  */
 export function checkDeadLetterTopic(deadLetters: string, { topic, topics }: ConsumerOptions): void {
   const isRead =

@@ -1,5 +1,5 @@
 /**
- * What a group's consumer says of a record that it can't get past.
+ * The error for a record that a group's consumer can't get past.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -7,7 +7,7 @@ import type { FailedAt } from '../batch-reader.js'
 import { commandText } from './command-text.js'
 import { reasonOf } from './dead-letters.js'
 
-/** `firstOffset`: the partition's first unfinished record, if records of other keys may be unfinished too. */
+/** `firstOffset` is the partition's first unfinished offset, for when records of other keys may be unfinished too. */
 export function stoppedError(
   at: FailedAt & { readonly firstOffset?: number },
   cause: unknown,
@@ -23,7 +23,7 @@ export function stoppedError(
     firstOffset >= 0 && firstOffset < offset ? ` and all unfinished ones from offset ${firstOffset} to it` : ''
   const remedy =
     `Fix the cause and start the consumer again. To skip the record${others}, end the group's consumers and run: ` +
-    // A group that has stored no position yet ends with its last member.
+    // `--create` is needed because a group without committed offsets disappears with its last member.
     commandText('group reset-offsets', group, [...place, '--server', server, '--create'])
   return new StreamBusError('PROCESSING_FAILED', message, { cause, remedy })
 }
