@@ -22,7 +22,7 @@ export interface MetadataChangesOptions {
   readonly config: BrokerConfig
   readonly dataFolder: string
   readonly shardCount: number
-  /** Returns undefined if the broker is on its own. */
+  /** Returns undefined for a standalone broker. */
   readonly control: () => ClusterControl | undefined
   readonly image: () => MetadataImage
   /** Resolves when the shards have applied the command. */
@@ -50,7 +50,7 @@ export class MetadataChanges {
     checkFeatureLevel(image, command)
     checkBatchLimit({ config, shardCount, image }, command)
     partitionLimit.checkAssignments(command)
-    // The broker's own topics are few and small, and no group could work without them: they are never refused.
+    // Internal topics are never refused: they are few and small, and no group could work without them.
     if (command.type !== 'createTopic' && command.type !== 'addPartitions') return propose(command)
     const control = this.options.control()
     const placed = control === undefined ? command : { ...command, downBrokers: control.unfitBrokers() }

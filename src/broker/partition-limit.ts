@@ -1,10 +1,10 @@
 /**
- * Limits how many topics and partitions this broker has. Each partition takes memory of its shard, and a broker
- * that has run out of it can't write any more.
+ * Limits the number of topics and partitions on this broker. Each partition uses memory on its shard, and a broker that
+ * runs out of memory can't write.
  * Runs on: main. Touches: /proc/self/limits.
  *
- * Only new topics are refused: whatever a data folder holds is opened. In a cluster, the fullest broker counts,
- * and all are taken to have as much room as this one.
+ * Only new topics are refused: everything in an existing data folder is opened. In a cluster, the fullest broker
+ * counts, and all brokers are assumed to have the same capacity as this one.
  */
 import { readFileSync } from 'node:fs'
 import { checkAssignmentLimits } from '#core/cluster/placement/assignment-limits.js'
@@ -34,7 +34,7 @@ export class PartitionLimit {
     this.image = image
   }
 
-  /** Creates a topic. Rejects if the broker has no room, or none yet. */
+  /** Creates a topic. Rejects if the broker lacks the capacity, permanently or for the moment. */
   async admit<Result>(topic: string, partitions: number, create: () => Promise<Result>, factor = 1): Promise<Result> {
     const { topics, deletedTopics } = this.image()
     if (deletedTopics.length >= fixedLimits.topics) {
@@ -52,7 +52,7 @@ export class PartitionLimit {
     return this.admitMore(topic, partitions, create, factor).finally(() => this.pendingTopics--)
   }
 
-  /** Adds partitions to a topic. Rejects if the broker has no room. */
+  /** Adds partitions to a topic. Rejects if the broker lacks the capacity. */
   async admitMore<Result>(topic: string, partitions: number, create: () => Promise<Result>, factor: number) {
     const count = this.shareOfCopies(partitions * Math.max(1, Math.min(factor, this.image().brokers.length)))
     this.checkCapacity(`topic ${topic}`, count)
@@ -69,14 +69,15 @@ export class PartitionLimit {
     const { cluster } = this.image()
     const partitions = topics.flatMap((topic) => topic.partitions)
     const more = partitions.reduce((sum, partition) => sum + factor - factorOf(cluster, homeOf(partition)), 0)
-    // All partitions of a broker that has grown into a cluster stay with it, so the fullest broker says little here.
+    // A standalone broker that grows into a cluster keeps all its partitions, so the fullest broker is a poor measure
+    // here.
     const copies = this.heldByBroker().reduce((sum, held) => sum + held, more)
     if (more <= 0 || this.shareOfCopies(copies) <= this.most) return
     const what = `each broker would hold ${this.shareOfCopies(copies)} partitions, and has room for ${this.most}`
     throw new StreamBusError('TOO_MANY_PARTITIONS', `with ${factor} copies, ${what}`, { remedy: this.remedy })
   }
 
-  /** Throws unless the cluster has room for what the command assigns to brokers. */
+  /** Throws unless the cluster has capacity for the partitions that the command assigns to brokers. */
   checkAssignments(command: MetadataCommand): void {
     const image = this.image()
     if (image.cluster === undefined) return
@@ -105,7 +106,7 @@ export class PartitionLimit {
   }
 }
 
-/** How many files this process may have open; infinity where the system doesn't say. */
+/** Returns how many files this process may have open, or Infinity if the system doesn't report it. */
 export function openFileLimit(): number {
   try {
     const limit = Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1])

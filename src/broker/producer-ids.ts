@@ -5,7 +5,7 @@
 
 export interface ProducerIdBlock {
   readonly start: number
-  /** Not included. */
+  /** Exclusive. */
   readonly end: number
 }
 
@@ -25,7 +25,7 @@ export class ProducerIds {
     return this.next++
   }
 
-  /** From now on the next block is reserved ahead, so that new producers need not wait for an election. */
+  /** Starts reserving the next block in advance, so that new producers don't have to wait for an election. */
   keepSpare(): void {
     this.spare = this.askForBlock()
     this.spare.catch(() => undefined)
@@ -38,7 +38,7 @@ export class ProducerIds {
     return block
   }
 
-  /** Those who ask meanwhile share one block. */
+  /** Concurrent callers share one block. */
   private refill(): Promise<void> {
     this.asking ??= this.nextBlock()
       .then((block) => {

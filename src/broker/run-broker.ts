@@ -1,5 +1,5 @@
 /**
- * The broker as a process: configuration, one screen when it is up, signals, exit codes, what systemd is told.
+ * The broker as a process: configuration, the start screen, signals, exit codes and systemd notifications.
  * Runs on: main. Touches: standard output and error, signals.
  */
 import { constants } from 'node:os'
@@ -17,12 +17,12 @@ import { type Broker, startLoaded } from './start-broker.js'
 import { Watchdog, watchdogIntervalMs } from './threads/watchdog.js'
 
 export interface RunOptions {
-  /** Undefined: defaults only. */
+  /** If undefined, no file is read. */
   readonly configFile: string | undefined
   readonly overrides?: Partial<BrokerConfig>
-  /** What people type to reach the command line: for the commands on the screen. */
+  /** The command that runs the CLI, for the examples on the start screen. */
   readonly cliName?: string
-  /** One that was started ahead. */
+  /** A metadata thread that was started early. */
   readonly metadataThread?: MetadataHandle
   readonly workerFolder?: string
   readonly diskModule?: string
@@ -30,10 +30,10 @@ export interface RunOptions {
 
 const usualCliName = 'streambus'
 
-/** A worker died or the disk failed: the process ends, what was acknowledged is in the journals. */
+/** The exit code after a worker has died or the disk has failed. Acknowledged records are in the journals. */
 export const fatalExitCode = 70
 
-/** Runs until a signal; resolves with the exit code. Throws what kept the broker from starting. */
+/** Runs until a signal arrives, and resolves with the exit code. Throws if the broker can't start. */
 export async function runBroker(options: RunOptions): Promise<number> {
   const read = await configReader(options)
   const loaded = read()
@@ -103,9 +103,9 @@ async function explained(
   throw new StreamBusError(error.name, `${error.message} (${error.name})`, { cause: error, remedy })
 }
 
-/** What a start may still take after the broker last waited for its cluster. */
+/** The time allowed for the rest of the start, after the broker last waited for its cluster. */
 const startSlackMs = 300_000
-/** What the process may take beyond shutdownTimeoutMs to end. */
+/** The time that the process may take to exit, beyond shutdownTimeoutMs. */
 const stopSlackMs = 10_000
 
 function watch(broker: Broker, systemd: SystemdNotifier | undefined, log: Log): Watchdog | undefined {
@@ -115,7 +115,7 @@ function watch(broker: Broker, systemd: SystemdNotifier | undefined, log: Log): 
   return new Watchdog({ intervalMs, probe: () => broker.probe(), notifyAlive, log })
 }
 
-/** YAML is loaded for a file alone: it takes 7 ms. */
+/** Loads the YAML parser only if there is a file, because that takes 7 ms. */
 async function configReader({ configFile, overrides }: RunOptions): Promise<() => LoadedConfig> {
   if (configFile === undefined) return () => readConfigWithoutFile(process.env, overrides)
   const { readConfig } = await import('./config/load-config.js')
@@ -141,7 +141,7 @@ class Ended {
   }
 }
 
-/** A reload that is asked for during the start waits for its end. */
+/** Defers a reload that is requested during startup until the broker has started. */
 class Reloads {
   private isAsked = false
   private act: (() => void) | undefined
@@ -177,7 +177,7 @@ async function reload(
   })
 }
 
-/** There is nothing to settle yet; a recovery that was under way starts over. */
+/** There is nothing to settle yet. An interrupted recovery runs again at the next start. */
 function endDuringStart(signal: StopSignal, log: Log): never {
   log.info(`${signal} during the start: ended; the next start goes on from what is on disk`)
   process.exit(128 + constants.signals[signal])
@@ -186,7 +186,7 @@ function endDuringStart(signal: StopSignal, log: Log): never {
 async function stop(broker: Broker, signal: StopSignal, log: Log): Promise<number> {
   const started = performance.now()
   const { shutdownTimeoutMs } = broker.config
-  // The terminal shows ^C where the cursor was.
+  // Start a new line after the ^C that the terminal has echoed.
   if (signal === 'SIGINT' && process.stderr.isTTY) process.stderr.write('\n')
   log.info(`${signal}: stopping; a second signal stops at once`)
   const timer = setTimeout(() => {

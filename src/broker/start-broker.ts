@@ -26,12 +26,12 @@ export interface BrokerOptions extends Partial<BrokerConfig> {
    */
   readonly workerFolder?: string
   /**
-   * A module that exports createDisk(), in place of the real disk; tests only.
+   * A module that exports createDisk(), to replace the real disk in tests.
    * @internal
    */
   readonly diskModule?: string
   /**
-   * Stand in for threads and sockets; tests only.
+   * Replacements for threads and sockets in tests.
    * @internal
    */
   readonly testHooks?: TestHooks
@@ -53,7 +53,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
   return startLoaded({ ...loaded, config }, { ...dependencies, temporaryFolder })
 }
 
-/** The same with a configuration that is read already: it knows where each value came from. */
+/** Like `startBroker`, but takes a loaded configuration, which records where each value came from. */
 export async function startLoaded(
   loaded: LoadedConfig,
   {
@@ -94,11 +94,11 @@ interface StartDependencies extends ClusterWaitOptions {
   readonly diskModule?: string | undefined
   readonly testHooks?: TestHooks | undefined
   readonly onFatal?: ((error: StreamBusError) => void) | undefined
-  /** One that was started ahead. */
+  /** A metadata thread that was started early. */
   readonly metadataThread?: MetadataHandle | undefined
-  /** Called once, while the workers start and main has nothing to do. */
+  /** Called once, while the workers start and the main thread is idle. */
   readonly meanwhile?: (() => void) | undefined
-  /** Removed at the end. */
+  /** Deleted when the broker stops. */
   readonly temporaryFolder?: TemporaryFolder | undefined
 }
 

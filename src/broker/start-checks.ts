@@ -22,13 +22,13 @@ export interface Refusal {
 
 export interface StartVerdict {
   readonly refusals: readonly Refusal[]
-  /** Undefined: its files are among the refusals. */
+  /** Undefined if a certificate or tokens file was refused. */
   readonly security: Security | undefined
-  /** Resolves when the last warning is logged. That may take as long as a name server does. */
+  /** Resolves when the last warning has been logged, which may have to wait for a DNS lookup. */
   readonly warned: Promise<void>
 }
 
-/** Each throws its refusal, or may return a warning. */
+/** Each rule throws to refuse the start, and may return a warning. */
 const rules: readonly (readonly [check: string, rule: (config: BrokerConfig) => string | void])[] = [
   ['listener', checkListener],
   ['configuration', (config) => (config.clusterPeers.length > 0 ? checkClusterConfig(config) : undefined)],
@@ -55,7 +55,7 @@ export async function evaluateStartChecks(config: BrokerConfig, log: Log): Promi
   }
   const security = await Security.load(config, log).catch((error) => refuse('listener', error))
   if (security === undefined) {
-    // A wrong certificate hides what is wrong with the tokens.
+    // A bad certificate would hide problems with the tokens, so load them again without TLS.
     const withoutTls = { ...config, tlsCertificateFile: '', tlsKeyFile: '', tlsClientCaFile: '' }
     await Security.load(withoutTls, silentLog).catch((error) => refuse('listener', error))
   }
@@ -82,7 +82,7 @@ function checkKafkaAddresses(config: BrokerConfig): void {
 
 export type PortKey = 'port' | 'peerPort' | 'kafkaPort' | 'kafkaExternalPort'
 
-/** The settings of the ports that the broker opens, without those that take any free port. */
+/** Returns the keys of the ports that the broker opens, except those set to pick any free port. */
 export function portKeysOf(config: BrokerConfig): PortKey[] {
   const keys = ['port', 'peerPort', 'kafkaPort', 'kafkaExternalPort'] as const
   return keys.filter((key) => config[key] > 0 && (key !== 'peerPort' || config.clusterPeers.length > 0))

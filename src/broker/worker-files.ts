@@ -1,12 +1,12 @@
 /**
- * Where the built worker files are. The single executable puts a file of its own in this one's place.
+ * Locates the built worker files. The single executable replaces this file with its own version.
  * Runs on: main. Touches: the file system (looks for one file).
  */
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-/** Beside the bundle (dist/workers), or from the unbundled build in dist beside it. */
+/** Looks beside the bundle (dist/workers), or, from the unbundled build, in the neighbouring dist folder. */
 export function findWorkers(): string {
   for (const candidate of ['./workers', '../workers', '../../../dist/workers']) {
     const folder = fileURLToPath(new URL(candidate, import.meta.url))

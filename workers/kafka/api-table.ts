@@ -34,7 +34,7 @@ const apiVersions = listenerApi(kafka.apiVersionsMessage, {
   handle: (_, { broker }) => ({ ...versionsOf(apiTable), ...featuresOf(broker.image()) }),
 })
 
-/** A newer client learns, in the form of version 0, which versions it may try. */
+/** Answers a newer client in the format of version 0, with the versions that it may try. */
 const newerApiVersions = listenerApi<unknown, kafka.ApiVersionsResponse>(
   {
     ...kafka.apiVersionsMessage,
@@ -72,7 +72,7 @@ export function apiFor(key: number, version: number): ListenerApi {
   throw new StreamBusError('UNSUPPORTED_VERSION', `the client sent ${name} version ${version}; use ${low} to ${high}`)
 }
 
-/** Clients use a new epoch for each transaction (KIP-890) only if they find this. */
+/** Clients use a new epoch for each transaction (KIP-890) only if they find this feature. */
 function featuresOf(image: MetadataImage): Partial<kafka.ApiVersionsResponse> {
   if (!hasTransactions(image)) return {}
   const name = 'transaction.version'

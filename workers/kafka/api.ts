@@ -36,7 +36,7 @@ export interface KafkaApi<Request = unknown, Response = unknown> {
 export interface KafkaCall {
   readonly version: number
   readonly clientId: string
-  /** The request without its header. It stays valid, as do the views of it in the request. */
+  /** The request without its header. These bytes stay valid, and so do the request's views of them. */
   readonly body: Uint8Array
   readonly caller: KafkaCaller
   readonly broker: KafkaBroker
@@ -44,18 +44,20 @@ export interface KafkaCall {
 
 /** A connection. Apart from Produce, it has one request in progress at a time. */
 export interface KafkaCaller extends CoordinatorCaller {
-  /** The port that it came through, which decides the addresses that it gets. */
+  /** The listener that the client connected to, which determines the addresses that it gets. */
   readonly listener: 'internal' | 'external'
   readonly inFlightRequests: number
   /** A request that waits may set this. It is called if the connection ends before the answer. */
   onAbort: (() => void) | undefined
-  /** The same for `groupChanged`. */
+  /** A request that waits may set this too. It is called on `groupChanged`. */
   onGroupChanged: (() => void) | undefined
-  /** The answer will name no leader or coordinator. A broker that is cut off may close the connection instead. */
+  /**
+   * Call it when the response will name no leader or coordinator. A cut-off broker may close the connection instead.
+   */
   lacksLeader(): void
-  /** A request was refused because this broker doesn't lead the partition, or the group whose state is in it. */
+  /** Call it when a request is refused because this broker doesn't lead the partition, or the group stored in it. */
   notLeaderOf(partitionId: number): void
-  /** A member is about to commit. The connection that it has given up, if any, is closed. */
+  /** Call it before a member commits. It closes the member's abandoned connection, if there is one. */
   commitsAs(group: string, memberId: string): void
 }
 
@@ -71,11 +73,11 @@ export interface KafkaBroker {
   readonly services: BaseServices
   readonly internalTopics: InternalTopics
   image(): MetadataImage
-  /** Undefined: the partition has no leader that the caller can reach. */
+  /** Returns undefined if the partition has no leader that the caller can reach. */
   leaderOf(place: PartitionPlace, caller: KafkaCaller): KafkaNode | undefined
 }
 
-/** A call with the listener's inner parts, which the APIs of groups do without. */
+/** A call with access to the listener's internals, which the group APIs don't need. */
 export interface ListenerCall extends KafkaCall {
   readonly caller: KafkaConnection
   readonly broker: KafkaThread
@@ -85,7 +87,7 @@ export interface ListenerCall extends KafkaCall {
 
 export interface ListenerApi<Request = unknown, Response = unknown>
   extends Omit<KafkaApi<Request, Response>, 'handle'> {
-  /** Undefined: the client expects no response. */
+  /** Resolves with undefined if the client expects no response. */
   handle(request: Request, call: ListenerCall): Response | Promise<Response | undefined>
 }
 

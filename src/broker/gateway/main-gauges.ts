@@ -58,7 +58,7 @@ export class MainGauges {
     this.collections.disconnect()
   }
 
-  /** Samples the heap from time to time. The more is allocated, the more often it should be called. */
+  /** Samples the heap from time to time, and more often when more is being allocated. */
   lookAtHeap(nowMs: number): void {
     if (nowMs < this.nextHeapLookMs) return
     this.nextHeapLookMs = nowMs + heapSampleIntervalMs

@@ -1,5 +1,5 @@
 /**
- * What the connections of all subprotocols have in common: limits, life, and room in the socket.
+ * What the connections of all subprotocols share: limits, lifecycle and backpressure.
  * Runs on: main. Touches: its socket.
  */
 import type { ConnectionFramesPush } from '#core/wire/protocol/codecs.generated.js'
@@ -29,12 +29,12 @@ import { closedAsSlowConsumer } from './slow-consumer.js'
 import type { Socket, SocketHandler } from './transport.js'
 import { Usage } from '#core/frontend/connections/usage.js'
 
-/** Where a connection comes from, and who hears of what becomes of it. */
+/** Where a connection comes from, and the callbacks for its lifecycle. */
 export interface SessionOrigin {
   readonly connectionId: number
   readonly remoteAddress: string
   readonly principal: Principal
-  /** Returns why the connection can't be the principal's: there are too many. */
+  /** Returns an error if the principal can't have this connection because there are too many. */
   admit(session: Session, principal: Principal): StreamBusError | undefined
   onAuthenticated(session: Session): void
   onEnd(session: Session): void
@@ -47,15 +47,15 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   clientName = ''
   readableCodecs = everyCodec
   readonly traffic = new ConnectionTraffic(performance.now())
-  /** Somebody watches what it sends and receives. */
+  /** Set while somebody watches this connection's traffic. */
   tap: Tap | undefined
   readonly subscriptions = new Map<number, Subscription>()
   inFlightBytes = 0
   inFlightRequests = 0
-  /** Set when the connection is admitted; before that it can't ask for anything that counts. */
+  /** Set when the connection is admitted. Until then it can't request anything that counts towards a limit. */
   usage = new Usage()
   isClosed = false
-  /** It failed to authenticate, and hears so in a moment: what it sends until then is not looked at. */
+  /** True if authentication failed. The error is sent after a delay, and input is ignored until then. */
   isRejected = false
   lastReceivedMs: number
   readonly openedMs: number
@@ -66,16 +66,19 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   readonly fetches = new Set<Fetch>()
   private nextSubscription = 1
   private keptBack: Fetch[] = []
-  /** Somebody was told that there is no room: look again when the socket drains. */
+  /** True if a sender was refused for lack of buffer space, and must be resumed when the socket drains. */
   private isHeld = false
-  /** Answers with batches that take several turns, and are not written yet: nothing more is taken meanwhile. */
+  /**
+   * The number of responses with batches that take several turns and aren't written yet. No more are accepted
+   * meanwhile.
+   */
   protected unwrittenCount = 0
-  /** Wait for the socket to take what was sent. */
+  /** Callbacks that wait for the socket to drain. */
   private readonly whenDrained: (() => void)[] = []
-  /** What the client has sent and no turn had time for. */
+  /** Received frames that no turn has had time to process yet. */
   private inbox: { bytes: Uint8Array; readonly isBinary: boolean }[] = []
   private inboxBytes = 0
-  /** The largest frame that was sent while there was room, if it was an unusual one. */
+  /** The size of the largest unusually large frame that was sent while the buffer had space. */
   private largeFrameBytes = 0
   private readonly origin: SessionOrigin
   private rejection: NodeJS.Timeout | undefined
@@ -95,14 +98,14 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   }
 
   abstract readonly isJson: boolean
-  /** Hello was said, where it has to be. */
+  /** Whether the client has sent Hello, or doesn't need to. */
   abstract readonly isGreeted: boolean
   abstract flush(): void
-  /** Says why the connection ends. */
+  /** Sends the reason why the connection is closing. */
   protected abstract sendFailure(error: StreamBusError): void
-  /** Takes a frame, or the first messages of it; returns how many bytes. Throws what ends the connection. */
+  /** Processes a frame, or its first messages, and returns the bytes consumed. An exception closes the connection. */
   protected abstract take(bytes: Uint8Array, isBinary: boolean): number
-  /** Whether a frame is taken although this turn's time for requests is used up. */
+  /** Whether to process a frame even if this turn's time for requests is used up. */
   protected abstract isUrgent(bytes: Uint8Array): boolean
   abstract sendFrames(push: ConnectionFramesPush): void
   abstract groupChanged(group: string, memberId: string): void
@@ -134,7 +137,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     this.lastReceivedMs = performance.now()
     this.context.metrics.received(bytes.length)
     this.traffic.receivedBytes += bytes.length
-    // A login is small, and a client may not send much before it is done.
+    // Logins are never postponed: they are small, and a client can't send much before it has authenticated.
     const isUrgent = !this.isAuthenticated || this.isUrgent(bytes)
     const mayTake = this.inbox.length === 0 && (isUrgent || !this.context.turns.isOver())
     const takenBytes = mayTake ? this.takeFrame(bytes, isBinary) : 0
@@ -155,7 +158,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     return takenBytes
   }
 
-  /** Requests that take long wait for later turns, so that one connection does not keep the others waiting. */
+  /** Defers slow requests to later turns, so that one connection doesn't delay the others. */
   private postpone(bytes: Uint8Array, isBinary: boolean): void {
     if (this.isClosed || this.isRejected) return
     this.inboxBytes += bytes.length
@@ -187,7 +190,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     })
   }
 
-  /** A setting that equals the largest batch leaves room for the head of its request too. */
+  /** If the setting equals the largest batch size, space is added for the request's header. */
   get maxFrameBytes(): number {
     const { maxFrameBytes } = this.context.config
     return maxFrameBytes === largestBatchBytes ? maxFrameBytes + batchWrappingBytes : maxFrameBytes
@@ -203,13 +206,13 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     )
   }
 
-  // ---- who it is
+  // ---- identity
 
-  /** The connection is `principal`'s from now on; what it may not read any more ends. */
+  /** Assigns the connection to `principal`, and ends the reads that it is no longer allowed. */
   become(principal: Principal): void {
     const refusal = this.origin.admit(this, principal)
     if (refusal !== undefined) {
-      // The rest of the frame must not be carried out.
+      // The rest of the frame must not be processed.
       this.isRejected = true
       return this.fail(refusal)
     }
@@ -223,12 +226,12 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     this.origin.onAuthenticated(this)
   }
 
-  /** Its token has expired or was revoked. */
+  /** Called when the connection's token has expired or been revoked. */
   credentialEnded(): void {
     this.fail(this.context.authenticator.whyEnded(this.principal))
   }
 
-  /** Refuses, slowly: `answer` answers the request that failed, then the connection ends. */
+  /** Rejects the connection after a delay: `answer` responds to the failed request, and then the connection closes. */
   protected reject(error: StreamBusError, answer: () => void): void {
     this.isRejected = true
     const delayMs = this.context.failures.add(this.remoteAddress, reasonOf(error), performance.now())
@@ -238,11 +241,11 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     }, delayMs).unref()
   }
 
-  /** Tells the peer why, and ends this connection; others know nothing of it. */
+  /** Sends the error to the peer and closes this connection. Other connections are unaffected. */
   fail(error: StreamBusError): void {
     if (this.isClosed) return
     this.flush()
-    // What was to be sent may have been too much for the peer.
+    // The flush may have closed the connection as a slow consumer.
     if (this.isClosed) return
     this.sendFailure(error)
     this.socket.close(closeCodeOf(error), error.name)
@@ -265,7 +268,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     this.origin.onEnd(this)
   }
 
-  // ---- what shards bring. An error in an answer ends this connection at most: the others share the thread.
+  // ---- results from shards. A failed response closes at most this connection, because others share the thread.
 
   produced(outcome: ProduceOutcome): void {
     this.inFlightBytes -= outcome.batchBytes
@@ -318,7 +321,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     }
   }
 
-  // ---- room in the socket
+  // ---- backpressure
 
   hasRoom(): boolean {
     const hasRoom = this.unwrittenCount === 0 && this.isDrained()
@@ -381,7 +384,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     return false
   }
 
-  /** Resolves when the socket takes more, or the connection has ended. */
+  /** Resolves when the socket can accept more data, or the connection has closed. */
   protected async drained(): Promise<void> {
     while (!this.isClosed && this.isFull) await new Promise<void>((resolve) => this.whenDrained.push(resolve))
   }
@@ -403,7 +406,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
 
   // ---- fetches of this connection
 
-  /** Keeps the fetch until it is answered, so that it ends with the connection. */
+  /** Tracks the fetch until it is answered, so that it is cancelled if the connection closes. */
   protected track(startedBy: (sink: FetchSink) => Fetch, sink: SessionFetchSink): void {
     this.inFlightRequests++
     let isDone = false
@@ -454,7 +457,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   private keepBack(fetch: Fetch): void {
     this.keptBack.push(fetch)
     this.isHeld = true
-    // It may have drained since.
+    // The socket may have drained in the meantime.
     if (this.hasRoom()) setImmediate(() => this.onDrain())
   }
 }

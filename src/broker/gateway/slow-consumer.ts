@@ -1,6 +1,6 @@
 /**
- * The end of a slow consumer: a client that asks for more than it reads loses its connection, so that what waits for it
- * is bounded. Before that, the session pauses deliveries and keeps fetches back.
+ * Disconnects a slow consumer: a client that requests more than it reads is closed, which bounds the data buffered for
+ * it. Before that point, the session pauses deliveries and holds back fetches.
  * Runs on: main. Touches: the socket.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -10,15 +10,15 @@ import type { Socket } from './transport.js'
 type SendLimits = Pick<BrokerConfig, 'maxSendBufferBytes' | 'maxFrameBytes'>
 
 /**
- * True when `sizeBytes` more would be too much: then the socket was closed. `largeBytes` is the size of a frame with a
- * very large record, behind which other answers still need room.
+ * Closes the socket and returns true if `sizeBytes` more would exceed the limit. `largeBytes` is the size of a frame
+ * with a very large record, behind which other responses still need space.
  */
 export function closedAsSlowConsumer(socket: Socket, sizeBytes: number, limits: SendLimits, largeBytes = 0): boolean {
   const { maxSendBufferBytes, maxFrameBytes } = limits
   const buffered = socket.bufferedBytes()
   const moreBytes = Math.max(maxFrameBytes, Math.min(largeBytes + maxFrameBytes / 4, 2 * maxFrameBytes))
   if (buffered === 0 || buffered + sizeBytes <= maxSendBufferBytes + moreBytes) return false
-  // No failure message: there is no room for one either.
+  // Send no failure message, because there is no buffer space for that either.
   socket.close(closeCodes.slow, 'SLOW_CONSUMER')
   return true
 }

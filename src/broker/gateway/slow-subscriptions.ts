@@ -1,5 +1,5 @@
 /**
- * The subscriptions that are furthest behind, and whose they are: for an operator who looks for a slow consumer.
+ * Lists the subscriptions that are furthest behind, and their owners, to help an operator find a slow consumer.
  * Runs on: main. Touches: the subscriptions of all sessions, reading.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -19,7 +19,7 @@ export interface SlowSubscription {
   readonly principal: string
   readonly address: string
   readonly nextOffset: number
-  /** Records that it has not got yet. */
+  /** The number of records that it hasn't received yet. */
   readonly lag: number
 }
 
@@ -32,7 +32,7 @@ export interface SlowSources {
 
 const maxShown = 20
 const maxPartitionsAsked = 400
-/** A shard that stands still must not keep the operator from the rest of the status. */
+/** A stalled shard must not keep the operator from seeing the rest of the status. */
 const patienceMs = 1000
 
 export async function slowSubscriptions({ sessions, placeOf, endOf }: SlowSources): Promise<SlowSubscription[]> {
@@ -40,7 +40,7 @@ export async function slowSubscriptions({ sessions, placeOf, endOf }: SlowSource
   const behind: { session: Subscribed; partitionId: number; nextOffset: number }[] = []
   for (const session of sessions) {
     for (const { partitionId, nextOffset, state } of session.subscriptions.values()) {
-      // Who follows the tail has everything.
+      // A subscription at the tail has no lag.
       if (state === 'tail' || (!ends.has(partitionId) && ends.size === maxPartitionsAsked)) continue
       ends.set(partitionId, 0)
       behind.push({ session, partitionId, nextOffset })

@@ -1,8 +1,8 @@
 /**
- * What ClusterStatus tells of the front end and the shards: levels, counters since the start, and histograms from which
- * rates and latencies of any time between two answers can be computed. docs/reference/protocol.md describes it.
+ * The part of ClusterStatus about the front end and the shards: levels, counters since the start, and histograms. Rates
+ * and latencies can be computed from any two responses. docs/reference/protocol.md describes it.
  * Runs on: main. Touches: the metrics of all threads, reading.
- * The answer must fit a string of the protocol: lists in it are bounded.
+ * The response must fit in a protocol string, so its lists are bounded.
  */
 import { type MetricName, metricRows, requestKinds, slotsPerLabel } from '#core/threads/metrics/metric-table.js'
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -20,7 +20,7 @@ export interface StatusSources {
   readonly waitingRequestBytes: number
   readonly damagedSegments: number
   readonly maxConnections: number
-  /** Why the broker is not ready; undefined: it is. */
+  /** Why the broker is not ready, or undefined if it is. */
   readonly problem: StreamBusError | undefined
   /** Undefined without TLS. */
   readonly tlsExpiresAtMs: number | undefined
@@ -29,7 +29,7 @@ export interface StatusSources {
   readonly gauges: MainGauges
 }
 
-/** Looking at more subscriptions would keep main from its work. */
+/** Scanning more subscriptions would block the main thread for too long. */
 const maxSubscriptionsLookedAt = 10_000
 const maxPartitionsTold = 400
 
@@ -56,12 +56,12 @@ const produceKind = requestKinds.indexOf('Produce')
 interface HistogramCounts {
   /** Upper bounds, without infinity. */
   readonly bounds: readonly number[]
-  /** Not cumulative; the last is of what is above all bounds. */
+  /** Not cumulative. The last entry counts the values above all bounds. */
   readonly counts: readonly number[]
   readonly sum: number
 }
 
-/** Publish main's own counters before. */
+/** The caller must publish the main thread's own counters first. */
 export function statusDocument(sources: StatusSources): Record<string, unknown> {
   const { threads, sessions, subscriptionCount, waitingRequestBytes, damagedSegments, gauges, problem } = sources
   const values = valuesOf(threads)
@@ -100,7 +100,7 @@ export function valuesOf(threads: readonly ThreadMetrics[]): ThreadValues[] {
   return threads.map((thread) => ({ thread, slots: Float64Array.from(thread.reader.read()) }))
 }
 
-/** Over all threads that count it and all its labels. */
+/** Sums a metric over all threads that have it, and over all its labels. */
 export function total(values: readonly ThreadValues[], name: MetricName): number {
   let sum = 0
   for (const { thread, slots } of values) {
@@ -111,7 +111,7 @@ export function total(values: readonly ThreadValues[], name: MetricName): number
   return sum
 }
 
-/** Over all threads that count it. */
+/** Sums a histogram over all threads that have it. */
 export function histogram(values: readonly ThreadValues[], name: MetricName, label = 0): HistogramCounts {
   const row = metricRows[name]
   const counts = new Array<number>(row.buckets!.length + 1).fill(0)
@@ -127,7 +127,7 @@ export function histogram(values: readonly ThreadValues[], name: MetricName, lab
 
 export interface DiskLevels {
   readonly diskFreeBytes: number
-  /** Writes stop when less is free. */
+  /** Writes stop when free space falls below this. */
   readonly diskReserveBytes: number
 }
 
@@ -135,7 +135,7 @@ export function diskLevels(threads: readonly ThreadMetrics[]): DiskLevels {
   return diskLevelsOf(valuesOf(threads))
 }
 
-/** Every shard looks at the same disk, each at times of its own: the lowest level counts. */
+/** All shards sample the same disk, at different times. The lowest free space counts. */
 export function diskLevelsOf(values: readonly ThreadValues[]): DiskLevels {
   const shards = values.filter(({ thread }) => thread.owner === 'shard')
   const levels = (name: MetricName) => shards.map(({ slots }) => slots[metricIndex('shard', name)]!)
@@ -168,11 +168,11 @@ function shardDetails(values: readonly ThreadValues[], proxies: readonly ShardPr
 interface SubscribedPartition {
   readonly partitionId: number
   subscriptions: number
-  /** Of what the subscription that is furthest behind gets next. */
+  /** The next offset of the subscription that is furthest behind. */
   slowestOffset: number
 }
 
-/** Undefined, which is left out, when there are too many subscriptions to look at. */
+/** Returns undefined if there are too many subscriptions to scan. The field is then omitted. */
 function subscribedPartitions(
   sessions: ReadonlySet<Session>,
   subscriptionCount: number,

@@ -14,13 +14,13 @@ export const tokenHashing: TokenHashing = {
   isEqual: timingSafeEqual,
 }
 
-/** A new token, to be shown once, and what the tokens file keeps of it. */
+/** Returns a new token, to be shown once, and the hash that the tokens file stores. */
 export function createToken(): { readonly token: string; readonly tokenHash: string } {
   const token = `${tokenPrefix}${randomBytes(32).toString('base64url')}`
   return { token, tokenHash: Buffer.from(tokenHashing.hashOf(token)).toString('hex') }
 }
 
-/** What a broker needs to check the token by SCRAM. The token can't be computed from it. */
+/** Returns the keys that a broker needs to check the token with SCRAM. The token can't be computed from them. */
 export function scramKeysOf(token: string): string {
   const keys = scramMechanisms.flatMap(({ hash, keyBytes }) => {
     const salted = pbkdf2Sync(token, scramSalt, scramIterations, keyBytes, hash)

@@ -1,5 +1,5 @@
 /**
- * What the gateway needs of a WebSocket and HTTP server; uws-transport and ws-transport are the two that there are.
+ * The interface between the gateway and a WebSocket and HTTP server. uws-transport and ws-transport implement it.
  * Runs on: main. Touches: nothing.
  */
 
@@ -9,26 +9,26 @@ import type { Content } from '#core/frontend/http/call.js'
 import type { Exchange } from '#core/frontend/http/exchange.js'
 
 export interface Socket {
-  /** The bytes are the caller's again when `send` returns. False: the connection is gone. */
+  /** The caller may reuse the bytes once `send` returns. Returns false if the connection is gone. */
   send(bytes: Uint8Array): boolean
   sendText(text: string): boolean
-  /** Bytes that were sent and that the peer's system has not taken yet. */
+  /** Returns the bytes that were sent but not yet accepted by the peer's system. */
   bufferedBytes(): number
-  /** From now on the peer may send as much as it likes: it has said who it is. See maxUnprovenBytes. */
+  /** Lifts the maxUnprovenBytes limit, because the peer has authenticated. */
   trust(): void
-  /** Ends the connection after what was sent; `onClose` comes before this returns, or soon after. */
+  /** Closes the connection after the data already sent. `onClose` is called before this returns, or soon after. */
   close(code: number, reason: string): void
   /** Drops the connection and its buffers at once. Only `ws` would keep them after `close`. */
   cutOff?(): void
 }
 
-/** What becomes of a connection; one for each. */
+/** Receives the events of one connection. */
 export interface SocketHandler {
   /** `bytes` are valid during the call only. */
   onMessage(bytes: Uint8Array, isBinary: boolean): void
   /** Roughly this much of the next message has arrived. Only `ws` reports it. */
   onPartial?(sizeBytes: number): void
-  /** Some of what was buffered has left. */
+  /** Called when some of the buffered data has been sent. */
   onDrain(): void
   /** The last call; the socket must not be used any more. */
   onClose(): void
@@ -36,7 +36,7 @@ export interface SocketHandler {
 
 export interface UpgradeRequest {
   readonly host: string
-  /** Undefined: not a web page. */
+  /** Undefined if the client is not a web page. */
   readonly origin: string | undefined
   readonly protocols: readonly string[]
   readonly remoteAddress: string
@@ -45,26 +45,26 @@ export interface UpgradeRequest {
 }
 
 export interface Acceptance {
-  /** The subprotocol to answer with; undefined: none was offered. */
+  /** The subprotocol for the response, or undefined if none was offered. */
   readonly protocol: string | undefined
   open(socket: Socket): SocketHandler
 }
 
 export interface HttpRequest {
   readonly method: string
-  /** Without query. */
+  /** The path without the query string. */
   readonly path: string
   readonly host: string
-  /** The header; empty: there is none. */
+  /** The Authorization header, or empty if there is none. */
   readonly authorization: string
   readonly remoteAddress: string
-  /** As of UpgradeRequest. */
+  /** See UpgradeRequest.certificateName. */
   readonly certificateName: string | undefined
-  /** The header Accept; empty: there is none. */
+  /** The Accept header, or empty if there is none. */
   readonly accept: string
-  /** The header If-None-Match; empty: there is none. */
+  /** The If-None-Match header, or empty if there is none. */
   readonly ifNoneMatch: string
-  /** The header Accept-Encoding; empty: there is none. */
+  /** The Accept-Encoding header, or empty if there is none. */
   readonly acceptEncoding: string
 }
 
@@ -75,54 +75,57 @@ export interface HttpAnswer {
   readonly body: string | Uint8Array
   /** Names in lower case. Without `cache-control` nothing may be cached. */
   readonly headers?: Readonly<Record<string, string>>
-  /** Answer so much later. */
+  /** How long to wait before responding. */
   readonly delayMs?: number
 }
 
-/** A certificate with its key, checked before. */
+/** A certificate and its key, already validated. */
 export interface TlsMaterial {
   /** Absolute paths: uWebSockets.js reads the files itself. */
   readonly certificateFile: string
   readonly keyFile: string
-  /** What they held when they were checked. */
+  /** The contents of the files when they were validated. */
   readonly certificate: string
   readonly key: string
-  /** Who signs the certificates of clients; undefined: clients need none. */
+  /** The authorities that sign client certificates, or undefined if clients need none. */
   readonly clientCa: string | undefined
   readonly expiresAtMs: number
-  /** The subjects of those in `clientCa` that have expired, or aren't valid yet. */
+  /** The subjects of the authorities in `clientCa` that have expired, or aren't valid yet. */
   readonly outdatedAuthorities?: readonly string[]
-  /** Host names and addresses that it is for, in lower case. */
+  /** The host names and addresses that the certificate covers, in lower case. */
   readonly names: readonly string[]
 }
 
 export interface TransportOptions {
   readonly host: string
   readonly port: number
-  /** A larger frame ends the connection without an answer; the gateway refuses smaller ones with one. */
+  /**
+   * A larger frame closes the connection without a response. Below this size, the gateway rejects oversized frames with
+   * an error.
+   */
   readonly maxPayloadBytes: number
-  /** Sending more than this without the peer taking any is an error of ours: the gateway stops before. */
+  /** Buffering more than this for a peer is a bug, because the gateway stops sending earlier. */
   readonly maxBackpressureBytes: number
   /**
-   * How much a connection may send before `trust` is called; more ends it without an answer. Only `ws` can hold to it:
-   * uWebSockets.js shows a frame when it is whole, so there a frame of maxPayloadBytes may lie in memory.
+   * How much a connection may send before `trust` is called. More closes it without a response. Only `ws` enforces
+   * this: uWebSockets.js delivers only complete frames, so it may buffer one of maxPayloadBytes.
    */
   readonly maxUnprovenBytes: number
   /**
-   * Sockets that are not trusted: those that shake hands or have not authenticated. One more closes one
-   * from the address with the most. Only `ws` can hold to it.
+   * The limit on sockets that are still in their handshake or haven't authenticated. Exceeding it closes a socket from
+   * the address that has the most. Only `ws` enforces this.
    */
   readonly maxUntrustedSockets: number
   /** How long a socket stays open between two requests. uWebSockets.js has a fixed 10 s. */
   idleTimeoutMs(): number
-  /** Undefined: no TLS. */
+  /** Undefined if TLS is off. */
   readonly tls: TlsMaterial | undefined
-  /** A TLS handshake failed; not known of uWebSockets.js. */
+  /** Called when a TLS handshake fails. uWebSockets.js doesn't report this. */
   tlsFailed(remoteAddress: string, reason: string): void
-  /** A socket was closed because there were more than `maxUntrustedSockets`. */
+  /** Called when a socket is closed because there were more than `maxUntrustedSockets`. */
   crowdedOut(remoteAddress: string, maxUntrustedSockets: number): void
   upgrade(request: UpgradeRequest): Acceptance
-  /** Every request that isn't an upgrade. */
+  /** Called for every request that isn't an upgrade. */
   http(exchange: Exchange): void
 }
 
@@ -130,18 +133,20 @@ export interface Transport {
   readonly kind: 'uws' | 'ws'
   /** Resolves with the port. Throws ADDRESS_IN_USE and others. */
   listen(): Promise<number>
-  /** New connections get this certificate; those that are open live on. Throws INVALID_CERTIFICATE. */
+  /** New connections get this certificate; open ones are unaffected. Throws INVALID_CERTIFICATE. */
   replaceTls(material: TlsMaterial): Promise<void>
-  /** Accepts nothing new. */
+  /** Stops accepting connections. */
   stopListening(): void
-  /** Cuts off what is still connected. */
+  /** Drops the remaining connections. */
   close(): Promise<void>
 }
 
-/** The header of every answer that does not bring its own. */
+/** The default for responses that don't set this header themselves. */
 export const notCached = { 'cache-control': 'no-store' }
 
-/** For TLS 1.2, which is the oldest that is spoken: forward secrecy and authenticated encryption only. */
+/**
+ * The ciphers for TLS 1.2, the oldest supported version: only those with forward secrecy and authenticated encryption.
+ */
 export const tlsCiphers = [
   'ECDHE-ECDSA-AES128-GCM-SHA256',
   'ECDHE-RSA-AES128-GCM-SHA256',
@@ -155,27 +160,27 @@ export function statusLineOf(status: number): string {
   return `${status} ${STATUS_CODES[status] ?? 'Status'}`
 }
 
-/** How long a client may go on sending after its answer. Closing at once could destroy the answer on its way. */
+/** How long a client may keep sending after its response. Closing at once could destroy the response in transit. */
 export const lingerMs = 1000
 
 export function isApiPath(path: string): boolean {
   return path.startsWith('/v1/') || path === '/v1'
 }
 
-/** For HTTP/1. */
+/** Whether the headers of an HTTP/1 request announce a body. */
 export function announcesBody(exchange: Exchange): boolean {
   return exchange.header('transfer-encoding') !== undefined || Number(exchange.header('content-length') ?? 0) !== 0
 }
 
-/** Whether an answer goes without Content-Length. */
+/** Whether a response is sent without Content-Length. */
 export function hasNoLength({ method }: Exchange, status: number, body: Content): boolean {
   return status === 204 || status === 304 || (method === 'HEAD' && body.length === 0)
 }
 
-/** An address as people write it: IPv6 short, and IPv4 in IPv6's clothes without them. */
+/** Normalizes an address: IPv6 in its short form, and IPv4-mapped IPv6 as plain IPv4. */
 export function plainAddress(address: string): string {
   if (!isIPv6(address)) return address
-  // URLs know the short form; scopes of link-local addresses are no part of it.
+  // The URL parser produces the short form. The scope of a link-local address is dropped.
   const short = new URL(`http://[${address.split('%')[0]}]`).hostname.slice(1, -1)
   const mapped = /^::ffff:([0-9a-f]{1,4}):([0-9a-f]{1,4})$/.exec(short)
   if (mapped === null) return short

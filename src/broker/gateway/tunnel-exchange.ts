@@ -15,7 +15,7 @@ import type { UpgradeRequest } from './transport.js'
 
 export interface TunnelOutlet {
   readonly upgrade: UpgradeRequest
-  /** Calls the exchange's `flush` now, or when the socket has room. */
+  /** Calls the exchange's `flush` now, or when the socket has buffer space. */
   schedule(exchange: TunnelExchange): void
   send(frame: Uint8Array): void
   forget(exchange: TunnelExchange): void
@@ -23,7 +23,7 @@ export interface TunnelOutlet {
 
 /** A body arrives whole, so there is nothing to slow down. */
 const wholeBody = { pause: () => {}, resume: () => {} }
-/** They instruct browsers and proxies, which never see these answers. */
+/** These headers are meant for browsers and proxies, which never see these responses. */
 const needlessHeaders = /^(x-|cross-origin-|content-security-|cache-control|vary)/
 
 export class TunnelExchange implements Exchange {
@@ -37,7 +37,7 @@ export class TunnelExchange implements Exchange {
   readonly connection = undefined
   readonly body = new RequestBody(wholeBody)
   isOver = false
-  /** It was answered with a success, which takes a valid token. */
+  /** Whether the response was a success, which requires a valid token. */
   hasSucceeded = false
   listener: ExchangeListener | undefined
   private readonly outlet: TunnelOutlet

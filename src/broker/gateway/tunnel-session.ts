@@ -34,7 +34,7 @@ export class TunnelSession extends Session implements TunnelOutlet {
   readonly upgrade: UpgradeRequest
   private readonly serve: TunnelOrigin['serve']
   private readonly exchanges = new Map<number, TunnelExchange>()
-  /** These wait for room in the socket, and get it in turn. */
+  /** Exchanges that wait for buffer space in the socket. They are served in order. */
   private readonly waiting = new Set<TunnelExchange>()
   private readonly backlog: Backlog
   private partialBytes = 0
@@ -53,10 +53,10 @@ export class TunnelSession extends Session implements TunnelOutlet {
     if (this.isAuthenticated) this.put(tunnelFrame({ op: 'admitted' }))
   }
 
-  /** The other tabs go on. Each request ends with its own token. */
+  /** The connection stays open for the other browser tabs. Each request ends when its own token does. */
   override credentialEnded(): void {}
 
-  /** Pings alone don't keep it open, or a client could stay for ever on a token that has ended. */
+  /** Pings alone don't keep the connection open, or a client could stay for ever on a token that is no longer valid. */
   override get lastActiveMs(): number {
     for (const exchange of this.exchanges.values()) if (exchange.hasSucceeded) return this.lastReceivedMs
     return this.lastSuccessMs
@@ -69,13 +69,14 @@ export class TunnelSession extends Session implements TunnelOutlet {
     else if (message.op === 'credit') this.exchanges.get(message.id)?.credit(message.bytes)
     else if (message.op === 'cancel') this.exchanges.get(message.id)?.finish()
     else if (message.op === 'admit') this.admit(message.id, message.token)
-    // Unread pongs take far more memory than their size, and the waiting data is a sign of life too.
+    // Skip the pong if much is unsent: unread pongs take far more memory than their size, and the queued data also
+    // proves liveness.
     else if (this.unsentBytes < tunnelWindowBytes) this.put(tunnelFrame({ op: 'pong' }))
     return frame.length
   }
 
   private admit(id: number, token: string): void {
-    // Further offers are ignored, so the refusals still arrive before the time to authenticate is over.
+    // Ignore further tokens, so that the refusals still arrive before the authentication timeout.
     if (this.isAuthenticated || this.refusedTokens >= fixedLimits.tunnelRefusedTokens) return
     try {
       if (token === '') throw tokenMissing('the request has no token')

@@ -1,5 +1,5 @@
 /**
- * The codecs of record batches for main.
+ * The record batch codecs for the main thread.
  * Runs on: main. Touches: the module loader, once a package.
  */
 import { createRequire } from 'node:module'
@@ -8,8 +8,8 @@ import type { Codecs } from '#core/frontend/compression/packed-batches.js'
 import { unpackersWith } from '#core/frontend/compression/unpackers.js'
 import { installNativeCrc32c } from '#src/client/platform/node-crc32c.js'
 
-/** Undefined: the package of this codec is not installed. */
+/** Returns undefined if the codec's package is not installed. */
 export const unpackerOf = unpackersWith({ loadPackage: createRequire(import.meta.url), zlib, buffers: Buffer })
 
-/** For batches on their way to a shard. */
+/** The codecs for batches on their way to a shard. */
 export const codecs: Codecs = { prepare: installNativeCrc32c, unpackerOf }

@@ -10,7 +10,7 @@ import { announcesBody, hasNoLength, lingerMs, plainAddress, statusLineOf } from
 
 /** uWebSockets.js buffers whatever it is given and doesn't say how much, so it gets a slice at a time. */
 const sliceBytes = 64 * 1024
-/** It cuts a body that brings less than 160 KiB in about ten seconds. Resuming starts that time again. */
+/** uWebSockets.js aborts a body that delivers less than 160 KiB in about ten seconds. Resuming restarts that timer. */
 const renewalMs = 2000
 
 export class UwsExchange implements Exchange, BodySource {
@@ -27,9 +27,9 @@ export class UwsExchange implements Exchange, BodySource {
   private readonly headers = new Map<string, string>()
   private readonly unsent: Uint8Array[] = []
   private isPaused = false
-  /** Waits for the socket to become writable. */
+  /** True while waiting for the socket to become writable. */
   private isBlocked = false
-  /** The buffer may still hold something. Only a write can tell, so the next one is a single byte. */
+  /** True if the buffer may still hold data. Only a write reveals that, so the next write is a single byte. */
   private mayBeBuffered = false
   private isEnding = false
   private timer: NodeJS.Timeout | undefined
@@ -52,7 +52,7 @@ export class UwsExchange implements Exchange, BodySource {
     return this.headers.get(name)
   }
 
-  /** Otherwise a proxy and uWebSockets.js may disagree on where the next request starts. */
+  /** With an ambiguous length, a proxy and uWebSockets.js may disagree on where the next request starts. */
   private hasClearLength(): boolean {
     const length = this.header('content-length')
     const encoding = this.header('transfer-encoding')
@@ -79,7 +79,7 @@ export class UwsExchange implements Exchange, BodySource {
     this.response.pause()
   }
 
-  /** After the last chunk it waits for the answer: resuming would put a time limit on that. */
+  /** Doesn't resume after the last chunk, because that would put a time limit on the wait for the response. */
   resume(): void {
     if (!this.body.isComplete) this.unpause()
   }
@@ -107,7 +107,7 @@ export class UwsExchange implements Exchange, BodySource {
     this.over()
   }
 
-  /** Stays open until the socket has taken it all, so that the limits on slow clients apply. */
+  /** Keeps the exchange open until the socket has accepted the whole body, so that the limits on slow clients apply. */
   private answerLarge(status: number, headers: Headers, body: Content): void {
     const { response } = this
     const bytes = typeof body === 'string' ? Buffer.from(body) : body
@@ -123,8 +123,9 @@ export class UwsExchange implements Exchange, BodySource {
   }
 
   /**
-   * Answers a client that is still sending. `end` would either close at once, and the reset would overtake the answer,
-   * or let the body go on for ever. So the text leaves as part of the last header, and the socket stays ours to close.
+   * Responds to a client that is still sending. `end` would either close at once, so that the reset overtakes the
+   * response, or let the body continue for ever. So the text is sent as part of the last header, and a timer closes the
+   * socket.
    */
   private answerEarly(text: string): void {
     const { response } = this

@@ -33,7 +33,7 @@ interface UserData {
   handler?: SocketHandler
 }
 
-/** Path of the binary for exactly this Node.js and system; undefined: there is none. */
+/** Returns the path of the binary for exactly this Node.js and platform, or undefined if there is none. */
 export function uwsBinaryPath(): string | undefined {
   const { platform, arch, versions } = process
   try {
@@ -45,19 +45,19 @@ export function uwsBinaryPath(): string | undefined {
   }
 }
 
-/** Throws what the loader throws, such as a C library that is too old. */
+/** Throws the loader's errors, for example if the C library is too old. */
 export function createUwsTransport(options: TransportOptions): Transport {
   return new UwsTransport(loadUws(), options)
 }
 
-/** Its binary; loaded once in a process. Throws as above. */
+/** Loads the uWebSockets.js binary, once per process. Throws the loader's errors. */
 export function loadUws(): UwsModule {
   const path = uwsBinaryPath()
   assert(path !== undefined, 'the binary of uWebSockets.js was not looked for')
   return createRequire(import.meta.url)(path) as UwsModule
 }
 
-/** For connections that the system has accepted and we have not. */
+/** The time allowed for accepting connections that the kernel has already queued. */
 const handOverMs = 5
 
 class UwsSocket implements Socket {
@@ -81,7 +81,7 @@ class UwsSocket implements Socket {
 
   private put(message: Uint8Array | string, isBinary: boolean): boolean {
     if (this.ws === undefined) return false
-    // 0: buffered and accepted, never to be sent again. 2: dropped, which the gateway's own limits exclude.
+    // 0 means buffered: the frame must not be sent again. 2 means dropped, which the gateway's own limits prevent.
     if (this.ws.send(message, isBinary) !== 2) return true
     this.close(4500, 'a frame was dropped')
     return false
@@ -91,7 +91,7 @@ class UwsSocket implements Socket {
     return this.ws?.getBufferedAmount() ?? 0
   }
 
-  /** Frames come whole: there is nothing to watch on the way. */
+  /** Does nothing: frames arrive whole, so there is no partial input to limit. */
   trust(): void {}
 
   close(code: number, reason: string): void {
@@ -123,7 +123,7 @@ class UwsTransport implements Transport {
     app.ws<UserData>('/*', {
       maxPayloadLength: options.maxPayloadBytes,
       maxBackpressure: options.maxBackpressureBytes,
-      // The gateway watches for silence itself, to say why before it closes.
+      // The gateway detects idle connections itself, so that it can send the reason before closing.
       idleTimeout: 0,
       sendPingsAutomatically: false,
       upgrade: (response, request, context) => this.upgrade(response, request, context),
@@ -166,7 +166,7 @@ class UwsTransport implements Transport {
     this.sockets.add(ws)
     data.socket = new UwsSocket(ws)
     const handler = data.acceptance.open(data.socket)
-    // It may have been closed while it was opened.
+    // The socket may have been closed during `open`.
     if (this.sockets.has(ws)) data.handler = handler
     else handler.onClose()
   }
@@ -200,9 +200,9 @@ class UwsTransport implements Transport {
   }
 
   /**
-   * A second app listens on the same port (uWebSockets.js shares ports), then the first stops listening and keeps its
-   * connections. In between both accept; a connection that the system has taken for the first in the very moment of its
-   * end is reset, and its client comes again (none in 30 replacements at 500 connections a second).
+   * Starts a second app on the same port (uWebSockets.js shares ports), then stops the first from listening; it keeps
+   * its connections. In between, both accept. A connection queued for the first just as it stops is reset, and its
+   * client reconnects (none in 30 replacements at 500 connections a second).
    */
   async replaceTls(material: TlsMaterial): Promise<void> {
     const app = this.createApp(material)
@@ -211,7 +211,7 @@ class UwsTransport implements Transport {
     const before = this.listening
     this.app = app
     this.listening = listening
-    // What waits to be accepted there is accepted in the next turn.
+    // Give the old listener a turn to accept the connections in its queue.
     await new Promise((resolve) => setTimeout(resolve, handOverMs))
     if (before !== undefined) this.uws.us_listen_socket_close(before)
   }
@@ -225,7 +225,7 @@ class UwsTransport implements Transport {
   close(): Promise<void> {
     this.stopListening()
     for (const ws of this.sockets) ws.close()
-    // Sockets that speak HTTP. The types lack this method.
+    // Close the HTTP sockets. The type declarations lack this method.
     if ('close' in this.app && typeof this.app.close === 'function') this.app.close()
     return Promise.resolve()
   }

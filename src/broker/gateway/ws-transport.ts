@@ -70,7 +70,7 @@ class WsSocket implements Socket {
   }
 
   send(bytes: Uint8Array): boolean {
-    // ws keeps what it is given until the system takes it: the copy is what makes the bytes the caller's again.
+    // ws keeps the buffer until the system has taken it, so copy the bytes to let the caller reuse them.
     return this.put(Buffer.from(bytes), true)
   }
 
@@ -118,7 +118,9 @@ class WebSocketOrPlainRequest extends IncomingMessage {
   }
 }
 
-/** A peer that takes longer to finish a TLS handshake or the head of a request is let go. Routes limit bodies. */
+/**
+ * A peer that takes longer to finish a TLS handshake or a request's headers is disconnected. Routes limit the bodies.
+ */
 const serverOptions: ServerOptions = {
   IncomingMessage: WebSocketOrPlainRequest,
   headersTimeout: 10_000,
@@ -135,7 +137,10 @@ class WsTransport implements Transport {
   private readonly server: Server | TlsServer
   private readonly webSockets: WebSocketServer
   private readonly unauthenticated = new UnauthenticatedConnections<NetSocket>()
-  /** How to trust a socket, by its address and port: TLS wraps the socket that connected in another one. */
+  /**
+   * The function that marks each socket as trusted. It is keyed by address and port, because TLS wraps the socket in
+   * another.
+   */
   private readonly untrusted = new Map<string, () => void>()
   private readonly chosen = new WeakMap<IncomingMessage, string | false>()
   private readonly connections = new WeakMap<NetSocket, NodeConnection>()
@@ -150,7 +155,7 @@ class WsTransport implements Transport {
       this.server.keepAliveTimeout = options.idleTimeoutMs()
       this.addUntrusted(socket)
     })
-    // Loaded here, not above: with the other front end it would only take memory and time.
+    // Load ws only here: with the other front end it would only cost memory and time.
     const ws = createRequire(import.meta.url)('ws') as WsModule
     const webSocketOptions = {
       noServer: true,
@@ -196,7 +201,7 @@ class WsTransport implements Transport {
       onRequest,
     )
     server.on('tlsClientError', (error, socket) => {
-      // Without an address the socket is closed: the client left, or the broker cut it and has logged why.
+      // A socket without an address is already closed: the client left, or the broker dropped it and has logged why.
       if (socket.remoteAddress === undefined) return
       this.options.tlsFailed(plainAddress(socket.remoteAddress), (error as { code?: string }).code ?? error.message)
     })
@@ -204,7 +209,7 @@ class WsTransport implements Transport {
     return server
   }
 
-  /** The HTTP/2 server of Node.js can speak HTTP/1 too, but not in every version with its time limits. */
+  /** Node's HTTP/2 server can serve HTTP/1 too, but not every version applies the timeouts then. */
   private divertHttp2(server: TlsServer): void {
     const http1Listeners = server.listeners('secureConnection')
     server.removeAllListeners('secureConnection').on('secureConnection', (socket: TLSSocket) => {
@@ -244,7 +249,7 @@ class WsTransport implements Transport {
     const socket = new WsSocket(ws, raw, this.options.maxUnprovenBytes, () => this.trust(key))
     let isClosed = false
     ws.on('message', (data: RawData, isBinary: boolean) => socket.handler?.onMessage(data as Buffer, isBinary))
-    // A protocol violation: ws closes the connection with the code that the RFC names.
+    // On a protocol violation, ws itself closes the connection with the code from the RFC.
     ws.on('error', () => undefined)
     ws.on('close', () => {
       isClosed = true
@@ -298,7 +303,7 @@ export function secureContextOf({ certificate, key, clientCa }: TlsMaterial): Se
   return { cert: certificate, key, minVersion: 'TLSv1.2', ciphers: nodeCiphers, honorCipherOrder: true, ...ca }
 }
 
-/** Node's list names the suites of TLS 1.3 too. */
+/** Node's cipher list must include the TLS 1.3 suites too. */
 const nodeCiphers = `TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256:${tlsCiphers}`
 
 function clientRule({ clientCa }: TlsMaterial): { requestCert: boolean; rejectUnauthorized: boolean } {

@@ -1,5 +1,6 @@
 /**
- * Main's end of the broker's clock: shares it with the workers, compares it in a cluster, and reports on it.
+ * Manages the broker's clock on the main thread: shares it with the workers, compares it in a cluster, and reports on
+ * it.
  * Runs on: main. Touches: the machine's clocks, the clock's shared memory, the time of main's event loop.
  */
 import { BrokerClock } from '#core/base/clock/broker-clock.js'
@@ -30,7 +31,7 @@ export class ClockService {
     this.clock.setVerdict({ isConfirmed, agreedOffsetMs: Number.NaN, vouchedOffsetMs: Number.NaN })
   }
 
-  /** Gives every worker the clock. */
+  /** Wraps `startWorker` so that every worker gets the clock. */
   around(startWorker: StartWorker): StartWorker {
     return (name, options) =>
       startWorker(name, { ...options, workerData: { ...options.workerData, clock: this.clock.memory } })

@@ -1,27 +1,30 @@
 /**
- * Has the metadata forget deleted topics that nothing on this broker's disk names any more.
+ * Removes deleted topics from the metadata once nothing on this broker's disk refers to them.
  * Runs on: main (a timer, and never before the broker is ready). Touches: nothing itself.
  */
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
-/** How long a deleted topic may be remembered though hardly anything is written. */
+/** How long a deleted topic may stay in the metadata when hardly anything is written. */
 export const purgeAfterMs = 60_000
-/** So many are forgotten sooner: each change of metadata is a synced write, and every thread reads it. */
+/**
+ * With this many deleted topics, the purge comes sooner. Each metadata change is a synced write that every thread
+ * reads.
+ */
 const worthIt = 64
-/** ... by this factor, but not at once: a start is over by then. */
+/** The factor by which it comes sooner. It isn't immediate, so that startup has finished by then. */
 const sooner = 60
 
 export interface DeletedTopicPurgerOptions {
   readonly intervalMs: number
   image(): MetadataImage
-  /** Rejects where metadata can't be changed now: it is asked again later. */
+  /** Rejects if the metadata can't be changed at the moment. The purger retries later. */
   propose(imageVersion: number): Promise<void>
 }
 
 export class DeletedTopicPurger {
   private readonly options: DeletedTopicPurgerOptions
   private clearedVersion = -1
-  /** Of the last proposal, or of the start; undefined: not started, or stopped. */
+  /** The time of the last proposal, or of the start. Undefined before `start` and after `stop`. */
   private lastMs: number | undefined
   private isUnderWay = false
   private timer: NodeJS.Timeout | undefined
@@ -30,7 +33,7 @@ export class DeletedTopicPurger {
     this.options = options
   }
 
-  /** Nothing here names a topic any more that images up to `version` have deleted. */
+  /** Records that nothing on this broker still refers to a topic deleted in an image up to `version`. */
   cleared(version: number): void {
     this.clearedVersion = version
     this.plan()
@@ -59,7 +62,7 @@ export class DeletedTopicPurger {
 
   private forgettableCount(): number {
     const { brokers, deletedTopics } = this.options.image()
-    // Of several brokers one can't speak for the others.
+    // With several brokers, this one can't decide for the others.
     if (brokers.length > 1) return 0
     const kept = deletedTopics.findIndex(({ version }) => version > this.clearedVersion)
     return kept < 0 ? deletedTopics.length : kept
@@ -70,7 +73,7 @@ export class DeletedTopicPurger {
     try {
       await this.options.propose(this.clearedVersion)
     } catch {
-      // Nobody waits for it: the next time it is asked for the same, and more.
+      // Nothing waits for the result, and the next proposal covers these topics too.
     }
     this.isUnderWay = false
     if (this.lastMs === undefined) return

@@ -9,7 +9,7 @@ import { TransactionMarkerWriter } from './transaction-marker-writer.js'
 
 export interface LeaderJobsOptions {
   readonly warn: (message: string) => void
-  /** In place of the usual time between two samples of lag; tests only. */
+  /** Replaces the usual time between two lag samples in tests. */
   readonly historyIntervalMs: number | undefined
 }
 
@@ -39,7 +39,7 @@ export class LeaderJobs {
     this.markers.review()
   }
 
-  /** Takes no more markers to write. The other two jobs end when the gateway begins to stop. */
+  /** Stops taking markers to write. The other two jobs end when the gateway begins to stop. */
   stop(): void {
     this.markers.stop()
   }

@@ -1,5 +1,5 @@
 /**
- * Has the segments verified now and then, in the job pool.
+ * Verifies the segments periodically, in the job pool.
  * Runs on: main (a timer); the work is done by a job worker. Touches: nothing itself.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -12,7 +12,7 @@ interface ScrubReport {
   readonly damages: readonly { readonly path: string; readonly position: number; readonly what: string }[]
 }
 
-/** Slow enough not to be felt by others on the disk. */
+/** Slow enough not to affect other users of the disk. */
 const bytesPerSecond = 32 << 20
 
 export class Scrubber {
@@ -23,7 +23,7 @@ export class Scrubber {
   private timer: NodeJS.Timeout | undefined
   private running: AbortController | undefined
 
-  /** `onDamagedSegments` hears after each scrub how many segments it found damaged. */
+  /** `onDamagedSegments` is called after each scrub, with the number of damaged segments. */
   constructor(
     config: BrokerConfig,
     dataFolder: string,
@@ -38,11 +38,11 @@ export class Scrubber {
     this.schedule(config.scrubIntervalMs)
   }
 
-  /** From now on; 0: never. */
+  /** Restarts the timer with this interval. 0 disables scrubbing. */
   schedule(intervalMs: number): void {
     clearInterval(this.timer)
     if (intervalMs === 0) return
-    // Node's timers reach 24.8 days; a longer interval is cut to that.
+    // Node's timers are limited to 24.8 days, so a longer interval is capped.
     this.timer = setInterval(() => void this.run(), Math.min(intervalMs, 2 ** 31 - 1))
     this.timer.unref()
   }
@@ -78,7 +78,7 @@ export class Scrubber {
   }
 }
 
-/** A segment and its indexes have one name but for its ending. */
+/** A segment and its indexes differ only in their extension, and count as one. */
 function damagedSegmentsIn({ damages }: ScrubReport): number {
   return new Set(damages.map(({ path }) => path.replace(/\.[a-z]+$/, ''))).size
 }

@@ -1,6 +1,6 @@
 /**
- * Expires the streams that nobody asks for: it sweeps all topics of streams every retentionCheckIntervalMs. Without
- * such a topic it loads no more code.
+ * Expires streams that nobody accesses, by sweeping all stream topics every retentionCheckIntervalMs. Without such a
+ * topic it loads no further code.
  * Runs on: main. Touches: the metadata (reads).
  */
 import { holdsStreams } from '#core/base/config/topic-kind.js'
@@ -9,7 +9,7 @@ import type { FrontEndServices } from '#core/frontend/requests/front-end-service
 export class StreamExpiryTimer {
   private readonly services: FrontEndServices
   private readonly warn: (message: string) => void
-  /** Infinity while a sweep runs. */
+  /** When the last sweep ended, or Infinity while one runs. */
   private endedMs: number
 
   constructor(services: FrontEndServices, warn: (message: string) => void) {

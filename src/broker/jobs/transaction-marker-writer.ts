@@ -1,6 +1,6 @@
 /**
- * Writes the markers of the transactions that this broker coordinates. Shards can only answer, so one request waits on
- * each coordinator until it has decided something.
+ * Writes the markers of the transactions that this broker coordinates. Shards can only respond to requests, so one
+ * request waits at each coordinator until it has a decision.
  * Runs on: main. Touches: the rings, and other brokers through the forwarder.
  */
 import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
@@ -14,7 +14,7 @@ const retryMs = 100
 
 export class TransactionMarkerWriter {
   private readonly services: BaseServices
-  /** Partitions of __transaction_state that have a request of ours. */
+  /** The partitions of __transaction_state at which a request is waiting. */
   private readonly awaited = new Set<number>()
   private readonly here: SendToCoordinator = (...args) => this.services.groups.sendHere(...args)
   private isStopped = false
@@ -24,7 +24,7 @@ export class TransactionMarkerWriter {
     services.context.cluster.leaders?.onChange(() => this.review())
   }
 
-  /** Call it when the metadata has changed, and now and then. */
+  /** Call it when the metadata has changed, and periodically. */
   review(): void {
     const { cluster } = this.services.context
     const topic = cluster.image().topicByName(transactionTopic)
@@ -49,7 +49,7 @@ export class TransactionMarkerWriter {
         for (const pendingMarkers of dueMarkers) void this.run(partitionId, pendingMarkers)
       }
     } catch {
-      // The coordinator has moved or is not ready. Whoever leads next hands out the same markers.
+      // The coordinator has moved or is not ready. The next leader hands out the same markers.
       context.loop.after(retryMs, () => {
         this.awaited.delete(partitionId)
         this.review()
@@ -57,7 +57,7 @@ export class TransactionMarkerWriter {
     }
   }
 
-  /** One attempt. The coordinator hands out again what is left. */
+  /** Makes one attempt. The coordinator hands out the remaining markers again. */
   private async run(coordinatorId: number, pendingMarkers: PendingMarkers): Promise<void> {
     const outcomes = await Promise.allSettled(
       pendingMarkers.partitionIds.map((partitionId) => this.mark(partitionId, pendingMarkers)),
@@ -77,7 +77,7 @@ export class TransactionMarkerWriter {
     const { context, transactions } = this.services
     const image = context.cluster.image()
     const place = image.partitionById(partitionId)
-    // Ids are never used again, so it was deleted. One that is merely new to this broker fails, and is tried again.
+    // Ids are never reused, so the partition was deleted. One that this broker doesn't know yet fails, and is retried.
     if (place === undefined && partitionId < image.nextPartitionId) return undefined
     if (place === undefined) throw new Error(`this broker doesn't know partition id ${partitionId} yet`)
     if (place.partition.isLost === true) return undefined

@@ -1,21 +1,21 @@
 /**
- * What systemd's journal asks of a line: its priority before it, where standard error is the journal.
+ * Prefixes log lines with their priority, as journald expects when standard error is connected to it.
  * Runs on: main. Touches: the descriptor of standard error (looks at it).
  */
 import { fstatSync } from 'node:fs'
 
 export type Level = 'debug' | 'info' | 'warn' | 'error'
 
-/** The priorities of syslog, as journald reads them before a line. */
+/** The syslog priorities, which journald reads from the start of a line. */
 const priorities: Readonly<Record<Level, number>> = { debug: 7, info: 6, warn: 4, error: 3 }
 
-/** Device and inode of standard error, as JOURNAL_STREAM has them. */
+/** Returns the device and inode of standard error, in the format of JOURNAL_STREAM. */
 export function standardErrorStream(): string {
   const { dev, ino } = fstatSync(2)
   return `${dev}:${ino}`
 }
 
-/** systemd tells in JOURNAL_STREAM which file the journal is: standard error may be something else. */
+/** JOURNAL_STREAM identifies the stream to journald. Compare it with standard error, which may have been redirected. */
 export function isJournal(
   environment: Readonly<Record<string, string | undefined>> = process.env,
   stream: () => string = standardErrorStream,
@@ -24,7 +24,7 @@ export function isJournal(
   return journal !== undefined && journal === stream()
 }
 
-/** A journald entry ends with its line: each line of a message gets the priority. */
+/** journald makes an entry of each line, so every line of a message gets the priority. */
 export function journaldLines(level: Level, message: string): string {
   const prefix = `<${priorities[level]}>`
   return message.replace(/^(?!$)/gm, prefix)

@@ -1,15 +1,15 @@
 /**
- * Where a broker's words to its operator go: what it needs of a log, and one that says nothing.
+ * The interface of a broker's log, and a silent implementation.
  * Runs on: main. Touches: nothing. A broker in a program brings its own log and loads no other.
  */
 import { jsonText } from '#core/base/text/safe-text.js'
 import type { AuditEntry, AuditSink } from '#core/frontend/auth/audit.js'
 
-/** Takes what a broker says to its operator. */
+/** Receives a broker's log messages. */
 export interface Log {
-  /** Of use to its developers. */
+  /** Details for StreamBus developers. */
   debug(message: string): void
-  /** What happened, as it should. */
+  /** A normal event. */
   info(message: string): void
   /** Something that someone should look at soon. */
   warn(message: string): void
@@ -17,7 +17,7 @@ export interface Log {
   error(message: string): void
   /** An administrative change, or an attempt at one. Without this method it goes to `info`, as JSON. */
   audit?(entry: AuditEntry): void
-  /** Left out by a log whose level is not the broker's to change. */
+  /** Omit it if the broker must not change the log's level. */
   setLevel?(level: string): void
 }
 

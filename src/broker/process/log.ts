@@ -1,5 +1,5 @@
 /**
- * The broker's log: JSON for collectors, text for people, text with a priority for journald.
+ * The broker's log: JSON for collectors, text for people, and text with a priority for journald.
  * Runs on: main. Touches: standard error, which it writes at once, so that the last lines before an end are kept.
  */
 import { createRequire } from 'node:module'
@@ -17,7 +17,7 @@ const ranks = ['trace', 'debug', 'info', 'warn', 'error', 'silent']
 export interface LogDestination {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly isTerminal: boolean
-  /** Device and inode of standard error, as JOURNAL_STREAM has them. */
+  /** The device and inode of standard error, in the format of JOURNAL_STREAM. */
   readonly stream: string
 }
 
@@ -31,10 +31,14 @@ export function formatFor(wanted: string, logDestination: LogDestination = curre
   return logDestination.isTerminal ? 'text' : 'json'
 }
 
-/** What is said first, or `load`, loads pino: it takes longer than all else that a broker needs to begin its start. */
+/**
+ * A log that loads pino on the first message or on `load`, because pino takes longer to load than everything else
+ * needed to begin startup.
+ */
 export interface LateLog extends Log {
   /**
-   * When there is time for it; not with the first line, which may tell that no file can be opened any more.
+   * Call it when there is time to spare. The first message may come too late: it may report that no more files can be
+   * opened.
    */
   load(): void
 }
@@ -46,7 +50,7 @@ export function createLog(level: string, format: LogFormat, isColoured = false):
   )
 }
 
-/** Lines of either form, whatever their level. */
+/** Writes lines in either format, without filtering by level. */
 interface Lines {
   write(level: Level, message: string): void
   audit(entry: AuditEntry): void
@@ -90,7 +94,8 @@ function levelled(level: string, lines: () => Lines): LateLog {
     if (ranks.indexOf(of) >= rank) lines().write(of, message)
   }
   return {
-    // Whoever wants fewer lines still wants to know who deleted a topic.
+    // Audit entries ignore every level but silent: an operator who wants fewer lines still needs to know who deleted a
+    // topic.
     audit: (entry) => {
       if (rank !== ranks.indexOf('silent')) lines().audit(entry)
     },
@@ -105,7 +110,7 @@ function levelled(level: string, lines: () => Lines): LateLog {
   }
 }
 
-/** 14:03:07.120 warn  the message; in the time of the reader's clock. */
+/** Formats a line such as `14:03:07.120 warn  the message`, in local time. */
 function textLine(level: Level, message: string, isColoured: boolean): string {
   const now = new Date()
   const parts = [now.getHours(), now.getMinutes(), now.getSeconds()].map((part) => String(part).padStart(2, '0'))

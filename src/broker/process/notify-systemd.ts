@@ -1,7 +1,7 @@
 /**
- * Tells systemd what state the broker is in: sd_notify's datagrams to the socket that NOTIFY_SOCKET names.
+ * Reports the broker's state to systemd, as sd_notify datagrams to the socket in NOTIFY_SOCKET.
  * Runs on: main. Touches: that socket, through the optional package koffi; without it, the program systemd-notify.
- * Node.js has no datagram sockets with a path. Nothing is loaded where systemd did not start the broker.
+ * Node.js has no Unix datagram sockets. Nothing is loaded unless systemd started the broker.
  */
 import { spawnSync } from 'node:child_process'
 import { createRequire } from 'node:module'
@@ -9,13 +9,15 @@ import type { Log } from './log-sink.js'
 
 export type Notice = Readonly<Record<string, string | number>>
 
-/** Hands one datagram over. Throws, or returns why not. */
+/** Sends one datagram. On failure it throws, or returns the reason. */
 type Send = (text: string) => string | undefined
 
 const addressFamilyUnix = 1
 const datagram = 2
 const closeOnExec = 0o2000000
-/** Main never waits for a socket whose reader is busy, and no signal ends it when there is none. */
+/**
+ * These flags keep the main thread from blocking on a busy reader, and from being killed by a signal if there is none.
+ */
 const dontWaitNoSignal = 0x40 | 0x4000
 const longestPathBytes = 107
 
@@ -28,7 +30,7 @@ interface Koffi {
   errno(): number
 }
 
-/** `@name` is an address in the abstract namespace: a zero byte and the name, without one at its end. */
+/** `@name` is an address in the abstract namespace: a zero byte followed by the name, with no terminating zero. */
 export function socketAddress(path: string): Uint8Array {
   const name = Buffer.from(path)
   if (name.length === 0 || name.length > longestPathBytes || !/^[@/]/.test(path)) {
@@ -57,7 +59,7 @@ function nativeSend(path: string): Send {
   }
 }
 
-/** Rare, and in order: that it is waited for matters little. */
+/** Runs systemd-notify synchronously. That keeps notices in order, and they are too rare for the wait to matter. */
 function programSend(path: string): Send {
   return (text) => {
     const env = { ...process.env, NOTIFY_SOCKET: path }
@@ -73,7 +75,7 @@ export class SystemdNotifier {
   private send: Send | undefined
   private hasComplained = false
 
-  /** Undefined where systemd did not ask to be told. */
+  /** Returns undefined unless systemd asked for notifications. */
   static from(environment: Readonly<Record<string, string | undefined>>, log: Log): SystemdNotifier | undefined {
     const path = environment['NOTIFY_SOCKET']
     return path === undefined || path === '' ? undefined : new SystemdNotifier(path, log)
@@ -84,7 +86,10 @@ export class SystemdNotifier {
     this.log = log
   }
 
-  /** `{ READY: 1, STATUS: 'text' }` in one datagram. What fails is logged once, and ends nothing. */
+  /**
+   * Sends a notice such as `{ READY: 1, STATUS: 'text' }` in one datagram. A failure is logged once and otherwise
+   * ignored.
+   */
   sendNotice(notice: Notice): void {
     const lines = Object.entries(notice).map(([name, value]) => `${name}=${String(value).replaceAll('\n', ' ')}`)
     try {
@@ -111,7 +116,7 @@ export class SystemdNotifier {
   }
 }
 
-/** The clock that RELOADING=1 has to be sent with. */
+/** Returns the timestamp that must accompany RELOADING=1. */
 export function monotonicMicroseconds(): string {
   return String(process.hrtime.bigint() / 1000n)
 }

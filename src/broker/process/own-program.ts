@@ -10,7 +10,7 @@ export function programArguments(): string[] {
   return script === undefined || resolve(script) === process.execPath ? [] : [script]
 }
 
-/** What is set for this machine's broker must not change the child. */
+/** Removes the variables meant for this machine's broker, so that they don't affect the child. */
 export function withoutOwnVariables(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(variables).filter(([name]) => !/^STREAMBUS_|^NOTIFY_SOCKET$/.test(name)))
 }

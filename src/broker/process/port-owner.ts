@@ -1,5 +1,5 @@
 /**
- * What listens on a port that a broker was to have, for the error that says so.
+ * Finds out what is listening on a port that the broker wanted, for the error message.
  * Runs on: main. Touches: /proc of Linux, an HTTP request to this machine.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
@@ -11,8 +11,8 @@ const answerTimeoutMs = 2000
 const listenState = '0A'
 
 /**
- * The error with what runs on the port, and the option and the variable that choose another. Other errors stay as they
- * are. `withOptions`: the command that started the broker, ready to take more options.
+ * Adds to an EADDRINUSE error what is using the port, and the option and variable that choose another. Other errors are
+ * returned unchanged. `withOptions` is the command that started the broker, ready for more options.
  */
 export async function explainTakenPort(
   error: unknown,
@@ -33,7 +33,7 @@ function ownerText(isStreamBus: boolean, found: PortProcess | undefined): string
   return isStreamBus ? `a StreamBus broker (pid ${found.pid})` : `${found.name} (pid ${found.pid})`
 }
 
-/** Whether /health/live answers as ours does. One with TLS does not answer to this. */
+/** Whether /health/live responds like a StreamBus broker. A broker with TLS doesn't respond to this request. */
 async function isBroker(host: string, port: number): Promise<boolean> {
   const address = host === '0.0.0.0' || host === '::' ? '127.0.0.1' : host.includes(':') ? `[${host}]` : host
   try {
@@ -53,7 +53,7 @@ export interface PortProcess {
   readonly name: string
 }
 
-/** Undefined: not Linux, or a process of another user. */
+/** Returns undefined on systems other than Linux, and for another user's process. */
 export function processOnPort(port: number): PortProcess | undefined {
   const sockets = new Set([...listeningSockets('/proc/net/tcp', port), ...listeningSockets('/proc/net/tcp6', port)])
   if (sockets.size === 0) return undefined
@@ -67,7 +67,7 @@ export function processOnPort(port: number): PortProcess | undefined {
   return undefined
 }
 
-/** As links in /proc/PID/fd name them: `socket:[4711]`. */
+/** Returns the sockets as the links in /proc/PID/fd name them, such as `socket:[4711]`. */
 function listeningSockets(table: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`
   const rows = textOf(table)

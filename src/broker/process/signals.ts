@@ -9,7 +9,7 @@ export type StopSignal = (typeof stopSignals)[number] | 'SIGHUP'
 
 export interface SignalOptions {
   readonly onReload: () => void
-  /** Of the process; another in tests. */
+  /** Whether the process has a terminal. Tests replace it. */
   readonly hasTerminal?: () => boolean
   readonly nowMs?: () => number
   readonly stopAtOnce?: () => void
@@ -41,14 +41,14 @@ export function listenToSignals({
     let isHungUp = false
     process.on('SIGHUP', () => {
       if (!hadTerminal || hasTerminal()) return onReload()
-      // A closed terminal sends it twice: to the session's first process, and to those in front.
+      // A closed terminal causes two SIGHUPs: one to the session leader, and one to the foreground processes.
       if (!isHungUp) stop('SIGHUP')
       isHungUp = true
     })
   })
 }
 
-/** A process whose terminal was closed can't open it any more. */
+/** A process can't open /dev/tty once its terminal has been closed. */
 function terminalIsThere(): boolean {
   try {
     closeSync(openSync('/dev/tty', 'r'))
@@ -58,7 +58,9 @@ function terminalIsThere(): boolean {
   }
 }
 
-/** As a process without a handler: at its usual end Node.js aborts when it can't restore the terminal that is gone. */
+/**
+ * Ends the process by an unhandled SIGHUP. On a normal exit, Node.js aborts when it can't restore the closed terminal.
+ */
 export function endAsHungUp(): void {
   process.removeAllListeners('SIGHUP')
   process.kill(process.pid, 'SIGHUP')

@@ -6,13 +6,13 @@ import { durationText } from '#core/base/text/quantities.js'
 import { releaseVersion } from '#core/version.js'
 import type { BrokerFacts } from '../start-broker.js'
 
-/** A latency under this from a disk that says "synced" is worth a doubt: no medium is that fast. */
+/** A synced write that is faster than this is suspicious, because no storage medium is that fast. */
 const suspiciousMs = 0.02
 
-/** Where commands look for a broker by themselves. */
+/** The address that commands use by default. */
 const usualAddress = '127.0.0.1:9400'
 
-/** Fits 80 columns unless a path is long. `cliName`: what to type for the command line. */
+/** Fits in 80 columns unless a path is long. `cliName` is the command that runs the CLI. */
 export function startScreen(facts: BrokerFacts, cliName: string, pid: number, isColoured = false): string {
   const { dataFolder, shardCount, frontEnd } = facts
   const url = facts.advertisedUrl ?? facts.url
@@ -53,7 +53,7 @@ function accessText({ url, needsToken }: BrokerFacts): string {
   return `${url.startsWith('wss') ? 'TLS' : 'no TLS'}, ${needsToken ? 'with a token' : 'no token needed'}`
 }
 
-/** What the commands need to reach this broker is exported first: they stay short, and so do those that follow. */
+/** Exports the variables needed to reach this broker first, so that these commands and later ones stay short. */
 function nextCommands(facts: BrokerFacts, cliName: string): string {
   const url = facts.advertisedUrl ?? facts.url
   const isTls = url.startsWith('wss')

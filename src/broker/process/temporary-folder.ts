@@ -1,5 +1,5 @@
 /**
- * The data folder of a broker that is to leave nothing behind.
+ * The data folder of a broker that should leave nothing behind.
  * Runs on: main. Touches: one folder of its own below the system's temporary folder.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -9,7 +9,7 @@ import { join } from 'node:path'
 
 export class TemporaryFolder {
   readonly path: string
-  /** A program that ends without closing its broker: most test runs that fail. */
+  /** Covers programs that exit without closing their broker, as most failing test runs do. */
   private readonly removeAtExit = (): void => rmSync(this.path, { recursive: true, force: true })
 
   private constructor(path: string) {
@@ -21,7 +21,7 @@ export class TemporaryFolder {
     return new TemporaryFolder(mkdtempSync(join(tmpdir(), 'streambus-')))
   }
 
-  /** Call when nothing writes into it any more. */
+  /** Call it once nothing writes to the folder. */
   async remove(): Promise<void> {
     process.off('exit', this.removeAtExit)
     await rm(this.path, { recursive: true, force: true })

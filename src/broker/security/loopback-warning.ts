@@ -1,15 +1,15 @@
 /**
- * Finds a broker that is meant for other machines, but listens on loopback. Debian, for one, gives a machine's own
- * name the address 127.0.1.1.
+ * Detects a broker that is meant for other machines but listens on loopback. Debian, for example, resolves a machine's
+ * own name to 127.0.1.1.
  * Runs on: main, the command line. Touches: the system's resolver.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { isLoopbackAddress } from '#core/frontend/connections/addresses.js'
 
-/** Resolves with the address that a server or a client would use for the name; undefined: it has none. */
+/** Resolves with the address that a server or a client would use for the name, or undefined if it has none. */
 export type Resolve = (name: string) => Promise<string | undefined>
 
-/** Undefined: there is nothing to warn of. */
+/** Resolves with undefined if no warning is needed. */
 export async function loopbackWarningOf(
   { host, clusterPeers }: BrokerConfig,
   resolve: Resolve = addressOf,
@@ -30,6 +30,6 @@ export async function loopbackWarningOf(
 async function addressOf(name: string): Promise<string | undefined> {
   if (isLoopbackAddress(name) || /^[\d.]+$|:/.test(name)) return name
   const { lookup } = await import('node:dns/promises')
-  // Whoever listens or connects reports a name that doesn't resolve.
+  // A name that doesn't resolve is reported by the code that listens or connects.
   return (await lookup(name).catch(() => undefined))?.address
 }

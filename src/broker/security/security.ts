@@ -1,7 +1,7 @@
 /**
- * What stands between the network and the broker: certificates and tokens, read at the start and when they change.
+ * The broker's certificates and tokens, read at startup and whenever they change.
  * Runs on: main. Touches: the files of certificates and tokens.
- * At the start whatever is wrong keeps the broker from starting. Later it is logged, and what was in force stays.
+ * At startup, any problem keeps the broker from starting. Later, a problem is logged and the old values stay in effect.
  */
 import { readFile, stat } from 'node:fs/promises'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -16,7 +16,7 @@ import { configText } from '../config/config-text.js'
 import { FileWatch, signatureOf } from '../config/file-watch.js'
 import { auditSinkOf, type Log } from '../process/log-sink.js'
 
-/** What is told of changes. */
+/** Receives new tokens and certificates. */
 export interface SecurityListener {
   replaceTokens(table: TokenTable): void
   replaceTls(material: TlsMaterial): Promise<void>
@@ -26,7 +26,7 @@ const dayMs = 86_400_000
 const weekMs = 7 * dayMs
 const warnBeforeMs = 30 * dayMs
 const maxTokensBytes = 64 << 20
-/** For group and others: a key or a list of who may do what is the broker's alone. */
+/** The mode bit that lets every user read a file. The key and the tokens file should be private to the broker. */
 const othersMayRead = 0o004
 
 export class Security {
@@ -61,12 +61,12 @@ export class Security {
     return this.currentTls
   }
 
-  /** Undefined: nobody is asked. */
+  /** Undefined if clients need no token. */
   get tokens(): TokenTable | undefined {
     return this.currentTokens
   }
 
-  /** From now on changes of the files are told. */
+  /** Starts watching the files, and reports changes to `secured`. */
   start(secured: SecurityListener): void {
     this.secured = secured
     this.expiryCheck = setInterval(() => {
@@ -89,7 +89,7 @@ export class Security {
     return [tlsCertificateFile, tlsKeyFile, tlsClientCaFile, tokensFile].filter((file) => file !== '')
   }
 
-  /** Reads all files again; resolves when that is done. What is wrong is logged, and the old stays in force. */
+  /** Reads all files again, and resolves when done. A problem is logged, and the old values stay in effect. */
   reload(why: string): Promise<void> {
     this.reloading = this.reloading.then(async () => {
       await this.reloadTls(why)
@@ -138,7 +138,7 @@ export class Security {
     auditSinkOf(this.log).audit({ principal: 'operator', address: '', operation, ...what })
   }
 
-  /** Node's TLS is loaded by brokers that use it. */
+  /** Loads Node's TLS module only if TLS is configured. */
   private async readTls(): Promise<TlsMaterial | undefined> {
     const { tlsCertificateFile, tlsKeyFile, tlsClientCaFile } = this.config
     if (tlsCertificateFile === '' && tlsKeyFile === '' && tlsClientCaFile === '') return undefined
@@ -164,7 +164,7 @@ export class Security {
     }
     const isFile = tokensFile !== ''
     const text = isFile ? configText(await readTokensFile(tokensFile), tokensFile) : tokenEntries
-    // With the YAML that it is written in: most brokers do without.
+    // Load the YAML parser only here, because most brokers don't need it.
     const { parseTokens } = await import('./tokens-file.js')
     const entries = await parseTokens(text, isFile ? tokensFile : 'tokenEntries')
     this.warnOfUselessNames(entries)

@@ -1,5 +1,5 @@
 /**
- * Reads certificate, key and client CA, and checks all that can be known before anybody connects.
+ * Reads the certificate, key and client CA, and checks everything that can be checked before a client connects.
  * Runs on: main, at the start and when a file changes. Touches: the three files.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
@@ -20,7 +20,10 @@ const maxFileBytes = 1 << 20
 const certificateBegin = '-----BEGIN CERTIFICATE-----'
 const certificatePem = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
-/** Undefined: no TLS is configured. Throws INVALID_CONFIG, INVALID_CERTIFICATE with the file and the remedy. */
+/**
+ * Returns undefined if TLS isn't configured. Throws INVALID_CONFIG or INVALID_CERTIFICATE, with the file and the
+ * remedy.
+ */
 export async function readTls(config: TlsConfig, nowMs: number): Promise<TlsMaterial | undefined> {
   const { tlsCertificateFile, tlsKeyFile, tlsClientCaFile } = config
   if (tlsCertificateFile === '' && tlsKeyFile === '' && tlsClientCaFile === '') return undefined
@@ -57,13 +60,13 @@ export async function readTls(config: TlsConfig, nowMs: number): Promise<TlsMate
   }
 }
 
-/** As clients judge it. An IPv6 address may be in brackets. */
+/** Checks the name as clients do. An IPv6 address may be in brackets. */
 export function isCertifiedFor(certificate: X509Certificate, name: string): boolean {
   const bare = name.replace(/^\[|\]$/g, '')
   return (isIP(bare) === 0 ? certificate.checkHost(bare) : certificate.checkIP(bare)) !== undefined
 }
 
-/** Those of `names` that the certificate is not for. */
+/** Returns the `names` that the certificate doesn't cover. */
 export function uncertifiedNames({ certificate }: TlsMaterial, names: readonly string[]): string[] {
   const leaf = new X509Certificate(certificate)
   return names.filter((name) => !isCertifiedFor(leaf, name))
@@ -99,7 +102,7 @@ async function readBytes(key: TlsKey, file: string): Promise<Buffer> {
   throw unusable(key, file, `is larger than ${maxFileBytes} bytes: this is no PEM file`)
 }
 
-/** The first is the broker's own. */
+/** In the certificate file, the first one is the broker's own. */
 function parseCertificates(key: TlsKey, file: string, pem: string): X509Certificate[] {
   const texts = pem.match(certificatePem)
   if (texts === null) {
@@ -143,7 +146,7 @@ function refuseOutdated(key: TlsKey, file: string, certificate: X509Certificate,
   }
 }
 
-/** Weak keys and signatures, and whatever else it may dislike. */
+/** Catches weak keys and signatures, and anything else that OpenSSL rejects. */
 function checkWithOpenSsl(file: string, cert: string, key: string, clientCa: string | undefined): void {
   try {
     createSecureContext({ cert, key, ...(clientCa === undefined ? {} : { ca: clientCa }) })

@@ -7,8 +7,8 @@
  *     roles: [produce, consume]
  *     topics: [orders.]
  *
- * All mistakes are found in one go, each with file, line and column. A list of ten thousand is read in pieces, with the
- * event loop's turn in between: whole, it would take a second in which nobody else is served.
+ * All mistakes are found in one pass, each with its file, line and column. The list is parsed in pieces, yielding to
+ * the event loop in between: ten thousand entries at once would block it for a second.
  */
 import { type ErrorCode, isMap, isSeq, LineCounter, type ParsedNode, parseDocument, type YAMLMap } from 'yaml'
 import type { TokenEntry } from '#core/frontend/auth/token-table.js'
@@ -23,7 +23,7 @@ const entriesPerTurn = 10
 const maxProblems = 20
 const expectedForm = 'expected a list of entries: - name, tokenHash, roles, topics'
 
-/** By the parser's codes. Its own messages quote the file, where a token may stand. */
+/** A message for each of the parser's codes. Its own messages quote the file, which may contain a token. */
 const yamlProblems: Partial<Record<ErrorCode, string>> = {
   BAD_INDENT: 'the indentation is wrong, or a bracket is not closed',
   BLOCK_AS_IMPLICIT_KEY: 'the indentation is wrong, or a value with a colon needs quotes',
@@ -44,11 +44,11 @@ export async function parseTokens(text: string, file: string): Promise<TokenEntr
 
 interface Piece {
   readonly text: string
-  /** From 0. */
+  /** Counted from 0. */
   readonly firstLine: number
 }
 
-/** Cut between entries where the list is written in lines that begin with "- ", otherwise whole. */
+/** Splits the text between entries if they are lines that begin with "- ". Otherwise returns it whole. */
 function piecesOf(text: string): Piece[] {
   if (!/^- /m.test(text) || /^[^-\s#]/m.test(text)) return [{ text, firstLine: 0 }]
   const entries = text.split(/^(?=- )/m)
@@ -66,7 +66,7 @@ class TokensReader {
   private readonly file: string
   private readonly problems: ConfigProblem[] = []
   private readonly entries: TokenEntry[] = []
-  /** The name of the entry that has a key with a value, by `key value`. */
+  /** Maps `key value` to the name of the entry that has it. */
   private readonly owners = new Map<string, string>()
 
   constructor(file: string) {
@@ -80,7 +80,7 @@ class TokensReader {
     const more = problems.length - maxProblems
     const some = problems.slice(0, maxProblems)
     if (more > 0) some.push({ place: '', message: `and ${more} more` })
-    // Without the lines themselves: a token may stand there.
+    // Don't quote the lines, because they may contain a token.
     throw new ConfigError(
       some,
       'docs/operating/security.md describes the file; `streambus token create` prints entries for it.',

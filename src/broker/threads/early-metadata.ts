@@ -1,13 +1,15 @@
 /**
- * Starts the thread of the metadata worker before anything is known of the broker, not even whether there will be one:
- * it loads for as long as main does.
+ * Starts the metadata worker's thread before it is even known whether a broker will run, because it takes as long to
+ * load as the main thread.
  * Runs on: main. Touches: a worker thread.
  */
 import { MetadataHandle } from './metadata-handle.js'
 import { workersIn } from '../test-hooks.js'
 import { findWorkers } from '../worker-files.js'
 
-/** Whoever does not give it to a broker terminates it: the process does not end before. Throws UNSUITABLE_RUNTIME. */
+/**
+ * The caller must pass the handle to a broker or terminate it, or the process won't exit. Throws UNSUITABLE_RUNTIME.
+ */
 export function startMetadataEarly(): MetadataHandle {
   return new MetadataHandle(workersIn(findWorkers()))
 }

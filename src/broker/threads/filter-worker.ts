@@ -14,7 +14,7 @@ import {
 } from '#core/frontend/workers/filter-messages.js'
 import type { WorkerFleet } from './worker-fleet.js'
 
-/** It only fetches: its requests are small, and its answers say where the records are. */
+/** The filter worker only fetches: its requests are small, and the replies only say where the records are. */
 const rings = { requestBytes: 64 * 1024, replyBytes: 1024 * 1024 }
 
 /** `dataFolder` is absolute. */

@@ -1,6 +1,6 @@
 /**
- * A front end in a worker, as main sees it. The proxy starts the worker, keeps it up to date, serves its calls, and
- * replaces it if it crashes or hangs. The worker holds nothing but connections, so the broker goes on meanwhile.
+ * The main thread's proxy for a front end in a worker. It starts the worker, keeps it up to date, serves its calls, and
+ * replaces it if it crashes or hangs. The worker holds only connections, so the broker keeps running meanwhile.
  * Runs on: main. Touches: the worker's port, a timer. The other side is in workers/shared/front-end.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -36,7 +36,7 @@ export interface FrontEndHost {
   readonly fleet: WorkerFleet
   readonly gateway: Gateway
   readonly security: Security
-  /** Undefined: the broker is on its own. */
+  /** Undefined for a standalone broker. */
   readonly control: ClusterControl | undefined
   readonly log: Log
   describeQuorum(): Promise<QuorumProgress>
@@ -46,16 +46,16 @@ export interface FrontEndHost {
 export interface FrontEndProxyOptions {
   /** The protocol's name in the log, such as "Kafka". */
   readonly name: string
-  /** The worker's built file, without its ending. */
+  /** The name of the worker's built file, without its extension. */
   readonly file: string
   /** A thread that sends no sign of life for this long is replaced. */
   readonly stuckSeconds: number
-  /** In place of a timer; tests only. */
+  /** Replaces the timer in tests. */
   readonly every?: typeof eventLoop.every | undefined
 }
 
 const stopTimeoutMs = 5000
-/** Another broker that asks for the connections waits for a second. */
+/** Below the one second for which another broker waits when it asks for the connections. */
 const searchTimeoutMs = 700
 
 export abstract class FrontEndProxy<Listening = unknown> {
@@ -65,7 +65,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
   private starting: { resolve(): void; reject(error: StreamBusError): void } | undefined
   private onStopped: (() => void) | undefined
   private stopChecks: (() => void) | undefined
-  /** Checks are counted, not time: a paused process must not look like a stuck thread. */
+  /** Counts checks rather than time, so that a paused process doesn't look like a stuck thread. */
   private silentChecks = 0
   private sentView = ''
   private readonly searches = new Map<number, (found: ConnectionsFound | undefined) => void>()
@@ -121,7 +121,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
     await Promise.race([stopped, delay(stopTimeoutMs, undefined, { ref: false })])
   }
 
-  /** The thread is not replaced any more. */
+  /** Stops replacing the thread. */
   abandon(): void {
     this.stopChecks?.()
   }
@@ -235,7 +235,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
   /** Passes a message to a coordinator, wherever it is. The worker has checked the rights. */
   private coordinate({ principal: name, partitionId, api, body }: CoordinatorCall): Promise<Uint8Array> {
     const { groups, context } = this.host.gateway.services
-    // The caller counts as closed, so that nobody keeps it for events.
+    // The caller is marked as closed, so that nothing retains it to send it events.
     const caller = { ...brokerCaller, isClosed: true, principal: new Principal({ name, roles: [], topics: [] }, '') }
     const answer = groups.send(caller, partitionId, api, body)
     context.router.flushShards()

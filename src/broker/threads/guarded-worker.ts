@@ -6,7 +6,10 @@ import { Worker, type WorkerOptions } from 'node:worker_threads'
 import { TerminationLock } from '#core/threads/mailbox/termination-lock.js'
 import { suspendHeapFlags } from '../process/heap-flags.js'
 
-/** A worker holds its lock for about 10 ms, three times in its life at most. This is for one that hangs in there. */
+/**
+ * A worker holds its lock for about 10 ms, at most three times in its life. This limit is for one that hangs while
+ * holding it.
+ */
 const maxWaitMs = 10_000
 
 const running = new Set<TerminationLock>()

@@ -1,5 +1,5 @@
 /**
- * The Kafka worker as main sees it: its ports, its memory, and the addresses that other brokers learn.
+ * The main thread's proxy for the Kafka worker: its ports, its memory, and the addresses announced to other brokers.
  * Runs on: main, only with kafkaPort. Touches: the worker, through FrontEndProxy.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'

@@ -1,6 +1,6 @@
 /**
- * The keys worker as main sees it. The thread starts with the first partition that needs an index. If it ends, its
- * queries fail and a new one takes over.
+ * The main thread's proxy for the keys worker. The thread starts with the first partition that needs an index. If it
+ * exits, its queries fail and a new one takes over.
  * Runs on: main. Touches: the worker's port.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -29,13 +29,13 @@ export interface KeysProxyOptions {
 interface Pending {
   readonly partitionId: number
   readonly costBytes: number
-  /** Undefined: cancelled. */
+  /** Undefined if the query was cancelled. */
   onAnswer: OnKeyAnswer | undefined
 }
 
 const rings = { requestBytes: 4 * fixedLimits.keyRequestBytes, writesBatches: true, replyBytes: 2 << 20 }
 const queryOverheadBytes = 1024
-/** A look at all topics isn't worth it after each of many changes. Queries don't wait for it. */
+/** Batches changes, so that all topics aren't scanned after each one. Queries don't wait for this delay. */
 const reviewDelayMs = 100
 const restartDelayMs = 1000
 
@@ -68,7 +68,7 @@ export class KeysProxy implements KeyTarget {
     if (refusal === undefined) {
       this.pending.set(id, pending)
       this.pendingBytes += pending.costBytes
-      // A view would take all of its buffer along.
+      // Copy the query, because posting a view would clone its whole buffer.
       this.post({ kind: 'query', id, partitionId, bytes: new Uint8Array(query) })
     } else queueMicrotask(() => pending.onAnswer?.(refusal.code, encodeUtf8(refusal.message)))
     return () => {
@@ -93,7 +93,7 @@ export class KeysProxy implements KeyTarget {
     if (sizeBytes > maxBytes + queryOverheadBytes) {
       return new StreamBusError('MESSAGE_TOO_LARGE', `a key request has ${sizeBytes} bytes; at most ${maxBytes}`)
     }
-    // Large writes get half, so that they can't crowd out look-ups.
+    // Large writes get half of the budget, so that they can't crowd out lookups.
     if (this.pendingBytes < (sizeBytes > queryOverheadBytes ? keyQueryBytes / 2 : keyQueryBytes)) return undefined
     return new StreamBusError('THROTTLING_QUOTA_EXCEEDED', `${this.pending.size} queries wait for the key index`)
   }
@@ -106,7 +106,7 @@ export class KeysProxy implements KeyTarget {
       : new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this broker has no copy of partition id ${partitionId}`)
   }
 
-  /** Closes before it opens: a recreated topic has the folders of the deleted one. */
+  /** Closes indexes before it opens others, because a recreated topic uses the folders of the deleted one. */
   private review(): void {
     clearTimeout(this.timer)
     this.timer = undefined

@@ -1,6 +1,6 @@
 /**
- * Main's handle of the metadata worker's thread, which loads its code, most of the time of a start, while main reads
- * its configuration.
+ * The main thread's handle for the metadata worker. The worker loads its code, which is most of the startup time, while
+ * the main thread reads the configuration.
  * Runs on: main. Touches: the worker's port. Never: the disk.
  */
 import type { MessagePort } from 'node:worker_threads'
@@ -11,11 +11,11 @@ import { workerExecArgv } from './worker-exec-argv.js'
 
 export interface MetadataHandleListeners {
   onMessage(message: FromMetadata): void
-  /** The thread has ended, or is about to. */
+  /** Called when the thread has exited, or is about to. */
   onFailed(error: StreamBusError): void
 }
 
-/** Its objects are few and live long: a large young generation would only make the broker larger. */
+/** The worker has few, long-lived objects, so a large young generation would only waste memory. */
 const resourceLimits = { maxYoungGenerationSizeMb: 8 }
 
 export class MetadataHandle {
@@ -25,7 +25,7 @@ export class MetadataHandle {
   private listeners: MetadataHandleListeners | undefined
   private failure: StreamBusError | undefined
 
-  /** It touches no file but those of the program, and says nothing, before it is told to open a folder. */
+  /** Until `open` is called, the worker reads only the program's own files and sends no messages. */
   constructor(startWorker: StartWorker) {
     const worker = startWorker('metadata', { name: 'metadata', resourceLimits, ...workerExecArgv() })
     this.worker = worker
@@ -35,7 +35,7 @@ export class MetadataHandle {
     worker.on('exit', () => this.fail(new StreamBusError('NOT_CONTROLLER', 'the metadata worker ended')))
   }
 
-  /** Once. What failed before is told now. */
+  /** Call it once. An earlier failure is reported at once. */
   open(settings: MetadataSettings, listeners: MetadataHandleListeners): void {
     this.listeners = listeners
     if (this.failure === undefined) this.send({ kind: 'open', settings })

@@ -1,5 +1,5 @@
 /**
- * Main's end of the metadata worker: starts it, passes commands, keeps the image up to date.
+ * The main thread's proxy for the metadata worker: starts it, passes it commands, and keeps the image up to date.
  * Runs on: main. Touches: the worker's port. Never: the disk.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -13,11 +13,13 @@ import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { MetadataHandle } from './metadata-handle.js'
 
 export interface MetadataListeners {
-  /** The image has changed; `changes` is for the other threads. Called before the commands are answered. */
+  /**
+   * Called when the image has changed, before the commands are answered. `changes` is for forwarding to other threads.
+   */
   readonly onChanges?: (changes: string) => void
-  /** There is another image, and it is not known what changed. */
+  /** Called when the image has been replaced, with no list of changes. */
   readonly onImage?: () => void
-  /** The worker can't go on: the broker takes no change of metadata any more. */
+  /** Called when the worker can't continue. The broker then accepts no more metadata changes. */
   readonly onFatal?: (error: StreamBusError) => void
   readonly onQuorum?: (message: FromQuorum) => void
   readonly onLog?: (level: 'debug' | 'info' | 'warn' | 'error', message: string) => void
@@ -25,7 +27,7 @@ export interface MetadataListeners {
 
 export interface Proposed {
   readonly value: CommandValue
-  /** The first image that shows the change, or a newer one. */
+  /** The version of the first image that includes the change, or of a newer one. */
   readonly version: number
 }
 
@@ -36,7 +38,7 @@ interface Pending {
 
 export class MetadataProxy {
   private currentImage: MetadataImage
-  /** The image for other threads; undefined: to be encoded when one asks. */
+  /** The encoded image for other threads, or undefined until one needs it. */
   private sharedImage: SharedArrayBuffer | undefined
   private readonly thread: MetadataHandle
   private readonly listeners: MetadataListeners
@@ -54,7 +56,7 @@ export class MetadataProxy {
     this.currentImage = MetadataImage.parse(new Uint8Array(bytes))
   }
 
-  /** It changes as the metadata does, until a snapshot replaces it. */
+  /** The image is updated in place, until a snapshot replaces it. */
   get image(): MetadataImage {
     return this.currentImage
   }
@@ -64,7 +66,7 @@ export class MetadataProxy {
     return (this.sharedImage ??= this.image.share())
   }
 
-  /** Resolves when everything committed before is applied. Rejects with what kept the worker from starting. */
+  /** Resolves when all earlier commits are applied. Rejects if the worker can't start. */
   static start(
     thread: MetadataHandle,
     settings: MetadataSettings,
@@ -101,7 +103,7 @@ export class MetadataProxy {
     })
   }
 
-  /** As this broker sees it. Only the leader knows the members. */
+  /** Returns this broker's view of the quorum. Only the leader knows the members. */
   describeQuorum(): Promise<QuorumProgress> {
     if (this.stopping || this.failure !== undefined) {
       return Promise.reject(new StreamBusError('SHUTTING_DOWN', 'the broker is being stopped'))
@@ -110,7 +112,7 @@ export class MetadataProxy {
     return new Promise((resolve, reject) => this.describing.push({ resolve, reject }))
   }
 
-  /** Resolves when the worker's event loop answers; one that is stuck does not. */
+  /** Resolves when the worker's event loop responds. Never resolves if it is stuck. */
   ping(): Promise<void> {
     const token = this.nextToken++
     return new Promise((resolve) => {
@@ -119,7 +121,7 @@ export class MetadataProxy {
     })
   }
 
-  /** Everything that waits is answered, the log is closed, the thread has ended. */
+  /** Resolves when all pending commands are answered, the log is closed and the thread has exited. */
   async stop(): Promise<void> {
     if (!this.stopping && this.failure === undefined) this.thread.send({ kind: 'stop' })
     this.stopping = true

@@ -1,10 +1,10 @@
 /**
- * Tells a supervisor that the broker lives: only while every shard and the metadata worker answer.
+ * Reports to a supervisor that the broker is alive, but only while every shard and the metadata worker respond.
  * Runs on: main (a timer). Touches: the workers, by a ping through each one's loop.
  *
  *   every third of the interval: ping all -> all have answered -> WATCHDOG=1
- * A round that is not answered sends nothing, and no other begins: a worker that is stuck for longer than the interval
- * brings the supervisor, one that comes back in time does not.
+ * While a round is unanswered, nothing is sent and no new round begins. The supervisor steps in if a worker is stuck
+ * for longer than the interval, but not if it recovers in time.
  */
 import type { Log } from '../process/log-sink.js'
 import type { WorkerProbe } from './worker-fleet.js'
@@ -16,7 +16,7 @@ export interface WatchdogOptions {
   readonly log: Log
 }
 
-/** WATCHDOG_USEC, unless it is meant for another process; undefined: nobody watches. */
+/** Returns WATCHDOG_USEC in milliseconds, or undefined if it is unset or meant for another process. */
 export function watchdogIntervalMs(
   environment: Readonly<Record<string, string | undefined>>,
   pid = process.pid,
@@ -43,7 +43,7 @@ export class Watchdog {
     this.tick()
   }
 
-  /** The workers settle and end now: the shutdown has a limit of its own. */
+  /** Keeps reporting without probing, because the workers settle and exit, and the shutdown has its own timeout. */
   beginStop(): void {
     this.isStopping = true
     this.options.notifyAlive()

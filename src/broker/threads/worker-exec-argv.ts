@@ -1,9 +1,11 @@
 /**
- * The flags of Node.js that a broker's workers take over from the process.
+ * The Node.js flags that a broker's workers inherit from the process.
  * Runs on: main. Touches: nothing.
  */
 
-/** All of them, as Node.js does; but a worker, which is a file, refuses to start under --input-type. */
+/**
+ * Workers inherit all flags as usual, except under --input-type, with which a worker that is a file refuses to start.
+ */
 export function workerExecArgv(argv: readonly string[] = process.execArgv): { execArgv?: string[] } {
   return argv.some((arg) => arg.startsWith('--input-type')) ? { execArgv: [] } : {}
 }

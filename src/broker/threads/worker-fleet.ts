@@ -1,12 +1,12 @@
 /**
- * The workers of one broker: spawned together, started in order, told of new metadata, stopped in order.
+ * The workers of one broker: spawned together, started in order, notified of new metadata, and stopped in order.
  * Runs on: main. Touches: worker threads, the shared memory that they are given.
  *
  *   metadata worker says what the folder holds -> the first shard or, after a crash, the sync worker recovers it
  *   -> shards start -> the gateway listens
  *   stop: shards settle everything -> sync worker -> read worker -> metadata worker
  *
- * A worker that dies, or says 'fatal', ends the broker (fail-stop): what was acknowledged is in the journals.
+ * A worker that dies or sends 'fatal' stops the broker (fail-stop). Acknowledged records are in the journals.
  */
 import { peerRingBytes } from '#core/base/config/buffer-sizes.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
@@ -60,57 +60,57 @@ export interface FleetOptions {
   /** Absolute. */
   readonly dataFolder: string
   readonly shardCount: number
-  /** Cores to pin shards to, by shard; undefined: no pinning. */
+  /** The core to pin each shard to, or undefined for no pinning. */
   readonly cores: readonly number[] | undefined
   readonly startWorker: StartWorker
   readonly diskModule: string | undefined
-  /** How many files the system lets this process have open. */
+  /** The process's limit on open files. */
   readonly openFiles: number
-  /** How long something may be left of a deleted topic where little is written. */
+  /** How long traces of a deleted topic may remain when little is written. */
   readonly clearAfterMs: number
   /** The newest metadata. */
   shareImage(): SharedArrayBuffer
-  /** Main's own bell: rung by shards and the read thread after a reply. */
+  /** The main thread's doorbell, which shards and the read thread ring after a reply. */
   readonly mainDoorbell: SharedArrayBuffer
   onFatal(error: StreamBusError): void
-  /** A shard takes no writes any more. */
+  /** Called when a shard stops accepting writes. */
   onOffline(shard: number, error: StreamBusError): void
-  /** On no shard anything names a topic any more that images up to `version` have deleted. */
+  /** Called when no shard still refers to a topic deleted in an image up to `version`. */
   onCleared(version: number): void
   onCompaction?(shard: number, message: ToCompaction, reply: (answer: FromCompaction) => void): void
-  /** A read of a segment failed; of no interest if the partition was deleted. */
+  /** Called when a segment read fails. That can be ignored if the partition was deleted. */
   onReadFailed(partitionId: number, message: string): void
   onLog(level: 'debug' | 'info' | 'warn' | 'error', message: string): void
 }
 
-/** A front end in a thread of its own: its rings to every shard and to the read thread, and its bell. */
+/** The channel of a front end in its own thread: its rings to every shard and to the read thread, and its doorbell. */
 export interface FrontEndChannel {
   readonly id: number
   readonly doorbell: SharedArrayBuffer
   readonly shards: readonly ShardChannel[]
   readonly reader: ReadRings
-  /** For its FrontEndMetrics. */
+  /** The memory for its FrontEndMetrics. */
   readonly metrics: SharedArrayBuffer
 }
 
-/** How large its rings to each shard are: powers of two. */
 const largestFrameBytes = largestBatchBytes + batchWrappingBytes
 
+/** The sizes of a front end's rings to each shard, which are powers of two. */
 export interface FrontEndRings {
   readonly requestBytes: number
-  /** Its requests may be as large as the largest batch. */
+  /** Whether its requests may be as large as the largest batch. */
   readonly writesBatches?: boolean
   readonly replyBytes: number
-  /** Beyond the heap that every front end gets. */
+  /** Heap in addition to what every front end gets. */
   readonly moreHeapBytes?: number
 }
 
 /** The worker of a front end. */
 export interface FrontEndWorker {
   post(message: unknown): void
-  /** Ends the thread, whatever it does. */
+  /** Ends the thread, whatever it is doing. */
   close(): void
-  /** The same, and its listener learns of it as of a crash. */
+  /** Like `close`, but notifies the listener as if the thread had crashed. */
   kill(): void
 }
 
@@ -127,7 +127,7 @@ interface ShardHandle {
   clearedVersion: number
 }
 
-/** One worker's answer to a ping; never, from one that is stuck. */
+/** One worker's response to a ping. It never resolves if the worker is stuck. */
 export interface WorkerProbe {
   readonly worker: string
   readonly answered: Promise<void>
@@ -138,16 +138,16 @@ interface VersionWaiter {
   resolve(): void
 }
 
-/** Small, because what lives on a shard is in typed arrays and shared memory. */
+/** Small, because a shard keeps its long-lived data in typed arrays and shared memory. */
 const maxYoungGenerationSizeMb = 8
-/** Of front ends in workers: they hold records for a moment. */
+/** The young generation of front ends in workers, which hold records briefly. */
 const frontEndYoungMb = 16
 const frontEndOldMb = 256
 const MiB = 1 << 20
 
 export class WorkerFleet {
   readonly channels: readonly ShardChannel[]
-  /** By shard; empty for a broker on its own. */
+  /** Indexed by shard. Empty for a standalone broker. */
   readonly peerRings: PeerRings[] = []
   private readonly options: FleetOptions
   private readonly shards: ShardHandle[] = []
@@ -160,15 +160,15 @@ export class WorkerFleet {
   private recoveryEnded = Promise.resolve()
   private read: { readonly worker: WorkerThread; readonly doorbell: SharedArrayBuffer } | undefined
   private nextFrontEnd = 1
-  /** Of front ends in threads of their own, ended ones included. */
+  /** The metrics of front ends in their own threads, including those that have exited. */
   readonly frontEndMetrics: ThreadMetrics[] = []
-  /** Of those that have ended: the next ones go on with their counters. */
+  /** The metrics memory of exited front ends. New front ends continue their counters. */
   private readonly freeMetrics: SharedArrayBuffer[] = []
   private readonly frontEnds = new Set<WorkerThread>()
   private waiters: VersionWaiter[] = []
   private readonly pings = new Map<number, () => void>()
   private nextPing = 1
-  /** Workers that ended because they were told to. */
+  /** Workers that exited on request. */
   private readonly dismissed = new WeakSet<WorkerThread>()
   private readonly causesOfDeath = new WeakMap<WorkerThread, StreamBusError>()
   private stopping = false
@@ -190,7 +190,7 @@ export class WorkerFleet {
 
   private commonSettings(): WorkerSettings {
     const { config, dataFolder, shardCount, diskModule, openFiles } = this.options
-    // Half of them are for connections, and partitions whose records are not synced yet need one each.
+    // Half of the open files are for connections, and each partition with unsynced records needs one.
     const maxOpenFiles = Math.floor(openFiles / 4 / shardCount)
     const storageId = this.options.cluster?.storageId
     return {
@@ -294,7 +294,7 @@ export class WorkerFleet {
     return rings
   }
 
-  /** Other brokers are to lead from now on. The shards' reports show when they do. */
+  /** Asks the shards to hand leadership to other brokers. Their reports show when that has happened. */
   handOver(): void {
     for (const handle of this.shards) this.sendToShard(handle, { kind: 'handOver' })
   }
@@ -322,7 +322,7 @@ export class WorkerFleet {
     }
   }
 
-  /** The next message of that kind; throws when the worker reports that it can't go on, or ends. */
+  /** Resolves with the next message of that kind. Rejects if the worker reports a fatal error or exits. */
   private expect<Of extends Message, Kind extends Of['kind']>(
     worker: WorkerThread,
     kind: Kind,
@@ -340,7 +340,7 @@ export class WorkerFleet {
       }
       worker.on('message', onMessage)
       worker.on('exit', onExit)
-      // It may have ended before anybody waited for it.
+      // The worker may have exited before this call.
       if (this.causesOfDeath.has(worker)) onExit()
     })
   }
@@ -350,10 +350,10 @@ export class WorkerFleet {
     new Doorbell(handle.channel.doorbell).ring()
   }
 
-  /** Two of them would share rings that are made for one: the one that recovered ends first. */
+  /** Waits for the sync worker that ran recovery to exit, because the rings support only one sync worker. */
   private async startSync(): Promise<void> {
     await this.recoveryEnded
-    // A worker spawned for shards that are gone would keep the process from ending.
+    // A worker spawned after the shards are gone would keep the process from exiting.
     if (this.isTerminated) return
     this.sync ??= this.spawn('sync', this.syncSettings)
   }
@@ -363,7 +363,7 @@ export class WorkerFleet {
     new Doorbell(this.syncDoorbell).ring()
   }
 
-  /** A folder that was closed cleanly is made ready by the first shard: no other thread has to be started for it. */
+  /** The first shard prepares a folder that was closed cleanly, so no other thread has to be started for it. */
   private async recover(clusterId: Uuid, image: SharedArrayBuffer): Promise<RecoveryReport> {
     const first = this.shards[0]!
     const recovered = this.expect<FromShard, 'recovered'>(first.worker, 'recovered')
@@ -372,7 +372,7 @@ export class WorkerFleet {
     return report ?? this.replay(clusterId, image)
   }
 
-  /** Journals are replayed by the sync worker, which then ends: a broker that writes nothing needs none. */
+  /** The sync worker replays the journals and then exits, because a broker that writes nothing doesn't need it. */
   private async replay(clusterId: Uuid, image: SharedArrayBuffer): Promise<RecoveryReport> {
     const worker = this.spawn('sync', this.syncSettings)
     this.sync = worker
@@ -386,7 +386,7 @@ export class WorkerFleet {
     return report
   }
 
-  /** Recovers the folder, then starts all shards with `image`. Throws what recovery or a shard found. */
+  /** Recovers the folder, then starts all shards with `image`. Throws if recovery or a shard fails. */
   async start(clusterId: Uuid, image: SharedArrayBuffer): Promise<FleetStart> {
     const report = await this.recover(clusterId, image)
     const ready = this.shards.map((handle) => this.expect<FromShard, 'ready'>(handle.worker, 'ready'))
@@ -419,7 +419,7 @@ export class WorkerFleet {
     for (const waiter of done) waiter.resolve()
   }
 
-  /** Keys that changed while the broker runs, to those who keep a copy. */
+  /** Sends the settings that can change at run time to the shards, which keep their own copy. */
   reconfigure(config: BrokerConfig): void {
     const { diskReserveBytes, retentionCheckIntervalMs, producerIdExpirationMs, catchUpBytesPerSecond } = config
     const settings = {
@@ -432,7 +432,7 @@ export class WorkerFleet {
     for (const handle of this.shards) this.sendToShard(handle, { kind: 'settings', settings })
   }
 
-  /** Asks every shard's loop for a sign of life. */
+  /** Pings every shard's loop. */
   probe(): WorkerProbe[] {
     return this.shards.map((handle, shard) => {
       const token = this.nextPing++
@@ -442,7 +442,7 @@ export class WorkerFleet {
     })
   }
 
-  /** Main's rings to the read worker, which starts with the first need. */
+  /** Returns the main thread's rings to the read worker, which starts when it is first needed. */
   startReader(): ReadRings {
     return this.openReader(0, this.options.mainDoorbell)
   }
@@ -522,7 +522,7 @@ export class WorkerFleet {
     return { post: (message) => worker.postMessage(message), close, kill: () => void worker.terminate() }
   }
 
-  /** Its thread has ended. */
+  /** Call it once the front end's thread has exited. */
   private closeFrontEnd({ id, metrics }: FrontEndChannel): void {
     new MetricsWriter(metrics, 'frontEnd').clearGauges()
     this.freeMetrics.push(metrics)
@@ -552,7 +552,7 @@ export class WorkerFleet {
     await Promise.all(Array.from(this.frontEnds, (worker) => worker.terminate()))
   }
 
-  /** Without settling: after a failure. */
+  /** Ends all workers without settling, after a failure. */
   async terminate(): Promise<void> {
     this.stopping = true
     this.isTerminated = true
@@ -564,7 +564,7 @@ export class WorkerFleet {
 }
 
 function ended(worker: WorkerThread): Promise<void> {
-  // A worker that has ended has no thread any more, and says nothing more.
+  // A worker that has already exited has no thread id, and emits no more events.
   if (worker.threadId === -1) return Promise.resolve()
   return new Promise((resolve) => worker.once('exit', () => resolve()))
 }
