@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=profile.schema.json
 # What a release is measured with, on a quiet machine: about half an hour.
-#   npm run bench:slo -- --profile bench/profiles/release.yaml --save release.json --html release.html
+#   npm run bench -- slo --profile bench/profiles/release.yaml --save release.json --html release.html
 name: release
 description: >-
   The rows that a release is judged by: synced acknowledgements, two shared cores, client and broker together. The bounds

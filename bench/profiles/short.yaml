@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=profile.schema.json
-# What a change is measured with: npm run bench:slo
+# What a change is measured with: npm run bench -- slo
 name: short
 description: >-
   Throughput, latency and fan-out of one broker with synced acknowledgements, in about a minute; on two shared cores,
