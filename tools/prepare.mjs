@@ -28,7 +28,7 @@ export function prepareToRun() {
 function makeReady(wanted, targets) {
   const isReady = () => !isInstallStale(root, scopeOf(wanted)) && !targets.some((target) => isBuildStale(root, target))
   // .ci/run has prepared this clone, and its steps run side by side: none of them may build again.
-  if (process.env.STREAMBUS_PREPARED === root || isReady()) return
+  if (process.env.CI_PREPARED_CLONE === root || isReady()) return
   // A command typed while `npm start` still installs would otherwise install into the same folder at the same time.
   waitForOthers()
   install(wanted)

@@ -62,7 +62,7 @@ async function main(): Promise<void> {
   }
   const outcomes = await runSteps(root, selected)
   const leftOut = verdicts.filter(({ isSelected }) => !isSelected)
-  const seconds = Math.round(process.uptime()) + Number(process.env['STREAMBUS_SETUP_SECONDS'] ?? 0)
+  const seconds = Math.round(process.uptime()) + Number(process.env['CI_SETUP_SECONDS'] ?? 0)
   console.log(describeOutcomes(outcomes, leftOut, seconds).join('\n'))
   process.exitCode = outcomes.every(({ passed }) => passed) ? 0 : 1
 }

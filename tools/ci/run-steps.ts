@@ -47,7 +47,7 @@ async function runStep(root: string, command: string, load: Load): Promise<Outco
   const child = spawn('nice', ['-n', String(niceness[load]), 'sh', '-c', command.replace(/^npm /, 'npm -s ')], {
     cwd: root,
     // Everything is built already, and another build would replace the files of the steps beside this one.
-    env: { ...process.env, STREAMBUS_PREPARED: root },
+    env: { ...process.env, CI_PREPARED_CLONE: root },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   let output = ''
