@@ -88,7 +88,7 @@ const codecNames: OptionNames<TopicCodecs<unknown, unknown>> = { value: 1, key: 
 
 /** A connection to a broker, from `connect`. It reconnects by itself. Producers, consumers and admins share it. */
 export class Client {
-  /** @internal For the console, which asks for more than programs need. */
+  /** @internal Exposed for the console, which needs more than the public API. */
   readonly connection: Connection
   /** @internal */
   readonly topics: Topics

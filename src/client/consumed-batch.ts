@@ -36,7 +36,7 @@ export class ConsumedBatch implements Iterable<ConsumedRecord> {
     this.tools = tools
   }
 
-  /** @internal What decodes this batch's records. */
+  /** @internal The platform that decodes this batch's records. */
   get platform(): Platform {
     return this.tools.platform
   }
@@ -100,18 +100,18 @@ export class ConsumedBatch implements Iterable<ConsumedRecord> {
     return this.records()
   }
 
-  /** @internal Begins at the record of `baseOffset`. */
+  /** @internal Returns a reader that starts at `baseOffset`. */
   reader(): BatchReader {
     const { topic, partition, delivered, tools } = this
     return new BatchReader(topic, partition, delivered, tools.decompress, tools.onError)
   }
 
-  /** @internal The record that a reader of this batch stands on. */
+  /** @internal Returns the current record of a reader of this batch. */
   record(reader: RecordPlace): ConsumedRecord {
     return new ConsumedRecord(this, reader)
   }
 
-  /** @internal The part of it from `offset` on. */
+  /** @internal Returns the part of the batch from `offset` on. */
   from(offset: number): ConsumedBatch {
     const { topic, partition, highWatermark, tools } = this
     return new ConsumedBatch(topic, partition, highWatermark, { ...this.delivered, firstOffset: offset }, tools)

@@ -43,7 +43,7 @@ export class ConsumedRecord {
   private readonly headersStart: number
   private readonly headerCount: number
 
-  /** @internal The record that `reader` stands on. */
+  /** @internal Captures the current record of `reader`. */
   constructor(origin: RecordOrigin, reader: RecordPlace) {
     this.origin = origin
     this.offset = reader.offset

@@ -438,7 +438,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     return this.running === undefined ? this.leave() : Promise.resolve()
   }
 
-  /** @internal As `close`; resolves after the last call, when the group knows. */
+  /** @internal Like `close`, but resolves only after the last handler call, once the group has been notified. */
   async closeWhole(): Promise<void> {
     await this.close()
     if (this.driver !== undefined) await this.running

@@ -1,5 +1,5 @@
 /**
- * The public face of streams. The work is done in streams/, which pages load when they first use a stream.
+ * The public API for streams. The implementation is in streams/, which pages load when they first use a stream.
  * Runs on: main thread of clients, browsers. Touches: nothing by itself.
  */
 import { checkCallOptions, checkOptions } from './check-options.js'
@@ -34,7 +34,7 @@ export class StreamClient {
       ))
   }
 
-  /** How the latest answer arrived. Undefined before the first. */
+  /** The transport of the latest response. Undefined before the first. */
   get transport(): StreamTransport | undefined {
     return this.#streams?.transport
   }
@@ -45,7 +45,7 @@ export class StreamClient {
     return new Stream(path, () => this.#load().then((streams) => (handle ??= streams.open(path, options))))
   }
 
-  /** Ends all reading, waits up to `timeoutMs` (default 5000) for writes that are under way, and disconnects. */
+  /** Stops all reads, waits up to `timeoutMs` (default 5000) for writes in flight, and disconnects. */
   async close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
     await (await this.#load()).close(options)
   }
@@ -62,7 +62,7 @@ export class Stream<Item = unknown> {
     this.#open = open
   }
 
-  /** Creates the stream. It succeeds too if an open stream with the same settings exists. */
+  /** Creates the stream. It also succeeds if an open stream with the same settings exists. */
   async create(options?: CreateStreamOptions): Promise<StreamInfo> {
     return (await this.#open()).create(options)
   }
@@ -73,8 +73,8 @@ export class Stream<Item = unknown> {
   }
 
   /**
-   * Appends one item, and resolves when it is stored. Items are stored once and in the order of the calls, even if the
-   * client has to send them again. When one fails, so do those that wait behind it.
+   * Appends one item, and resolves when it is stored. Items are stored once and in call order, even if the client has
+   * to resend them. When one fails, so do those queued behind it.
    */
   async append(item: Item): Promise<void> {
     return (await this.#open()).append(item)
@@ -115,7 +115,7 @@ export class Stream<Item = unknown> {
     return (await this.#open()).readable(options)
   }
 
-  /** Ends the stream for good, after the appends before it. Its content stays, and readers finish at its end. */
+  /** Closes the stream permanently, after earlier appends. Its content stays, and readers finish at its end. */
   async close(options?: CallOptions): Promise<void> {
     return (await this.#open()).close(options)
   }

@@ -1,5 +1,5 @@
 /**
- * Keys, values and headers as callers write them, made bytes.
+ * Converts keys, values and headers from the caller's form to bytes.
  * Runs on: main thread of clients, browsers. Touches: its pool.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -24,7 +24,7 @@ const poolBytes = 64 * 1024
 /** A UTF-16 unit is three bytes of UTF-8 at most. */
 const maxBytesPerUnit = 3
 const maxPooledBytes = poolBytes / 4
-/** Up to here a loop is faster than the call of the encoder. */
+/** Up to this length, a loop is faster than calling the encoder. */
 const shortLength = 32
 
 const encoder = new TextEncoder()
@@ -32,8 +32,8 @@ let pool = new Uint8Array(poolBytes)
 let poolPosition = 0
 
 /**
- * UTF-8 in a piece of a shared pool: `TextEncoder.encode` takes a new ArrayBuffer for each text, which made it three
- * to four times slower than this in Node.js, where this is as fast as `Buffer.from`.
+ * Encodes text as UTF-8 into a slice of a shared pool. In Node.js this is as fast as `Buffer.from`.
+ * `TextEncoder.encode` is three to four times slower, because it allocates an ArrayBuffer for each string.
  */
 export function textToBytes(text: string): Uint8Array {
   const maxBytes = text.length * maxBytesPerUnit
@@ -47,7 +47,7 @@ export function textToBytes(text: string): Uint8Array {
   return pool.subarray(start, poolPosition)
 }
 
-/** Returns the position after it. */
+/** Returns the position after the encoded text. */
 function encodeShort(text: string, start: number): number {
   const { length } = text
   for (let index = 0; index < length; index++) {
@@ -62,7 +62,7 @@ function encodeAt(text: string, start: number): number {
   return start + encoder.encodeInto(text, pool.subarray(start)).written
 }
 
-/** Throws USAGE for what is neither text nor bytes nor null. */
+/** Throws USAGE unless the value is text, bytes or null. */
 export function bytesOrNull(value: BytesLike | null | undefined, what = 'value'): Uint8Array | null {
   if (typeof value === 'string') return textToBytes(value)
   if (value === null || value instanceof Uint8Array) return value
@@ -80,7 +80,7 @@ export function headersToBytes(headers: Headers | undefined): readonly HeaderByt
   }))
 }
 
-/** In order, one for each value. */
+/** Returns the headers in order, with one pair for each value. */
 export function headerPairs(headers: Headers | undefined): HeaderPair[] {
   if (headers === undefined) return []
   if (isList(headers)) return headers.map((header) => (isPair(header) ? header : [header.key, header.value]))
@@ -89,7 +89,7 @@ export function headerPairs(headers: Headers | undefined): HeaderPair[] {
   )
 }
 
-/** As Array.isArray, but for read-only lists, too. */
+/** Like Array.isArray, but also narrows read-only arrays. */
 function isList<Other, Item>(value: Other | readonly Item[]): value is readonly Item[] {
   return Array.isArray(value)
 }

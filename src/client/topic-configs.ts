@@ -15,7 +15,7 @@ export interface TopicConfigs {
   readonly 'cleanup.policy'?: ConfigValue | null | undefined
   /** With compaction: how long tombstones stay. */
   readonly 'delete.retention.ms'?: ConfigValue | null | undefined
-  /** With compaction: the age at which a record is compacted at the latest. */
+  /** With compaction: the maximum age at which a record is compacted. */
   readonly 'max.compaction.lag.ms'?: ConfigValue | null | undefined
   /** With compaction: younger records stay as they are. */
   readonly 'min.compaction.lag.ms'?: ConfigValue | null | undefined
@@ -43,7 +43,7 @@ export interface TopicConfigs {
   readonly 'message.timestamp.after.max.ms'?: ConfigValue | null | undefined
   /** Set by `streambus migrate` while it copies the topic. Producers are refused meanwhile. */
   readonly migrating?: ConfigValue | null | undefined
-  /** The number of in-sync copies that acks -1 requires. */
+  /** The number of in-sync replicas that acks -1 requires. */
   readonly 'min.insync.replicas'?: ConfigValue | null | undefined
   /** Old segments are deleted when a partition is larger than this; -1: no limit. */
   readonly 'retention.bytes'?: ConfigValue | null | undefined
@@ -57,7 +57,7 @@ export interface TopicConfigs {
   readonly 'segment.ms'?: ConfigValue | null | undefined
 }
 
-/** As the protocol has them: null becomes an empty text, which resets an entry. */
+/** Converts the entries to their protocol form. Null becomes an empty string, which resets the entry. */
 export function configEntriesOf(configs: object = {}): { name: string; value: string }[] {
   return Object.entries(configs).flatMap(([name, value]: [string, ConfigValue | null | undefined]) =>
     value === undefined ? [] : [{ name, value: String(value ?? '') }],

@@ -1,6 +1,5 @@
 /**
- * What the broker said about topics, kept for some seconds. Asks again about those that are in use, because
- * partitions may be added.
+ * Caches topic metadata for a few seconds, and polls the topics in use because partitions may be added.
  * Runs on: main thread of clients, browsers. Touches: its map, the connection.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -38,20 +37,20 @@ export function listOffsetsCall(request: ListOffsetsRequest): Call<ListOffsetsRe
   }
 }
 
-/** A producer or consumer that uses the partitions that are added to its topics. */
+/** A producer or consumer that picks up partitions added to its topics. */
 export interface TopicWatcher {
   topicNames(): Iterable<string>
-  /** It may be a topic that the watcher doesn't use. */
+  /** May be called for a topic that the watcher doesn't use. */
   readonly topicFound: (info: TopicInfo) => void
 }
 
-/** The pause between two rounds of questions for the watchers. */
+/** The pause between two rounds of polling for the watchers. */
 const watchIntervalMs = 10_000
 const maxAgeMs = 5000
 
 export class Topics {
   readonly watchers = new Set<TopicWatcher>()
-  /** For the part of the client that pages load later: an import would give it a second copy of this code. */
+  /** Exposed for lazily loaded modules, because an import would give them a second copy of this code. */
   readonly startPoints = { check: checkStartPoint, offsets: startOffsets }
   private readonly connection: Connection
   private readonly known = new Map<string, { readonly info: TopicInfo; readonly expiresAtMs: number }>()
@@ -66,12 +65,14 @@ export class Topics {
   get(name: string, { signal }: CallOptions = {}): Promise<TopicInfo> {
     const topic = this.known.get(name)
     if (topic !== undefined && Date.now() < topic.expiresAtMs) return Promise.resolve(topic.info)
-    // One question serves all who ask, so nobody's signal ends it: each stops waiting by its own.
+    // All callers share one request, so a signal cancels only its own caller's wait.
     const answer = this.asked.get(name) ?? this.ask(name)
     return signal === undefined ? answer : orAborted(answer, signal)
   }
 
-  /** As `get`; asks the broker again if the topic lacks the partition, because it may have been recreated since. */
+  /**
+   * Like `get`, but asks the broker again if the topic lacks the partition, because it may have been recreated since.
+   */
   async getWith(name: string, partition: number, options: CallOptions = {}): Promise<TopicInfo> {
     const info = await this.get(name, options)
     return partition < info.partitions.length ? info : this.refresh(name, options)
@@ -98,7 +99,10 @@ export class Topics {
     if (nowMs >= this.watchAtMs) void this.askForWatchers()
   }
 
-  /** One topic at a time, so that thousands of them don't hold up the broker. Reads and writes report what fails. */
+  /**
+   * Polls one topic at a time, so that thousands of them don't hold up the broker. Errors are left for reads and writes
+   * to report.
+   */
   private async askForWatchers(): Promise<void> {
     this.watchAtMs = Number.POSITIVE_INFINITY
     for (const watcher of this.watchers) {

@@ -1,10 +1,10 @@
 /**
- * OpenTelemetry's context in the headers of records, when a program has set OpenTelemetry up.
+ * Propagates the OpenTelemetry context in record headers, if the program has set up OpenTelemetry.
  * Runs on: main thread of clients, browsers. Touches: OpenTelemetry's global registry (reads).
  *
- * All copies of @opentelemetry/api 1.x in a process share one object under a registered symbol; the context manager and
- * the propagator that a program has set are on it. They are used from there: nothing is imported, so that the package
- * need not be there, and a bundler need not know of it. Without them the API would do nothing, and neither does this.
+ * All copies of @opentelemetry/api 1.x in a process share one object under a registered symbol. It holds the program's
+ * context manager and propagator, and this file uses them from there. Nothing is imported, so the package is optional
+ * and bundlers need not know about it. Without the two, this does nothing, like the API itself.
  */
 import type { ConsumedRecord } from './consumed-record.js'
 import type { ProducerRecord } from './producer-options.js'
@@ -12,11 +12,11 @@ import { type HeaderPair, headerPairs } from './text-bytes.js'
 
 /** OpenTelemetry's `Context`, for `context.with(...)`. */
 export interface TraceContext {
-  /** As OpenTelemetry's. */
+  /** The same as in OpenTelemetry. */
   getValue(key: symbol): unknown
-  /** As OpenTelemetry's. */
+  /** The same as in OpenTelemetry. */
   setValue(key: symbol, value: unknown): TraceContext
-  /** As OpenTelemetry's. */
+  /** The same as in OpenTelemetry. */
   deleteValue(key: symbol): TraceContext
 }
 
@@ -29,7 +29,7 @@ interface Getter {
   get(carrier: ConsumedRecord, key: string): string | undefined
 }
 
-/** What the registry holds of a program that has set OpenTelemetry up. */
+/** What the registry holds once a program has set up OpenTelemetry. */
 export interface Tracing {
   readonly context: { active(): TraceContext }
   readonly propagation: {
@@ -48,13 +48,13 @@ const getter: Getter = {
   },
 }
 
-/** Undefined: the program has no context manager or no propagator. */
+/** Returns undefined if the program has no context manager or no propagator. */
 export function findTracing(): Tracing | undefined {
   const api = (globalThis as { [registry]?: Partial<Tracing> })[registry]
   return api?.context === undefined || api.propagation === undefined ? undefined : (api as Tracing)
 }
 
-/** The record with the context that is active now in its headers; those that it has already stay as they are. */
+/** Returns the record with the active context added to its headers. Existing headers are left unchanged. */
 export function withTraceHeaders<Record extends Pick<ProducerRecord, 'headers'>>(
   record: Record,
   { context, propagation }: Tracing,

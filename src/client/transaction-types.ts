@@ -5,17 +5,17 @@
 import type { ProducerRecord, RecordMetadata } from './producer-options.js'
 
 /**
- * The records of one transaction. You need not wait for them: the commit does. If one fails, the transaction is
- * aborted, even if you have caught the error.
+ * Sends the records of one transaction. You don't need to await them, because the commit does. If one fails, the
+ * transaction is aborted, even if you catch the error.
  */
 export interface Transaction {
   /** Queues a record. If it returns false, wait for `ready()` before you write much more. */
   write(record: ProducerRecord): boolean
   /** Resolves with the record's offset when it is stored. Consumers get it only after the commit. */
   send(record: ProducerRecord): Promise<RecordMetadata>
-  /** The same for many records. */
+  /** Like `send`, for many records. */
   sendBatch(records: Iterable<ProducerRecord>): Promise<RecordMetadata[]>
-  /** Resolves when there is room for more records. */
+  /** Resolves when the buffer has space for more records. */
   ready(): Promise<void>
 }
 

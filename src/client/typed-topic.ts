@@ -1,5 +1,5 @@
 /**
- * Topics whose keys and values have types: producers that encode, consumers that decode.
+ * Topics with typed keys and values: their producers encode and their consumers decode.
  * Runs on: main thread of clients, browsers. Touches: the producer or consumer that it wraps.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -68,7 +68,7 @@ export interface TypedConsumerOptions extends Omit<ConsumerOptions, 'topic' | 't
   readonly onDecodeError?: ((error: StreamBusError, record: ConsumedRecord) => 'skip' | 'fail') | undefined
 }
 
-/** The options of `run` of a typed consumer. */
+/** The options of a typed consumer's `run`. */
 export interface TypedRunOptions<Value, Key> extends Omit<RunOptions, 'eachRecord' | 'eachBatch'> {
   /** Called for each record. The next record of its partition waits for the promise. */
   readonly eachRecord: (record: TypedRecord<Value, Key>) => unknown
@@ -226,7 +226,7 @@ export class TypedProducer<Value, Key> {
     return this.producer.close(options)
   }
 
-  /** `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
@@ -281,7 +281,7 @@ export class TypedConsumer<Value, Key> implements AsyncIterable<TypedRecord<Valu
     }
   }
 
-  /** Undefined: it is left out. */
+  /** Returns undefined if the record is skipped. */
   private decodedOrSkipped(record: ConsumedRecord): TypedRecord<Value, Key> | undefined {
     try {
       return this.decode(record)
@@ -358,7 +358,7 @@ export class TypedConsumer<Value, Key> implements AsyncIterable<TypedRecord<Valu
     return this.consumer.close()
   }
 
-  /** `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

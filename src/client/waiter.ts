@@ -1,5 +1,5 @@
 /**
- * A promise that someone else settles, or an AbortSignal.
+ * Promises that are settled from outside, or rejected by an AbortSignal.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { withCallerStack } from './caller-stack.js'
@@ -10,8 +10,8 @@ export interface Waiter {
 }
 
 /**
- * `start` gets the waiter and may return what must be undone when the waiting is over, however it ends. The promise
- * rejects with the signal's reason when it fires first.
+ * `start` gets the waiter and may return a cleanup function, which runs however the wait ends. The promise rejects with
+ * the signal's reason if the signal fires first.
  */
 export function abortable(start: (waiter: Waiter) => (() => void) | undefined, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -33,9 +33,9 @@ export function abortable(start: (waiter: Waiter) => (() => void) | undefined, s
   })
 }
 
-/** As `promise`; rejects with the signal's reason when it fires first. */
+/** Settles like `promise`, but rejects with the signal's reason if the signal fires first. */
 export async function orAborted<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
-  // After an abort nothing else handles how it ends.
+  // Prevent an unhandled rejection, because nothing else observes the promise after an abort.
   promise.catch(() => {})
   let result: Result
   try {
@@ -52,7 +52,7 @@ export async function orAborted<Result>(promise: Promise<Result>, signal: AbortS
   return result!
 }
 
-/** Resolves after the time. */
+/** Resolves after `timeMs`. */
 export function delay(timeMs: number, signal?: AbortSignal): Promise<void> {
   return abortable(({ resolve }) => {
     const timer = setTimeout(resolve, timeMs)

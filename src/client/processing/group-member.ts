@@ -5,8 +5,8 @@
  *
  *   join -----> partitions with their positions: they are read at once
  *   sync -----> "I hold these"; answer: new ones, and those to give up
- *                 to give up: finish what is in hand -> onRevoked -> store the position -> sync without them
- *   fenced ---> the group went on without this member: onLost -> finish what is in hand -> join again
+ *                 to give up: finish current work -> onRevoked -> store the position -> sync without them
+ *   fenced ---> the group removed this member: onLost -> finish current work -> join again
  *
  * The member syncs whenever the coordinator signals a change, by a push or in a heartbeat response. It keeps reading
  * the partitions that it retains throughout.

@@ -1,6 +1,6 @@
 /**
- * Appends to one stream as an idempotent producer. One request is under way at a time, and what arrives meanwhile goes
- * into the next. A request that is sent again has the same sequence number and the same body.
+ * Appends to one stream as an idempotent producer. One request is in flight at a time, and items that arrive meanwhile
+ * go into the next. A retried request has the same sequence number and body.
  * Runs on: main thread of clients, browsers. Touches: the endpoint.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -26,7 +26,7 @@ export class Appender {
   private open: Batch | undefined
   private last: Promise<void> = Promise.resolve()
   private batchCount = 0
-  /** Of the stream that the latest append went to. */
+  /** The generation of the stream that the latest append went to. */
   private generation: string | undefined
 
   /** With `pipeSignal`, it writes for a pipe, which must not continue in a new stream of the same name. */
@@ -41,7 +41,7 @@ export class Appender {
     return this.batchCount > 2
   }
 
-  /** Settles like the latest append, if that is still under way. */
+  /** Returns the latest append's promise if it is still pending. */
   flush(): Promise<void> {
     return this.batchCount === 0 ? Promise.resolve() : this.last
   }
@@ -56,7 +56,7 @@ export class Appender {
     return this.open.stored
   }
 
-  /** It fails with the batch before it, which would otherwise leave a hole in the stream. */
+  /** A batch fails if the one before it does, because storing it would leave a gap in the stream. */
   private newBatch(): Batch {
     const items: Uint8Array[] = []
     this.last = this.flush()
@@ -83,7 +83,7 @@ export class Appender {
       this.generation = answer.headers['stream-next-offset']!.split('_')[0]
       this.idleProducers.push({ id, sequence: sequence + 1 })
     } catch (error) {
-      // The producer is never used again: this request may still arrive, and the next would then count as its repeat.
+      // Never reuse this producer: the request may still arrive, and the next one would then count as its duplicate.
       const isForgotten = sequence > 0 && refusalOf(error)?.headers['producer-expected-seq'] === '0'
       if (!isForgotten) throw error
       if (this.signal !== undefined) await this.requireSameStream()
@@ -93,7 +93,9 @@ export class Appender {
     }
   }
 
-  /** The broker refuses an offset of an earlier stream with the same name. */
+  /**
+   * Throws if the stream was recreated, because the broker refuses an offset from an earlier stream with the same name.
+   */
   private async requireSameStream(): Promise<void> {
     const query = `?offset=${this.generation}_${'0'.repeat(16)}`
     await new Attempts(this.endpoint, this.signal).complete({ method: 'GET', query })

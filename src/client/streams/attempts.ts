@@ -21,11 +21,11 @@ export interface StreamProducer {
   readonly sequence: number
 }
 
-/** All that it takes to reach one stream. */
+/** Everything needed to reach one stream. */
 export interface Endpoint {
-  /** Unknown options are errors. */
+  /** Whether unknown options are errors. */
   readonly isStrict?: boolean | undefined
-  /** Pages have them already, so this part doesn't import them. */
+  /** Passed in rather than imported, because pages have already loaded them. */
   readonly checks: Pick<typeof checks, 'checkOptions' | 'checkCallOptions'>
   readonly platform: Pick<Platform, 'prepare' | 'causeOf'>
   readonly carrier: Carrier
@@ -34,10 +34,10 @@ export interface Endpoint {
   readonly credentials: Credentials
   /** The encoded path of the stream's URL. */
   readonly path: string
-  /** A stream remembers only so many producers, so the client's objects for one stream reuse them. */
+  /** A stream remembers a limited number of producers, so all of the client's handles for one stream reuse them. */
   readonly idleProducers: StreamProducer[]
   readonly timeoutMs: number
-  /** Aborted when the client begins to close, and when it has stopped waiting for writes. */
+  /** `closing` aborts when the client begins to close, and `closed` when it has stopped waiting for writes. */
   readonly closing: AbortSignal
   readonly closed: AbortSignal
 }
@@ -53,11 +53,11 @@ export interface WholeAnswer {
 }
 
 const answerTimeoutMs = 15_000
-/** The broker sends a comment on a quiet live answer well within this time. */
+/** The broker sends a comment on an idle live response well within this time. */
 export const silenceTimeoutMs = 50_000
 
 export class Attempts {
-  /** An attempt failed in a way that leaves open whether the broker carried it out. */
+  /** Whether an attempt failed in a way that leaves it unknown if the broker carried it out. */
   isInDoubt = false
   private readonly endpoint: Endpoint
   private readonly signal: AbortSignal | undefined
@@ -72,7 +72,7 @@ export class Attempts {
     this.signal = signal
   }
 
-  /** Repeats the request until it has its whole answer. */
+  /** Retries the request until it has the complete response. */
   async complete(request: StreamRequest, timeoutMs = this.endpoint.timeoutMs): Promise<WholeAnswer> {
     this.deadlineMs = performance.now() + timeoutMs
     for (;;) {
@@ -126,7 +126,7 @@ export class Attempts {
     return { ...answer, read }
   }
 
-  /** The next failure is a new one, and gets the shortest pause. */
+  /** Resets the backoff, so that the next failure gets the shortest pause. */
   progressed(): void {
     this.failures = 0
     this.endpoint.watch.progressed()
@@ -148,7 +148,7 @@ export class Attempts {
     if (!error.retriable || status === 404) throw error
     this.isInDoubt = true
     brokers.failed(this.server, error)
-    // Only a whole round of the brokers without success makes the pause longer.
+    // The pause grows only after a whole round of the brokers has failed.
     const round = Math.floor(this.failures++ / (1 + brokers.othersThan(brokers.current).length))
     const pauseMs = backoffMs(round, reconnectBackoff, Math.random())
     if (performance.now() + pauseMs >= this.deadlineMs) throw error

@@ -1,5 +1,6 @@
 /**
- * Watches the broker that a client's stream requests go to, and ends them if it can't be reached while another can.
+ * Watches the broker that a client's stream requests go to, and aborts them if it is unreachable while another broker
+ * responds.
  * Runs on: main thread of clients, browsers. Touches: the carrier, a timer while requests are open.
  *
  * A ping is a HEAD request for a stream that is in use. A broker that is cut off from its peers fails that, too.
@@ -11,12 +12,12 @@ import { Scope } from './scope.js'
 
 interface OpenRequest {
   readonly request: CarriedRequest
-  /** Its answer has begun. */
+  /** Whether its response has started. */
   isAnswered: boolean
 }
 
 const tickIntervalMs = 100
-/** For all brokers that refuse a ping, as they do while a stream has no leader. */
+/** The pause for any broker that refuses a ping, as all of them do while a stream has no leader. */
 const pauseAfterRefusalMs = 300
 
 export class BrokerWatch {
@@ -24,25 +25,25 @@ export class BrokerWatch {
   private readonly carrier: Carrier
   private readonly newCarrier: () => Carrier
   private readonly open = new Map<Scope, OpenRequest>()
-  /** By server. It is infinite while a ping is unanswered. */
+  /** When each server may be pinged again. Infinity while a ping is unanswered. */
   private readonly mayPingAtMs = new Map<string, number>()
   private server = ''
   private watch = new SilenceWatch(0)
-  /** Of the pings and the probe, until the broker is heard. */
+  /** The scope of the pings and the probe. It ends when the broker responds. */
   private inquiry: Scope | undefined
   private witness = ''
   private timer: ReturnType<typeof setInterval> | undefined
   private hasHeard = false
   private dataAtMs = 0
 
-  /** `newCarrier` makes one that shares no connection with `carrier`. */
+  /** `newCarrier` must return a carrier that shares no connection with `carrier`. */
   constructor(brokers: Brokers, carrier: Carrier, newCarrier: () => Carrier) {
     this.brokers = brokers
     this.carrier = carrier
     this.newCarrier = newCarrier
   }
 
-  /** Watches a request until its scope ends. Returns what to call when a part of its answer arrives. */
+  /** Watches a request until its scope ends. Returns a function to call whenever part of the response arrives. */
   add(request: CarriedRequest, scope: Scope): () => void {
     const entry = { request, isAnswered: false }
     if (this.brokers.mayHaveOthers && !scope.signal.aborted) {
@@ -56,13 +57,13 @@ export class BrokerWatch {
     }
   }
 
-  /** A reader has begun, or has got data. */
+  /** Call this when a reader starts or receives data. */
   progressed(): void {
     this.dataAtMs = performance.now()
   }
 
   private tick(nowMs: number): void {
-    // The oldest request may still wait at a broker that newer ones have left.
+    // The oldest request may still be waiting on a broker that newer requests have left.
     const [oldest] = this.open.values()
     if (oldest?.request.server !== this.server) this.turnTo(oldest?.request.server ?? '', nowMs)
     if (oldest === undefined) return this.stop()
@@ -107,7 +108,7 @@ export class BrokerWatch {
     carrier.close()
   }
 
-  /** Whether the broker serves the stream. Undefined: nobody wants to know any more. Never rejects. */
+  /** Resolves to whether the broker serves the stream, or to undefined if the inquiry has ended. Never rejects. */
   private async ask(carrier: Carrier, { server, target, token }: CarriedRequest): Promise<boolean | undefined> {
     const inquiry = (this.inquiry ??= new Scope())
     const scope = new Scope(inquiry.signal)

@@ -6,7 +6,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { defaultServer, parseServerAddress } from '../server-address.js'
 import type { StreamClientOptions, StreamTransport } from '../stream-types.js'
 
-/** How long a broker that was silent is left out of the turns. Each attempt there could cost seconds. */
+/** How long a silent broker is left out of the rotation, because each attempt on it could cost seconds. */
 const avoidMs = 10_000
 
 export class Brokers {
@@ -38,7 +38,7 @@ export class Brokers {
     return this.list().filter((other) => other !== server)
   }
 
-  /** The requests to `server` are about to fail, and `witness` has just answered. */
+  /** Call this when the requests to `server` are about to fail and `witness` has just responded. */
   avoid(server: string, witness: string): void {
     this.avoided = { server, witness, untilMs: performance.now() + avoidMs }
   }
@@ -48,7 +48,7 @@ export class Brokers {
     this.report(transport)
   }
 
-  /** Many requests fail together when a broker dies. Only the first of them moves on. */
+  /** Many requests fail together when a broker dies. Only the first failure switches to the next broker. */
   failed(server: string, error: StreamBusError): void {
     if (server !== this.current) return
     const avoided = performance.now() < this.avoided.untilMs ? this.avoided : undefined

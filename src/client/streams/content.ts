@@ -1,5 +1,5 @@
 /**
- * Items as bytes and back. The content type decides: JSON messages, text, or plain bytes.
+ * Converts items to bytes and back according to the content type: JSON messages, text or raw bytes.
  * Runs on: main thread of clients, browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -44,7 +44,8 @@ export class ChunkDecoder {
   decode(chunk: RawChunk): StreamChunk<unknown> {
     const { nextOffset, isUpToDate, isClosed } = chunk
     const items = this.itemsOf(chunk)
-    // A reader that resumes here needs the whole character. An offset ends with the position in bytes.
+    // Move the offset back, because a reader that resumes here needs the whole character. An offset ends with the byte
+    // position.
     const before = (position: string) => String(Number(position) - this.held.length).padStart(position.length, '0')
     return { items, nextOffset: nextOffset.replace(/\d+$/, before), isUpToDate, isClosed }
   }

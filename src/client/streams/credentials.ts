@@ -1,13 +1,13 @@
 /**
- * Keeps the current ticket, and fetches the next before it ends. The broker says how long a ticket has left, so the
- * device's date doesn't matter.
+ * Holds the current ticket, and fetches the next before it expires. The broker reports how long a ticket has left, so
+ * the device's date doesn't matter.
  * Runs on: main thread of clients, browsers. Touches: the program's function, the monotonic clock.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Token } from '../link.js'
 import { Scope } from './scope.js'
 
-/** The part of a ticket's remaining time after which the next one is fetched. */
+/** The fraction of a ticket's remaining time after which the next one is fetched. */
 const renewalShare = 0.75
 const minPauseMs = 500
 const fetchTimeoutMs = 15_000
@@ -54,7 +54,9 @@ export class Credentials {
     if (token === this.#current) this.#current = undefined
   }
 
-  /** A live read makes no requests that would renew the ticket. This has the next one ready when the read ends. */
+  /**
+   * A live read makes no requests that would renew the ticket, so this timer has the next one ready when the read ends.
+   */
   renewDuring(signal: AbortSignal): void {
     if (this.life === undefined) return
     // Timers may fire a little early.

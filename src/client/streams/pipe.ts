@@ -1,6 +1,6 @@
 /**
- * Copies a source into a stream, no faster than the broker stores it. It watches the stream meanwhile, so that a close
- * by someone else stops even a source that is silent.
+ * Copies a source into a stream, no faster than the broker stores it. It also watches the stream, so that a close by
+ * someone else stops the pipe even while the source is idle.
  * Runs on: main thread of clients, browsers. Touches: the source, the endpoint.
  */
 import { Appender } from './appender.js'
@@ -18,7 +18,7 @@ export class Pipe {
   private readonly endpoint: Endpoint
   private readonly scope: Scope
   private readonly appender: Appender
-  /** A stream that never existed is a mistake. One that disappears was stopped. */
+  /** Distinguishes a stream that never existed, which is an error, from one that disappeared, which stops the pipe. */
   private hasExisted = false
   private readonly isJson: boolean
   /** The first half of a surrogate pair, which can't be encoded without the second. */
@@ -53,7 +53,7 @@ export class Pipe {
     try {
       for (let next = await scope.wait(items.next()); !next.done; next = await scope.wait(items.next())) {
         const item = this.wholeCharactersOf(next.value)
-        // Nothing would be sent, so its success wouldn't show that the stream exists.
+        // Skip an empty string: it sends nothing, so its success wouldn't show that the stream exists.
         if (item === '' && !this.isJson) continue
         const stored = appender.append(item).then(
           () => (this.hasExisted = true),
@@ -63,7 +63,7 @@ export class Pipe {
       }
       if (this.held !== '') await appender.append(this.held)
     } finally {
-      // What a failing source has delivered is stored too.
+      // Store what the source has delivered, even if it then failed.
       await scope.wait(appender.flush())
     }
     scope.signal.throwIfAborted()
@@ -81,13 +81,13 @@ export class Pipe {
       for await (const _ of new Reader(this.endpoint, 'latest', this.scope.signal).untilClosed()) this.hasExisted = true
       this.scope.end(stopped)
     } catch (error) {
-      // Without the right to read, the next append finds out.
+      // Without read permission the watch fails, and the next append detects a close instead.
       if (isGone(error)) this.scope.end(error)
     }
   }
 }
 
-/** A reader can cancel during a pending read, which the stream's own iterator can't. */
+/** Uses getReader(), because a reader can cancel during a pending read and the stream's own iterator can't. */
 function iteratorOf(source: Source): AsyncIterator<unknown> {
   if (!('getReader' in source)) return source[Symbol.asyncIterator]()
   const reader = source.getReader()

@@ -18,7 +18,10 @@ interface Control {
   readonly streamClosed?: boolean
 }
 
-/** For readers that get no live answer. It also keeps a proxy that ends answers early from causing a busy loop. */
+/**
+ * The poll interval for readers that get no live response. It also prevents a busy loop if a proxy ends responses
+ * early.
+ */
 const pollIntervalMs = 500
 
 export function infoOf(headers: TunnelHeaders): StreamInfo {
@@ -50,7 +53,7 @@ export class Reader {
     }
   }
 
-  /** Leaves out chunks that say nothing new. */
+  /** Skips chunks that carry nothing new. */
   async *untilClosed(): AsyncGenerator<RawChunk, void> {
     let last: RawChunk | undefined
     for await (const chunk of this.forever()) {
@@ -79,7 +82,7 @@ export class Reader {
 
   private async *live(): AsyncGenerator<RawChunk, void> {
     const scope = this.attempts.newScope()
-    // As plain events, text would lose its carriage returns.
+    // Use base64, because plain events would drop the carriage returns from text.
     const query = `${this.query}&live=sse${isJson(this.contentType) ? '' : '&encoding=base64'}`
     try {
       const answer = await this.attempts.send({ method: 'GET', query, isLive: true }, scope)

@@ -20,7 +20,7 @@ export interface Refusal {
 
 const refusals = new WeakMap<object, Refusal>()
 
-/** How the broker answered. Undefined if the error didn't come from a broker. */
+/** Returns the broker's status and headers, or undefined if the error didn't come from a broker. */
 export function refusalOf(error: unknown): Refusal | undefined {
   return StreamBusError.is(error) ? refusals.get(error) : undefined
 }

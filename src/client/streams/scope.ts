@@ -3,9 +3,9 @@
  * Runs on: main thread of clients, browsers. Touches: a timer, listeners of the signals.
  */
 
-/** One listener per signal, however many scopes follow it: Node.js warns from the eleventh on. */
+/** Each signal gets one listener, however many scopes follow it, because Node.js warns above ten. */
 const followers = new WeakMap<AbortSignal, Set<Scope>>()
-/** Saves a stack trace per request. */
+/** A shared error avoids capturing a stack trace per request. */
 const over = new Error('the request is over')
 
 function followersOf(signal: AbortSignal): Set<Scope> {

@@ -40,7 +40,7 @@ export class StreamHandle<Item> {
     return this.write({ method: 'PUT', headers: { 'content-type': this.contentType, ...ttl } }, { signal })
   }
 
-  /** Not by HEAD, whose refusals have no body to explain them. */
+  /** Uses GET, because a refused HEAD has no body to explain the error. */
   info(options: CallOptions = {}): Promise<StreamInfo | undefined> {
     return this.ask({ method: 'GET', query: '?offset=now' }, options).catch(unlessGone)
   }
@@ -95,7 +95,8 @@ export class StreamHandle<Item> {
       let items: readonly Item[] | undefined
       try {
         const { value: chunk } = await chunks.next()
-        // The end of a ReadableStream is passed on, for example to a response, and there it means "complete".
+        // Fail rather than end early, because the end of a ReadableStream is passed on, for example to a response, and
+        // means "complete".
         if (chunk === undefined && !isWhole) this.endpoint.closing.throwIfAborted()
         isWhole ||= chunk?.isClosed
         items = chunk?.items

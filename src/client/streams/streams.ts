@@ -98,7 +98,7 @@ export class Streams {
     return producers
   }
 
-  /** Streams with the same function share its tickets. */
+  /** Streams with the same token function share its tickets. */
   private credentialsOf(token: Token | undefined): Credentials {
     const fresh = new Credentials(token, this.closed.signal)
     if (typeof token !== 'function') return fresh
@@ -113,7 +113,7 @@ export class Streams {
       remedy: 'Create a new client.',
       retriable: false,
     })
-    // Calls that were made just before this one are still on their way here.
+    // Wait a turn, so that calls made just before this one can arrive.
     await new Promise((resolve) => setTimeout(resolve))
     this.closing.end(error)
     const timer = setTimeout(() => this.closed.end(error), timeoutMs)

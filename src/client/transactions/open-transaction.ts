@@ -1,5 +1,5 @@
 /**
- * The records of one transaction, and the first thing that has gone wrong with them.
+ * Sends the records of one transaction, and remembers the first failure.
  * Runs on: main thread of clients, browsers. Touches: a producer of its own.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -16,7 +16,10 @@ export interface Identity {
   readonly producerEpoch: number
 }
 
-/** A producer would notice only once it knows the topic, when the program is at another record. */
+/**
+ * Checks the record at once. The producer would do so only after looking up the topic, when the program has moved on to
+ * another record.
+ */
 function checked(record: ProducerRecord): ProducerRecord {
   if (typeof record?.key !== 'string') bytesOrNull(record?.key ?? null, 'key')
   if (typeof record?.value !== 'string') bytesOrNull(record?.value)
@@ -25,10 +28,10 @@ function checked(record: ProducerRecord): ProducerRecord {
 
 export class OpenTransaction {
   readonly identity: Identity
-  /** The broker may know of it. */
+  /** Whether the broker may know about this transaction. */
   isUsed = false
   failure: StreamBusError | undefined
-  /** `failure` was thrown by the very call that caused it. */
+  /** Whether `failure` was thrown synchronously by the call that caused it. */
   isRefused = false
   private isOver = false
   private readonly producer: Producer
@@ -40,7 +43,7 @@ export class OpenTransaction {
     sendBatch: (records) => this.watched(this.use(() => this.producer.sendBatch(records))),
     ready: () => this.producer.ready(),
   }
-  /** Of `sendBatch`, which queues its records only as there is room. */
+  /** The pending sends. They are tracked because `sendBatch` queues its records only as buffer space frees up. */
   private readonly sending = new Set<Promise<unknown>>()
 
   constructor(identity: Identity, options: ProducerOptions, makeProducer: MakeProducer) {
@@ -60,7 +63,7 @@ export class OpenTransaction {
     })
   }
 
-  /** Call it for all that the broker gets to see. Throws once the transaction has ended. */
+  /** Wrap every call that reaches the broker in this. Throws once the transaction has ended. */
   use<Result>(send: () => Result): Result {
     if (this.isOver) {
       throw new StreamBusError('USAGE', 'the transaction has ended', {
@@ -96,7 +99,7 @@ export class OpenTransaction {
   /** Drops what is not sent yet. */
   close(): void {
     this.isOver = true
-    // The records that this fails are those of an aborted transaction.
+    // Ignore the error, because the failed records belong to an aborted transaction.
     this.producer.close({ signal: AbortSignal.abort() }).catch(() => {})
   }
 }

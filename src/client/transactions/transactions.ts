@@ -2,8 +2,8 @@
  * The transactions of one producer: gets its epochs, runs one transaction at a time, and commits or aborts it.
  * Runs on: main thread of clients, browsers. Touches: the connection, a timer.
  *
- * After an error nothing of the transaction is visible, with one exception: a commit whose answer never came. That
- * ends the producer, because running the transaction again could do its work twice.
+ * After an error, nothing from the transaction is visible, unless the error is a commit that got no response. That case
+ * ends the producer, because rerunning the transaction could do its work twice.
  */
 import { backoffMs } from '#core/client/backoff.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -35,7 +35,7 @@ const list = call(Api.ListTransactions, writeListTransactionsRequest, readListTr
 const abort = call(Api.AbortTransaction, writeAbortTransactionRequest, () => {})
 
 const backoff = { firstMs: 10, maxMs: 500 }
-/** An abort only spares readers the wait for the timeout. */
+/** The timeout is short, because an abort only saves readers from waiting for the transaction to time out. */
 const abortTimeoutMs = 5000
 const takenOver = ['PRODUCER_FENCED', 'INVALID_PRODUCER_ID_MAPPING']
 
@@ -54,9 +54,9 @@ export class Transactions {
   private readonly timeoutMs: number
   private readonly requestTimeoutMs: number
   private identity: Identity = { producerId: -1, producerEpoch: -1 }
-  /** False at first, and after an abort without an answer. */
+  /** False at first, and after an abort that got no response. */
   private isEpochNew = false
-  /** Why it runs no more transactions. */
+  /** The error that prevents further transactions. */
   private fatal: StreamBusError | undefined
   private last: Promise<unknown> = Promise.resolve()
   private runningCount = 0
@@ -66,7 +66,7 @@ export class Transactions {
   /** Stops waiting for the program's function. */
   private interrupt: ((error: StreamBusError) => void) | undefined
 
-  /** Pages have `ProducerClass` already, so this file doesn't import it. */
+  /** `ProducerClass` is passed in rather than imported, because pages have already loaded it. */
   constructor(connection: Connection, topics: Topics, options: ProducerOptions, ProducerClass: typeof Producer) {
     this.connection = connection
     this.options = options
@@ -98,7 +98,7 @@ export class Transactions {
     const { timeoutCount } = this
     const result = this.last.then(() => {
       if (this.timeoutCount === timeoutCount) return this.runNow(act)
-      // It may be a part of the other one, which waited for it.
+      // This transaction may be nested in the one that timed out, which was then waiting for it.
       throw new StreamBusError('TRANSACTION_ABORTABLE', 'the transaction before this one has timed out', {
         remedy: runAgain,
       })
@@ -175,7 +175,7 @@ export class Transactions {
       const { name, message } = StreamBusError.from(cause)
       if (name === 'TRANSACTION_ABORTABLE') throw new StreamBusError(name, message, { remedy: runAgain })
       if (name === 'INVALID_TXN_STATE') throw cause
-      // Even a refusal may be the answer to a second attempt, after the first has succeeded.
+      // Even a refusal may be the response to a retry whose first attempt succeeded.
       if (name === 'PRODUCER_FENCED')
         throw new StreamBusError(name, `${message}; this commit may or may not have come first`)
       this.fatal = new StreamBusError(
@@ -190,7 +190,7 @@ export class Transactions {
   /** Never rejects. */
   private async abort(): Promise<void> {
     this.isEpochNew = false
-    // Otherwise the next transaction aborts it as it starts, or the broker does at its timeout.
+    // If this fails, the next transaction aborts it on starting, or the broker does at its timeout.
     await this.finish(false, Math.min(abortTimeoutMs, this.requestTimeoutMs)).catch(() => {})
   }
 
@@ -200,14 +200,14 @@ export class Transactions {
     this.isEpochNew = true
   }
 
-  /** A partition only sees that the epoch is old. The answer to the abort has told why. */
+  /** A partition only reports that the epoch is stale. The response to the abort has revealed the cause. */
   private explained(error: unknown): unknown {
     if (!StreamBusError.is(error) || ![...takenOver, 'INVALID_PRODUCER_EPOCH'].includes(error.name)) return error
     const message = 'the broker has aborted the transaction, at its timeout or for an operator'
     return this.fatal ?? new StreamBusError('TRANSACTION_ABORTABLE', message, { cause: error, remedy: runAgain })
   }
 
-  /** Asks until there is an answer, or the time is over. */
+  /** Retries until there is a response or the timeout expires. */
   async ask<Response>(request: Call<Response>, requestTimeoutMs = this.requestTimeoutMs): Promise<Response> {
     const late = new AbortController()
     let last: StreamBusError | undefined

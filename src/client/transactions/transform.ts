@@ -1,8 +1,9 @@
 /**
- * Exactly once: passes a consumer's records to the program, and commits the output with their positions.
+ * Exactly-once processing: passes a consumer's records to the program, and commits the output together with their
+ * offsets.
  * Runs on: main thread of clients, browsers. Touches: the consumer's feed.
  *
- * A partition stays in hand until its transaction has ended, so the group can't give it to another member before.
+ * A partition counts as in progress until its transaction ends, so the group can't reassign it before then.
  */
 import { backoffMs } from '#core/client/backoff.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -32,18 +33,18 @@ interface Runner {
 
 const commitOffsets = call(Api.CommitInTransaction, writeCommitInTransactionRequest, readCommitInTransactionResponse)
 
-/** While records keep coming, a transaction takes them for so long. */
+/** How long a transaction keeps taking records while they keep arriving. */
 const gatherMs = 100
 const recordsPerLook = 256
-/** Their offsets fit into one transaction, whatever the group is called. */
+/** The offsets of this many partitions fit into one transaction, however long the group's name is. */
 const maxPartitions = 200
 const maxAttempts = 10
 const backoff = { firstMs: 50, maxMs: 2000 }
 const rebalances = ['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH']
-/** The transaction was aborted, and the next may succeed. */
+/** After these errors the transaction was aborted, and the next may succeed. */
 const passing = ['TRANSACTION_ABORTABLE', 'INVALID_TXN_STATE', ...rebalances]
 
-/** Where a partition stood before the transaction. */
+/** A partition's position before the transaction. */
 interface Start {
   readonly offset: number
   readonly ahead: Set<number>
@@ -53,7 +54,7 @@ interface Start {
 interface Stop {
   readonly offset: number
   readonly error: StreamBusError
-  /** For when the records before it aren't committed, so that a skip would pass them too. */
+  /** The error to use if the records before this one aren't committed, so that a skip would pass them too. */
   readonly earlyError: StreamBusError
 }
 
@@ -72,7 +73,8 @@ export async function transform(
   }
   await consumer.runWith(async (parts) => {
     const { feed, platform, whenEnded } = parts
-    // This aborts what an earlier run has left open. Its offsets would keep their partitions from the consumer.
+    // An empty transaction aborts whatever an earlier run left open, whose offsets would keep their partitions from the
+    // consumer.
     await runner.runOpen(async () => {})
     await feed.started
     const member = feed.driver?.leaveCommitsToTransactions?.()
@@ -99,7 +101,7 @@ class Transform {
   private readonly inHand = new Map<FeedPart, Start>()
   /** The record that the program is working on. */
   private current: ConsumedRecord | undefined
-  /** What the program has thrown, or a record that can't be read. */
+  /** Whether the program threw the error, or a record couldn't be read. */
   private isProgramAtFault = false
   private readonly stops = new Map<FeedPart, Stop>()
   /** The open transaction ends before this record. */
@@ -128,7 +130,7 @@ class Transform {
           if (!mayPass || ++failures === maxAttempts) throw error
           if (!rebalances.includes(error.name)) this.warnOfRepeat(error)
         }
-        // After a timeout the program may still be at work. Its next write fails.
+        // After a timeout, the program may still be running. Its next write fails.
         await working?.catch(() => {})
         this.isProgramAtFault = false
         this.current = undefined

@@ -1,16 +1,16 @@
 /**
- * A carrier takes one request to a broker and brings the answer back. It knows nothing about streams and never retries.
+ * A carrier sends one request to a broker and returns the response. It knows nothing about streams and never retries.
  * It fails with plain errors, which keeps the error table out of the shared worker.
  * Runs on: main thread of clients, browsers, the shared worker. Touches: nothing.
  */
 import type { RequestHead, TunnelHeaders } from '#core/wire/protocol/tunnel-frame.js'
 
 export interface CarriedRequest extends RequestHead {
-  /** An http: or https: URL without a slash at its end. */
+  /** An http: or https: URL without a trailing slash. */
   readonly server: string
   readonly token: string | undefined
   readonly body?: Uint8Array<ArrayBuffer> | undefined
-  /** The answer stays open. */
+  /** Whether the response stays open. */
   readonly isLive?: boolean | undefined
 }
 
@@ -26,7 +26,7 @@ export interface Answer extends AnswerHead {
 }
 
 export interface Carrier {
-  /** The caller always aborts `signal` in the end. That frees whatever the request holds. */
+  /** The caller must eventually abort `signal`, which frees whatever the request holds. */
   send(request: CarriedRequest, signal: AbortSignal): Promise<Answer>
   close(): void
 }

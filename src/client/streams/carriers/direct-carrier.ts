@@ -1,5 +1,5 @@
 /**
- * Chooses the way to each broker: a WebSocket, or `fetch` for as long as no WebSocket gets through.
+ * Chooses the transport to each broker: a WebSocket, or `fetch` for as long as WebSockets don't get through.
  * Runs on: main thread of clients, browsers, the shared worker. Touches: its tunnels.
  */
 import type { Answer, CarriedRequest, Carrier } from './carrier.js'
@@ -13,7 +13,7 @@ interface Way {
   probeAtMs?: number | undefined
 }
 
-/** Some proxies neither pass a WebSocket on nor refuse it. */
+/** Some proxies neither forward a WebSocket nor refuse it. */
 const openTimeoutMs = 4000
 const probeIntervalMs = 60_000
 
@@ -40,7 +40,7 @@ export class DirectCarrier implements Carrier {
       if (this.only === 'websocket') throw error
     }
     const answer = await way.http.send(request, signal)
-    // Otherwise the broker may simply be down, behind a proxy that passes WebSockets on.
+    // After a 5xx, the broker may simply be down behind a proxy that does forward WebSockets.
     if (answer.status < 500 && !signal.aborted) void this.probe(way, server)
     return answer
   }

@@ -22,7 +22,7 @@ export class FetchCarrier {
     }
     const init = { method, headers: headersOf(request), body, signal, cache: 'no-store', redirect: 'manual' } as const
     const response = await fetch(server + target, init)
-    // Following it would turn a POST into a GET, whose success would look like an acknowledgement.
+    // Following a redirect would turn a POST into a GET, whose success would look like an acknowledgement.
     if (response.type === 'opaqueredirect') throw new Error('the request was redirected')
     const headers: Record<string, string> = {}
     response.headers.forEach((value, name) => (headers[name] = value))

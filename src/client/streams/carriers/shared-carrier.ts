@@ -10,7 +10,7 @@ import type { TabMessage, WorkerReply } from './tab-adapter.js'
 export interface WorkerListener {
   replied(reply: WorkerReply): void
   failed(): void
-  /** The page is closed, or put aside for the back button. */
+  /** Called when the page is closed or enters the back/forward cache. */
   hidden(): void
 }
 
@@ -26,7 +26,7 @@ export class SharedCarrier implements Carrier {
   private readonly own: Carrier
   private readonly replies = new Map<number, Inbox<WorkerReply>>()
   private readonly timer = setInterval(() => this.ping(), pingIntervalMs)
-  /** Resolves when the worker has answered, or has been given up. */
+  /** Resolves when the worker has responded or has been abandoned. */
   private readonly decided: Promise<void>
   private decide!: () => void
   private port: WorkerPort | undefined

@@ -29,7 +29,7 @@ export class TabAdapter {
   private readonly reply: (reply: WorkerReply) => void
   private readonly leaseMs: number
 
-  /** A crashed tab says no goodbye, so a request ends when it isn't read for `leaseMs`. A tab that wakes up resumes. */
+  /** A crashed tab sends no cancel, so a request ends when it isn't read for `leaseMs`. A tab that wakes up resumes. */
   constructor(carrier: Carrier, reply: (reply: WorkerReply) => void, leaseMs = 60_000) {
     this.carrier = carrier
     this.reply = reply

@@ -1,6 +1,5 @@
 /**
- * One WebSocket that carries many requests, each with its own token and its own flow control. Once it has ended, it
- * stays ended.
+ * One WebSocket that carries many requests, each with its own token and flow control. It never reconnects.
  * Runs on: main thread of clients, browsers, the shared worker. Touches: its socket and timer.
  */
 import {
@@ -27,18 +26,18 @@ interface Exchange {
 const pingAfterSeconds = 5
 const deadAfterSeconds = 15
 const unusedSeconds = 30
-/** A ping waits behind what was sent before it. This is the slowest upload that we allow for. */
+/** The slowest upload rate that we allow for. It matters because a ping queues behind the data sent before it. */
 export const slowestBytesPerSecond = 16_384
 
 export class Tunnel {
-  /** Resolves when the broker has spoken, or else with the reason why it hasn't. */
+  /** Resolves to undefined on the broker's first message, or else to the error that prevented it. */
   readonly opened: Promise<Error | undefined>
   hasEnded = false
   private settleOpened!: (error: Error | undefined) => void
   private readonly exchanges = new Map<number, Exchange>()
   private readonly timer = setInterval(() => this.tick(), 1000)
   private socket: TunnelSocket | undefined
-  /** The broker's reason for ending the connection. It answers every request. */
+  /** The broker's reason for ending the connection. It becomes the response to every request. */
   private failure: { readonly status: number; readonly body: Uint8Array } | undefined
   private maxBodyBytes: number | undefined
   private isAdmitted = false

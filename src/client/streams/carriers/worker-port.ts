@@ -18,8 +18,8 @@ declare class SharedWorker {
 declare function addEventListener(type: 'pagehide', listener: () => void, options: { signal: AbortSignal }): void
 
 export function connectToWorker(url: string | undefined, listener: WorkerListener): WorkerPort {
-  // Bundlers copy the file only if they see exactly this form, with literal options.
-  // Change the name when the messages change: a tab of an older release may keep its worker alive.
+  // Bundlers copy the worker file only if they see exactly this form, with literal options. Change the name when the
+  // messages change, because a tab of an older release may keep its worker alive.
   const worker =
     url === undefined
       ? new SharedWorker(new URL('./streams-worker.js', import.meta.url), { name: 'streambus-1' })
