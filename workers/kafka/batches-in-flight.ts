@@ -75,7 +75,7 @@ export class BatchesInFlight implements ProduceOwner {
     onOutcome(outcome)
   }
 
-  /** A producer's first batch was refused before it reached a shard. */
+  /** Call it when a producer's first batch is refused before it reaches a shard. */
   startFailed(): void {
     this.starts.awaitFirstBatch(this.nowMs())
   }

@@ -1,6 +1,6 @@
 /**
- * The memory that connections share. What waits for a shard drains by itself, so senders are paused until it has. What
- * waits for a client may never drain, so above its limit the worst connections are closed.
+ * The buffer memory that connections share. Data waiting for a shard drains by itself, so senders are paused until it
+ * has. Data waiting for a client may never drain, so above the limit the worst connections are closed.
  * Runs on: Kafka worker. Touches: connections, a timer.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -39,7 +39,7 @@ export class BufferBudget {
     return Math.max(smallestFetchBytes, Math.min(maxFetchBytes, share))
   }
 
-  /** Whether a response may take so many bytes more. Large batches wait for a later fetch while memory is short. */
+  /** Whether a response may grow by this many bytes. While memory is short, large batches wait for a later fetch. */
   fits(sizeBytes: number): boolean {
     const { maxKafkaBufferBytes: limit } = this.config
     return sizeBytes <= usualReadBytes || this.heldBytes <= limit / 4 || this.heldBytes + sizeBytes <= limit * 0.55
@@ -69,7 +69,7 @@ export class BufferBudget {
     queueMicrotask(() => this.evict())
   }
 
-  /** What is left has to hold one more request of the largest size, and the traffic of everybody else. */
+  /** The remaining memory must hold one more request of the largest size, plus all other traffic. */
   private get isCrowded(): boolean {
     const { maxKafkaBufferBytes, maxKafkaRequestBytes } = this.config
     return this.heldBytes >= Math.min(maxKafkaBufferBytes / 4, (maxKafkaBufferBytes - maxKafkaRequestBytes) / 2)
@@ -91,7 +91,7 @@ export class BufferBudget {
     this.timer = undefined
   }
 
-  /** Frees an eighth, because each call sorts all connections. */
+  /** Frees an eighth of the limit at once, because each call sorts all connections. */
   private evict(): void {
     const limit = this.config.maxKafkaBufferBytes
     const nowMs = performance.now()

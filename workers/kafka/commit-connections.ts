@@ -1,5 +1,5 @@
 /**
- * Closes the connection that a group's member has given up, once the member commits on a new one.
+ * Closes the connection that a group member has abandoned, once the member commits on a new one.
  * Runs on: Kafka worker. Touches: connections, to close them.
  *
  * After a network fault, TCP still delivers what a client sent before it gave up, up to minutes later. Kafka's commits
@@ -22,7 +22,7 @@ const answerTravelMs = 500
 
 export class CommitConnections {
   private readonly byMember = new Map<string, CommitConnection>()
-  /** The least recent first. */
+  /** The members of each connection, least recent first. */
   private readonly membersOf = new Map<CommitConnection, Set<string>>()
 
   /** Call it before the commit is stored. */
@@ -39,7 +39,7 @@ export class CommitConnections {
     if (previous.progressMs + answerTravelMs < connection.openedMs) previous.close()
   }
 
-  /** The connection has ended. */
+  /** Call it when the connection has closed. */
   delete(connection: CommitConnection): void {
     for (const member of this.membersOf.get(connection) ?? []) this.byMember.delete(member)
     this.membersOf.delete(connection)

@@ -27,22 +27,22 @@ import { WrongBrokerDetector } from './wrong-broker-detector.js'
 interface Pending {
   readonly isProduce: boolean
   readonly blocks: Block[]
-  /** Roughly the memory that it takes until it is answered. */
+  /** Roughly the memory that the request uses until it is answered. */
   weightBytes: number
   response: readonly Uint8Array[] | undefined
 }
 
-/** The objects for one element of a request, and for its answer. */
+/** The memory of the objects for one element of a request and its response. */
 const elementBytes = 256
 /** A connection that has to wait is read this far ahead, which also shows whether the client has left. */
 const readAheadBytes = 16 * 1024
 const maxUnsentBytes = 64 * 1024
 const maxPending = 1024
-/** How long a broker that is cut off answers a new connection that it knows no leader. */
+/** How long a cut-off broker answers a new connection with "no leader" before it closes the connection instead. */
 const leaderlessMs = 1000
-/** The same for one that reads or writes here. After this long, librdkafka reconnects without a pause. */
+/** The same limit for a connection that produces or fetches. After this long, librdkafka reconnects without a pause. */
 const leaderlessWithRecordsMs = 10_000
-/** Of the client id, in lists of connections. */
+/** How much of the client id is shown in connection lists. */
 const listedCharacters = 200
 const noSubscriptions: ListedConnection['subscriptions'] = new Map()
 
@@ -53,13 +53,13 @@ export class KafkaConnection implements KafkaCaller, Connection {
   readonly remoteAddress: string
   readonly login: Login
   readonly batches: BatchesInFlight
-  /** The guard has nothing to refuse: requests beyond the limits stay in the socket. */
+  /** Always 0: requests beyond the limits stay in the socket, so none has to be refused. */
   readonly inFlightRequests = 0
   usage = new Usage()
   isClosed = false
   onAbort: (() => void) | undefined
   onGroupChanged: (() => void) | undefined
-  /** See Room. */
+  /** The memory that this connection counts against the BufferBudget. */
   heldBytes = 0
   /** When a request last began to arrive on an idle connection, or was answered. */
   progressMs = performance.now()
@@ -107,12 +107,12 @@ export class KafkaConnection implements KafkaCaller, Connection {
     return this.pending[0]?.isProduce === true
   }
 
-  /** Of the requests that have not started. */
+  /** The bytes of received requests that haven't started. */
   get receivedBytes(): number {
     return this.frames.sizeBytes
   }
 
-  /** The broker keeps its next request waiting, so the client is not to blame for the delay. */
+  /** Whether the broker is delaying the connection's next request, so that the client isn't to blame. */
   get isKeptWaiting(): boolean {
     return this.pending.length > 0 || this.broker.bufferBudget.isPaused(this)
   }
@@ -141,8 +141,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
   }
 
   /**
-   * Clients keep asking the broker that they are connected to, so closing makes them ask another. One that has nowhere
-   * better to go comes back, and gets its answer.
+   * Clients keep asking the broker that they are connected to, so closing makes them try another. A client with no
+   * better option reconnects, and then gets its response.
    */
   lacksLeader(): void {
     if (this.broker.cluster.leaders?.minority === undefined) return
@@ -190,7 +190,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.account()
   }
 
-  /** Returns whether the next request waits for the broker, and not for more bytes. */
+  /** Returns whether the next request is waiting for the broker, rather than for more bytes. */
   private startRequests(): boolean {
     const { frames, login } = this
     const { largeRequests } = this.broker.bufferBudget
@@ -229,7 +229,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
       if (length >= Math.min(maxPending, config.maxInFlightRequestsPerConnection)) return false
       if (this.batches.sizeBytes + this.pendingBytes >= config.maxInFlightBytesPerConnection) return false
     }
-    // Heartbeats and fetches go on while the shards are full.
+    // Heartbeats and fetches continue while the shards are full.
     return (!isProduce && this.frames.nextLength <= maxUnsentBytes) || bufferBudget.admits(this)
   }
 
@@ -256,14 +256,14 @@ export class KafkaConnection implements KafkaCaller, Connection {
     const onResponse = (parts: Uint8Array[]): void => {
       pending.response = parts
       this.onAbort = undefined
-      // The acknowledgements of one commit leave in one write.
+      // The acknowledgements of one commit are sent in one write.
       if (!this.isFlushDue) process.nextTick(() => this.flush())
       this.isFlushDue = true
     }
     response.then(onResponse, (error: unknown) => this.dropFor(error))
   }
 
-  /** The newest request takes this much more memory until it is answered. */
+  /** Adds memory to the newest request's account until it is answered. */
   hold(sizeBytes: number): void {
     if (this.isClosed) return
     this.pending.at(-1)!.weightBytes += sizeBytes
@@ -280,7 +280,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.progressed()
   }
 
-  /** The socket may read the blocks until its callback. */
+  /** The socket may read the blocks until it calls back, so they are released only then. */
   private write({ response = [], blocks, weightBytes }: Pending): void {
     const { router, metrics } = this.broker
     this.pendingBytes -= weightBytes
@@ -297,7 +297,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     }
   }
 
-  /** The next request waits for the next turn: a client with thousands of them must not keep others waiting. */
+  /** Defers the next request to the next turn, so that a client with thousands of them doesn't delay others. */
   private progressed(): void {
     this.progressMs = performance.now()
     this.account()

@@ -1,5 +1,5 @@
 /**
- * The tokens in force, as SASL looks them up.
+ * The current tokens, indexed for SASL.
  * Runs on: Kafka worker. Touches: nothing.
  */
 import type { Authenticator } from '#core/frontend/auth/authenticator.js'

@@ -40,7 +40,7 @@ class RequestReader extends KafkaReader {
     if (this.elementCount > most) throw new StreamBusError('FRAME_TOO_LARGE', `a request has over ${most} elements`)
   }
 
-  /** As in Kafka. A longer one couldn't be returned to older clients. */
+  /** Limits the length as Kafka does. A longer string couldn't be returned to older clients. */
   override nullableString(flexible: boolean): string | null {
     const start = this.at
     const text = super.nullableString(flexible)

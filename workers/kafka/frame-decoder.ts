@@ -5,7 +5,7 @@
  */
 
 const lengthBytes = 4
-/** With the API key. */
+/** The length and the API key. */
 const headBytes = 6
 /** Smaller chunks are joined: each costs a few hundred bytes, and a client can send one byte at a time. */
 const smallChunkBytes = 1024
@@ -38,7 +38,7 @@ export class FrameDecoder {
     return this.sizeBytes >= lengthBytes && this.sizeBytes >= lengthBytes + this.nextLength
   }
 
-  /** The next frame without its length. It is no Buffer, whose `slice` wouldn't copy. */
+  /** Returns the next frame without its length. It isn't a Buffer, because a Buffer's `slice` doesn't copy. */
   take(): Uint8Array {
     const { chunks, nextLength } = this
     let left = lengthBytes + nextLength
@@ -61,7 +61,7 @@ export class FrameDecoder {
   }
 }
 
-/** Avoids the pool of Node.js, where a small buffer keeps 8 KiB alive. */
+/** Avoids Node's buffer pool, where a small buffer keeps 8 KiB alive. */
 function joined(parts: readonly Buffer[]): Buffer {
   const all = Buffer.allocUnsafeSlow(parts.reduce((sum, { length }) => sum + length, 0))
   let at = 0

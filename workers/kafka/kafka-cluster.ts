@@ -21,7 +21,10 @@ export class KafkaCluster extends ClusterMirror<KafkaClusterView> {
     return this.view?.refusesClients === true
   }
 
-  /** Undefined: the broker is down, or lacks the caller's listener. One that is cut off can't tell who is down. */
+  /**
+   * Returns undefined if the broker is down or lacks the caller's listener. A cut-off broker can't know which brokers
+   * are down.
+   */
   nodeOf(nodeId: number, caller: KafkaCaller): KafkaNode | undefined {
     const mayBeUp = nodeId === this.brokerId || this.leaders?.isUp(nodeId) || this.view?.minority?.mayOthersWork
     return mayBeUp ? this.listedNodeOf(nodeId, caller) : undefined
@@ -38,7 +41,7 @@ export class KafkaCluster extends ClusterMirror<KafkaClusterView> {
     return this.image().brokers.flatMap(({ brokerId }) => this.nodeOf(brokerId, caller) ?? [])
   }
 
-  /** Also those that are briefly away. */
+  /** Includes brokers that are briefly down. */
   listedNodesFor(caller: KafkaCaller): KafkaNode[] {
     return this.image().brokers.flatMap(({ brokerId }) => this.listedNodeOf(brokerId, caller) ?? [])
   }

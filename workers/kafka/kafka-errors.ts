@@ -1,5 +1,6 @@
 /**
- * The error codes that Kafka clients receive. Ours below 1000 are Kafka's; the others never leave the listener.
+ * The error codes that Kafka clients receive. Our codes below 1000 are Kafka's; the others are never sent to these
+ * clients.
  * Runs on: Kafka worker. Touches: nothing.
  */
 import { type ErrorName, errorNameOf, errorTable } from '#core/base/errors/error-table.js'
@@ -25,14 +26,14 @@ export const kafkaOnly = {
   MISMATCHED_ENDPOINT_TYPE: 114,
 } as const
 
-/** Clients expect different codes in each. `fetch` includes requests for offsets. */
+/** Clients expect different codes in each area. `fetch` includes requests for offsets. */
 export type ErrorArea = 'produce' | 'fetch' | 'group' | 'admin'
 
 const firstOwnCode = 1000
 const storage = errorTable.KAFKA_STORAGE_ERROR.code
 const noCoordinator = errorTable.COORDINATOR_NOT_AVAILABLE.code
 
-/** What makes a client try again. */
+/** The code that makes a client retry, in each area. */
 const retryCodes: Readonly<Record<ErrorArea, number>> = {
   produce: errorTable.NOT_LEADER_OR_FOLLOWER.code,
   fetch: errorTable.NOT_LEADER_OR_FOLLOWER.code,
@@ -53,7 +54,7 @@ const replacements: Partial<Record<ErrorName, Partial<Record<ErrorArea, number>>
   TOPIC_MIGRATING: { produce: errorTable.INVALID_TOPIC_EXCEPTION.code },
   TOO_MANY_PARTITIONS: { admin: kafkaOnly.POLICY_VIOLATION },
   NOT_LEADER_OR_FOLLOWER: { group: errorTable.NOT_COORDINATOR.code },
-  // Shards use it for a partition that was just deleted. Clients that name topics don't know it.
+  // Shards return it for a partition that was just deleted. Clients that use topic names don't know this code.
   UNKNOWN_TOPIC_ID: { produce: unknownTopic, fetch: unknownTopic, group: noCoordinator, admin: unknownTopic },
 }
 
@@ -81,7 +82,7 @@ export const success: KafkaOutcome = { errorCode: 0, errorMessage: null }
 /** Messages may quote a client's text, which can be long. */
 const messageCharacters = 1000
 
-/** The two fields that most responses have, for anything that was thrown. */
+/** Converts anything thrown into the two error fields that most responses have. */
 export function failureOf(thrown: unknown, area: ErrorArea): KafkaOutcome {
   const { code, message } = StreamBusError.from(thrown)
   return { errorCode: kafkaCodeOf(code, area), errorMessage: message.slice(0, messageCharacters) }

@@ -40,7 +40,7 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
         get maxInFlightBytes() {
           return kafkaWaitingBytes(config)
         },
-        // Nothing of this thread waits in a shard.
+        // This thread's fetches never wait in a shard.
         maxFetchWaitMs: 0,
       },
     })
@@ -88,7 +88,7 @@ export class KafkaThread extends FrontEndThread<KafkaConnection, KafkaCluster, K
 
   protected override review(): void {
     super.review()
-    // A TLS handshake may have been under way.
+    // Check again, because a TLS handshake may have been in progress.
     this.closeIfRefusing()
   }
 

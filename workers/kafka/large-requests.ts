@@ -1,6 +1,6 @@
 /**
- * Turns for large requests. A request can only run when it is whole, so several half ones could fill the memory and
- * none would ever finish. While memory is short, one of them arrives at a time, and the others stay in their sockets.
+ * Makes large requests take turns. A request runs only once it is complete, so several partial ones could fill the
+ * memory without any finishing. While memory is short, one is read at a time, and the others stay in their sockets.
  * Runs on: Kafka worker. Touches: connections.
  */
 import type { KafkaConnection } from './connection.js'
@@ -15,7 +15,7 @@ export class LargeRequests {
   private readonly isCrowded: () => boolean
   private readonly waiting = new Set<Sender>()
   private current: Sender | undefined
-  /** Where the current sender stood when its pace was last good enough. */
+  /** The current sender's progress when it was last fast enough. */
   private mark: { readonly receivedBytes: number; readonly atMs: number } | undefined
 
   constructor(isCrowded: () => boolean) {
@@ -37,7 +37,7 @@ export class LargeRequests {
     return this.waiting.has(sender)
   }
 
-  /** The sender's request is whole, or its connection has ended. */
+  /** Call it when the sender's request is complete, or its connection has closed. */
   delete(sender: Sender): void {
     if (this.current === undefined) return
     this.waiting.delete(sender)
@@ -50,7 +50,7 @@ export class LargeRequests {
     setImmediate(() => next.advance())
   }
 
-  /** Closes the sender if it has the turn, and is too slow for those who wait. */
+  /** Closes the sender if it has the turn and is too slow while others are waiting. */
   review(sender: Sender, nowMs: number): void {
     if (sender !== this.current) return
     const { mark } = this

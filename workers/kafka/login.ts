@@ -1,5 +1,5 @@
 /**
- * Who a connection is. It gets one attempt at SASL, and ends when its token expires or is revoked.
+ * A connection's identity. The connection gets one SASL attempt, and closes when its token expires or is revoked.
  * Runs on: Kafka worker. Touches: its connection, the audit log.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -17,12 +17,12 @@ import type { KafkaThread } from './kafka-thread.js'
 import { mechanismsOf, type SaslStep } from './sasl.js'
 
 const openToAll = new Set(['ApiVersions', 'SaslHandshake', 'SaslAuthenticate'])
-/** SCRAM takes four, and a client may try several versions of ApiVersions. */
+/** SCRAM needs four requests, and a client may try several versions of ApiVersions. */
 const maxRequestsBeforeLogin = 16
 
 export class Login {
   principal: Principal
-  /** Why the connection ends after its next response. */
+  /** If set, the connection closes for this reason after its next response. */
   failure: string | undefined
   private readonly broker: KafkaThread
   private readonly connection: KafkaConnection
@@ -64,7 +64,7 @@ export class Login {
     return { errorCode: errorTable.UNSUPPORTED_SASL_MECHANISM.code, mechanisms }
   }
 
-  /** Resolves with the reply to a SASL message. Rejects slowly. */
+  /** Resolves with the reply to a SASL message. On failure, rejects after a delay. */
   async step(message: Uint8Array): Promise<Uint8Array> {
     const { next } = this
     this.next = undefined

@@ -2,8 +2,8 @@
  * Decides which batches of a connection may have any sequence if their partition doesn't know their producer.
  * Runs on: Kafka worker. Touches: nothing.
  *
- * Kafka takes every such batch. But if one of several batches under way is refused for a passing reason, the next would
- * be stored ahead of it. So only the oldest batch that a producer has yet to get through may begin anywhere.
+ * Kafka accepts every such batch. But if one of several in-flight batches fails with a transient error, the next would
+ * be stored ahead of it. So only a producer's oldest outstanding batch may start at any sequence.
  */
 import { readInt64 } from '#core/base/bytes/int64.js'
 import { batchHeaderBytes, BatchLayout } from '#core/storage/log/record-batch.js'
@@ -13,7 +13,7 @@ export interface ProducerStart {
   readonly producerId: number
   readonly epoch: number
   readonly sequence: number
-  /** Later batches stay behind it until then. */
+  /** Until this time, later batches must follow this one. */
   untilMs: number
 }
 
@@ -26,7 +26,10 @@ export class ProducerStarts {
   private closedUntilMs = 0
   private nextSweepMs = 0
 
-  /** Undefined: the batch has no producer, or must follow another. Otherwise report its outcome. */
+  /**
+   * Returns undefined if the batch has no producer id, or must follow another batch. Otherwise the caller must report
+   * its outcome.
+   */
   begin(partitionId: number, batch: Uint8Array, nowMs: number): ProducerStart | undefined {
     if (batch.length < batchHeaderBytes || batch[BatchLayout.producerIdAt] !== 0) return undefined
     const view = new DataView(batch.buffer, batch.byteOffset, batchHeaderBytes)
@@ -43,12 +46,12 @@ export class ProducerStarts {
     return start
   }
 
-  /** The batch is stored, or refused for good. */
+  /** Call it when the batch is stored, or permanently refused. */
   end(start: ProducerStart): void {
     if (this.starts.get(start.partitionId) === start) this.starts.delete(start.partitionId)
   }
 
-  /** The producer will send the batch again. */
+  /** Call it when the producer will send the batch again. */
   awaitRetry(start: ProducerStart, nowMs: number): void {
     start.untilMs = nowMs + refusedMs
     if (nowMs < this.nextSweepMs) return
@@ -56,7 +59,9 @@ export class ProducerStarts {
     for (const one of this.starts.values()) if (one.untilMs <= nowMs) this.end(one)
   }
 
-  /** A producer's very first batch went to a partition that may exist by the time of its second. */
+  /**
+   * Call it when a producer's very first batch went to an unknown partition, which may exist by the time of its second.
+   */
   awaitFirstBatch(nowMs: number): void {
     this.closedUntilMs = nowMs + refusedMs
   }

@@ -1,6 +1,6 @@
 /**
- * The time by which a connection's requests follow each other. It stops while the next request is delayed on its way
- * in, so that requests which were sent together never seem far apart.
+ * A clock for the time between a connection's requests. It stops while the next request is delayed on its way in, so
+ * that requests sent together never seem far apart.
  * Runs on: Kafka worker. Touches: nothing.
  */
 export class RequestClock {

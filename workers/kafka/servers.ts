@@ -30,16 +30,16 @@ interface ServersOptions {
 
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }
 const settingNames = { internal: 'kafkaPort', external: 'kafkaExternalPort' }
-/** After a restart all clients return at once. */
+/** Large, because after a restart all clients reconnect at once. */
 const backlog = 4096
 
 export class Servers {
-  /** False: new connections are reset. Only that makes kafkajs try the next address of its list. */
+  /** If false, new connections are reset. Nothing else makes kafkajs try the next address in its list. */
   isOpen = true
   private readonly options: ServersOptions
   private readonly servers: Readonly<Record<ListenerName, Server>>
   private readonly handshakes = new UnauthenticatedConnections<Socket>()
-  /** By both ends of the connection: TLS wraps the socket that connected in another one. */
+  /** Keyed by both ends of the connection, because TLS wraps the original socket in another. */
   private readonly onHandshakeEnd = new Map<string, () => void>()
 
   constructor(options: ServersOptions) {
@@ -120,7 +120,7 @@ export class Servers {
   }
 }
 
-/** The core, which declares the message, lacks the types of Node.js. */
+/** The cast is needed because the core, which declares the message, has no Node.js types. */
 function contextOf(tls: FrontEndTls): SecureContextOptions {
   return tls as SecureContextOptions
 }

@@ -1,10 +1,11 @@
 /**
- * Notices a client that takes this broker for another one. It connected while that broker's name led here, as when pods
- * swap addresses. Kafka's protocol can't tell it so, and librdkafka looks a name up only when it connects.
+ * Detects a client that mistakes this broker for another, because it connected while that broker's name resolved here,
+ * as when pods swap addresses. Kafka's protocol can't report this, and librdkafka resolves a name only when it
+ * connects.
  * Runs on: Kafka worker. Touches: nothing.
  */
 
-/** A client that has merely missed an election asks for the leader, and is gone long before. */
+/** A client that has merely missed an election looks up the leader and leaves much sooner than this. */
 const insistsMs = 3000
 const minRefusals = 3
 /** After so long without a refusal, the client has found the leader. */
@@ -14,7 +15,7 @@ export class WrongBrokerDetector {
   isSuspected = false
   private watched = { partitionId: -1, leaderId: -1, firstMs: 0, lastMs: Number.NEGATIVE_INFINITY, count: 0 }
 
-  /** The client has asked for a partition that `leaderId` leads. */
+  /** Call it when the client has requested a partition that `leaderId` leads. */
   refused(partitionId: number, leaderId: number, nowMs: number): void {
     const { watched } = this
     const isSame = partitionId === watched.partitionId

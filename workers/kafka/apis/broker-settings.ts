@@ -12,7 +12,7 @@ import { addressText } from '#core/frontend/workers/advertised.js'
 import type { ListenerCall } from '../api.js'
 import type { KafkaThread } from '../kafka-thread.js'
 
-/** What Kafka calls the default of a topic setting. */
+/** Kafka's broker-level name for the default of each topic setting. */
 const defaultNames: Readonly<Record<string, string>> = {
   'cleanup.policy': 'log.cleanup.policy',
   'compression.type': 'compression.type',
@@ -39,8 +39,9 @@ function listenerSettings({ config, cluster: { own, ports }, settings }: KafkaTh
 }
 
 /**
- * Kafka's tools can set nothing on a broker, so deleting what they have set is done already. kafka-reassign-partitions
- * deletes its throttles after each --verify and --cancel. Throws INVALID_REQUEST for any other change.
+ * Kafka's tools can't set anything on a broker, so a deletion succeeds without doing anything.
+ * kafka-reassign-partitions deletes its throttles after each --verify and --cancel. Throws INVALID_REQUEST for any
+ * other change.
  */
 export function checkBrokerEdits(
   { broker, caller }: ListenerCall,
@@ -75,7 +76,7 @@ function valuesOf(config: BrokerConfig): Record<string, string | number | boolea
 
 const defaultValues = valuesOf(brokerConfigOf())
 
-/** The types that Kafka gives them, wherever the value fits. */
+/** Returns the type that Kafka gives the setting, provided that the value fits in it. */
 function typeOf(name: string, value: string | number | boolean): DescribedSetting['type'] {
   if (typeof value === 'boolean') return 'boolean'
   if (typeof value === 'string') return /(listeners|dirs)$/.test(name) ? 'list' : 'string'
@@ -99,7 +100,7 @@ export function brokerSettings(thread: KafkaThread): DescribedSetting[] {
   return [...own, ...defaults.map((setting) => ({ ...setting, name: defaultNames[setting.name]! }))]
 }
 
-/** All groups have the same, whether they exist or not. */
+/** All groups have the same settings, whether they exist or not. */
 export function groupSettings({ broker, caller }: ListenerCall, groupId: string): DescribedSetting[] {
   broker.services.admission.rights.require(caller, rowOf('DescribeGroup'), groupId)
   const value = String(fixedLimits.consumerSessionMs)

@@ -46,8 +46,8 @@ function described({ name, value, isDefault, type, documentation }: DescribedSet
 export function describedConfig({ caller }: ListenerCall, entries: TopicImage['configs']): Described[] {
   const settings = describeKafkaSettings(entries)
   caller.hold(settings.length * settingBytes)
-  // Tools leave alone what seems to come from a broker's file. Otherwise Strimzi would delete StreamBus's own settings,
-  // and MirrorMaker 2 would pass them on to Kafka.
+  // Report StreamBus's own settings as coming from the broker's file, which tools leave alone. Otherwise Strimzi would
+  // delete them, and MirrorMaker 2 would pass them on to Kafka.
   return settings.map((one) =>
     described(one, kafkaSettingOf(one.name) === undefined ? Source.brokerFile : Source.topic),
   )
@@ -69,7 +69,7 @@ function configOf(call: ListenerCall, resource: Resource): Described[] {
   if (resource.resourceType !== ResourceType.broker) return describedConfig(call, topicOf(call, resource).configs)
   const { broker, caller } = call
   broker.services.admission.admit(caller, 'DescribeBrokerConfig')
-  // The empty name asks for what was set for all brokers at once.
+  // The empty name asks for the cluster-wide settings.
   if (resource.resourceName === '') return []
   const id = String(broker.config.brokerId)
   if (resource.resourceName === id) return brokerSettings(broker).map((one) => described(one, Source.brokerFile))
@@ -97,7 +97,7 @@ export const describeConfigs = listenerApi(kafka.describeConfigsMessage, {
   },
 })
 
-/** In the entries, an empty value stands for the default. */
+/** In the entries, an empty value means the default. */
 async function alter<Asked extends Resource & { configs: { name: string }[] }>(
   call: ListenerCall,
   { resources, validateOnly }: { resources: Asked[]; validateOnly: boolean },
@@ -138,7 +138,7 @@ export const incrementalAlterConfigs = listenerApi(kafka.incrementalAlterConfigs
   handle: (request, call) =>
     alter(call, request, ({ configs }, topic) => {
       const settings = describeKafkaSettings(topic.configs)
-      // As in Kafka, it is no error to delete a setting that doesn't exist.
+      // As in Kafka, deleting a setting that doesn't exist is not an error.
       const edits = configs.filter(({ name, configOperation }) => configOperation !== Edit.delete || isSetting(name))
       return edits.map((edit) => ({ name: edit.name, value: valueAfter(edit, settings) }))
     }),
@@ -164,7 +164,10 @@ function itemsOf(list: string): string[] {
   return list.match(/[^,\s]+/g) ?? []
 }
 
-/** Here a blank value would mean the default, which may delete records. In Kafka it is an error, or an empty list. */
+/**
+ * Rejects a blank value. Here it would mean the default, which may delete records; in Kafka it is an error or an empty
+ * list.
+ */
 function unlessBlank(name: string, value: string): string {
   if (value.trim() !== '' || kafkaSettingOf(name)?.defaultValue === '') return value
   const how =

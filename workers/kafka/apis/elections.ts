@@ -1,5 +1,5 @@
 /**
- * ElectLeaders. A preferred leader takes the lead by itself once it is in sync, so this waits for that and reports it.
+ * ElectLeaders. A preferred leader takes over automatically once it is in sync, so this waits for that and reports it.
  * Runs on: Kafka worker. Touches: the audit log, a timer.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -18,7 +18,7 @@ import { replicasOf } from './replicas.js'
 interface Election {
   readonly topic: string
   readonly partition: number
-  /** Undefined: the preferred leader is about to take over. */
+  /** Undefined while the preferred leader is about to take over. */
   outcome: KafkaOutcome | undefined
 }
 

@@ -1,9 +1,9 @@
 /**
- * Where the records end that a consumer of an earlier leader epoch has seen.
+ * Finds the end offset of an earlier leader epoch, for a consumer that read in that epoch.
  * Runs on: Kafka worker. Touches: the shards' rings.
  *
  * A consumer reads only what a majority holds, so a new leader keeps all of it. Only `cluster recover-set` gives up
- * such records, and it raises the epoch by a leap. The first batch after that leap is where the logs may differ.
+ * such records, and it raises the epoch by a large step. The logs may diverge from the first batch after that step.
  */
 import { epochsAfterLoss } from '#core/cluster/placement/apply-placement.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -38,7 +38,7 @@ export async function endOfEpoch(call: ListenerCall, partitionId: number, leader
   return end
 }
 
-/** The batch that holds the offset, or else the next one. Rejects with an error that makes the client ask again. */
+/** Reads the batch that holds the offset, or else the next one. Rejects with an error that makes the client retry. */
 function batchFrom(
   { broker: { router }, caller }: ListenerCall,
   partitionId: number,

@@ -1,5 +1,5 @@
 /**
- * What consoles ask besides topics and groups: folders and sizes on disk, what has settings, and ACLs.
+ * The APIs that consoles use besides topics and groups: log directories and their sizes, config resources, and ACLs.
  * Runs on: Kafka worker. Touches: the shards' rings.
  */
 import { isAbsolute, resolve } from 'node:path'
@@ -17,7 +17,7 @@ import { replicasOf } from './replicas.js'
 /** Roughly the memory of the work for one partition. */
 const partitionBytes = 256
 
-/** The visible topics with the partitions that were asked for. Undefined: all. */
+/** Returns the visible topics with the requested partitions, or with all of them if `asked` is undefined. */
 export function selectedTopics(call: ListenerCall, asked: (readonly [string, number[]])[] | undefined): TopicImage[] {
   if (asked === undefined) return visibleTopics(call)
   const byName = new Map(asked)
@@ -78,7 +78,7 @@ export const alterReplicaLogDirs = listenerApi(kafka.alterReplicaLogDirsMessage,
   },
 })
 
-/** A copy that is on its way here counts. Kafka's tool asks again until it gets no error. */
+/** A copy that is being moved here counts as present. Kafka's tool retries until it gets no error. */
 function codeOfCopy({ broker }: ListenerCall, name: string, index: number): number {
   const image = broker.image()
   const partition = image.topicByName(name)?.partitions[index]

@@ -1,5 +1,6 @@
 /**
- * What most handlers need: topics and partitions that the caller may use, and long requests worked off in turns.
+ * Helpers for handlers: looking up the topics and partitions that the caller may use, and spreading long requests over
+ * turns.
  * Runs on: Kafka worker. Touches: the audit log.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -21,7 +22,7 @@ export function isAuthorized({ broker, caller }: KafkaCall, row: MessageRow, nam
   return broker.services.admission.rights.allows(caller, row, name)
 }
 
-/** Undefined: the caller has that right to the cluster. A refusal goes to the audit log. */
+/** Returns undefined if the caller has that right on the cluster. A refusal is written to the audit log. */
 export function clusterRefusal(call: KafkaCall, row: MessageRow): KafkaOutcome | undefined {
   if (isAuthorized(call, row)) return undefined
   call.broker.services.admission.rights.logRefusal(call.caller, row, '')
@@ -29,18 +30,20 @@ export function clusterRefusal(call: KafkaCall, row: MessageRow): KafkaOutcome |
   return { errorCode: errorTable.CLUSTER_AUTHORIZATION_FAILED.code, errorMessage }
 }
 
-/** The answer names the partition. A message with its name would let a short request ask for a long response. */
+/**
+ * The response already names the partition. Repeating the name here would let a short request cause a long response.
+ */
 export const noSuchPartition: KafkaOutcome = {
   errorCode: unknownTopic,
   errorMessage: 'there is no such topic or partition',
 }
 
-/** The topic, or Kafka's error code. A caller without the right doesn't learn whether a name exists. */
+/** Returns the topic, or Kafka's error code. An unauthorized caller doesn't learn whether the name exists. */
 export function findTopic(call: KafkaCall, row: MessageRow, name: string, topicId = zeroUuid): TopicImage | number {
   const { broker, caller } = call
   const topic = topicId === zeroUuid ? broker.image().topicByName(name) : broker.image().topicById(topicId)
   if (topic === undefined && topicId !== zeroUuid) return errorTable.UNKNOWN_TOPIC_ID.code
-  // Principals remember the names that they were asked about. No topic has a longer one.
+  // Principals cache the names that they check, so don't pass one that is longer than any topic's.
   const checked = topic?.name ?? (name.length > 249 ? '' : name)
   if (isAuthorized(call, row, checked)) return topic ?? unknownTopic
   if (!refusedCalls.has(call)) broker.services.admission.rights.logRefusal(caller, row, checked)
@@ -48,7 +51,9 @@ export function findTopic(call: KafkaCall, row: MessageRow, name: string, topicI
   return errorTable.TOPIC_AUTHORIZATION_FAILED.code
 }
 
-/** `map` with a few items in progress at a time. It gives way to other clients, and ends with the connection. */
+/**
+ * Maps the items with a few in progress at a time. It yields to other clients, and stops when the connection closes.
+ */
 export async function mapWithYields<Item, Result>(
   { broker, caller }: ListenerCall,
   items: readonly Item[],
@@ -67,7 +72,7 @@ export async function mapWithYields<Item, Result>(
   return Promise.all(results)
 }
 
-/** The same for the partitions of several topics. */
+/** Like `mapWithYields`, for the partitions of several topics. */
 export async function mapPartitions<Topic extends { readonly partitions: readonly unknown[] }, Result>(
   call: ListenerCall,
   topics: readonly Topic[],

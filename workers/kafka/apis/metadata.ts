@@ -24,10 +24,10 @@ const row = rowOf('Metadata')
 /** As in Kafka. */
 const maxPartitionsInPage = 2000
 const { read, write, create, alter, describe } = rightBits
-/** By Kafka's number of each operation. The last two describe and alter a configuration. */
+/** Indexed by Kafka's operation number. The last two describe and alter a configuration. */
 const rightOfOperation = [0, 0, 0, read, write, create, rightBits.delete, alter, describe, 0, describe, alter]
 
-/** In place of operations. */
+/** The value of an operations field that the client didn't request. */
 const notAsked = -(2 ** 31)
 
 type AskedRights = Pick<kafka.MetadataRequest, 'includeClusterAuthorizedOperations'>
@@ -36,7 +36,7 @@ function operationsOf(rights: number): number {
   return rightOfOperation.reduce((all, right, index) => ((rights & right) === 0 ? all : all | (1 << index)), 0)
 }
 
-/** Each broker has its own records in a local topic, which Kafka's clients couldn't make sense of. */
+/** Leaves out local topics: each broker has its own records in them, which Kafka's clients couldn't make sense of. */
 export function visibleTopics(call: ListenerCall): TopicImage[] {
   return call.broker.image().topics.filter((topic) => !isLocalTopic(topic) && isAuthorized(call, row, topic.name))
 }
@@ -62,7 +62,7 @@ export const metadata = listenerApi(kafka.metadataMessage, {
     const found = asksForAll
       ? visibleTopics(call)
       : await mapWithYields(call, asked, (one) => find(call, one, mayCreate))
-    // Brokers and leaders are those of one moment.
+    // Describe the topics after the last await, so that brokers and leaders come from the same moment.
     const describeTopic = describer(call)
     const topics = found.map((topic, index) =>
       typeof topic === 'number' ? missing(call, asked[index]!, topic) : describeTopic(topic),
@@ -74,8 +74,9 @@ export const metadata = listenerApi(kafka.metadataMessage, {
 })
 
 /**
- * Java's admin client lists groups and transactions by asking every broker, and waits a minute for one that is away.
- * It asks for no topic but allows their creation, which librdkafka doesn't when it asks for the brokers.
+ * Java's admin client lists groups and transactions by asking every broker, and waits a minute for one that is down. It
+ * is recognized by requesting no topics while allowing their creation, which librdkafka doesn't do when it asks for
+ * brokers.
  */
 function nodesFor(request: kafka.MetadataRequest, { broker: { cluster }, caller, version }: ListenerCall): KafkaNode[] {
   const isJavaAdmin = version >= 4 && request.topics?.length === 0 && request.allowAutoTopicCreation

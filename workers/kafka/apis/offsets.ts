@@ -16,10 +16,13 @@ import { findTopic, mapPartitions, unknownTopic } from './lookup.js'
 export const latest = -1
 const earliest = -2
 const earliestLocal = -4
-/** The first version of ListOffsets that has the timestamps -1, -2 and so on. */
+/** For each of the timestamps -1, -2 and so on, the first version of ListOffsets that supports it. */
 const firstVersions = [0, 0, 7, 8, 9, 11]
 
-/** Runs `act` for a partition that the caller may use as in the message `right`. A failure leaves only its code. */
+/**
+ * Runs `act` if the caller has the same right on the partition that the message `right` needs. A failure becomes an
+ * error code.
+ */
 async function forPartition<Result>(
   call: ListenerCall,
   { name, index, right, area }: { name: string; index: number; right: string; area: ErrorArea },
@@ -74,13 +77,13 @@ async function offsetAt(
   const end = await questions.offsetAt(partitionId, latest)
   if (timestamp === latest) return end
   if (timestamp === earliest) return questions.offsetAt(partitionId, earliest)
-  // The lower ones ask about tiered storage.
+  // Lower values refer to tiered storage.
   if (timestamp < earliestLocal) return { offset: -1 }
   const { offset, timestampMs } = await offsetForTime(call.broker.services, call.caller, partitionId, timestamp)
   return { offset, timestamp: timestampMs }
 }
 
-/** A consumer asks this after a change of leader, and goes back if its position is beyond the answer. */
+/** A consumer sends this after a leader change, and rewinds if its position is beyond the returned offset. */
 export const offsetForLeaderEpoch = listenerApi(kafka.offsetForLeaderEpochMessage, {
   note: 'The end of the log, unless `cluster recover-set` has given up records since that epoch.',
   async handle(request, call) {
@@ -94,7 +97,10 @@ export const offsetForLeaderEpoch = listenerApi(kafka.offsetForLeaderEpochMessag
   },
 })
 
-/** Kafka protects the newest value of each key in such a topic. A migration must follow its source's log start. */
+/**
+ * Kafka protects each key's newest value in a compact-only topic. A migrating topic is exempt, because it must follow
+ * its source's log start.
+ */
 function isOnlyCompacted({ broker }: ListenerCall, name: string): boolean {
   const { configs = {}, isInternal = false } = broker.image().topicByName(name) ?? {}
   return isCompacted(configs) && !configs['cleanup.policy']?.includes('delete') && !isMigrating(configs) && !isInternal

@@ -27,7 +27,7 @@ type Answer = kafka.ProduceResponsePartitionProduceResponse
 
 interface Refusal {
   readonly code: number
-  /** Called for the first few of a request only: a text takes far longer than a code. */
+  /** Called only for the first few refusals in a request, because a message takes far longer to build than a code. */
   explain?(): string | null
 }
 
@@ -43,7 +43,7 @@ export const produce = listenerApi(kafka.produceMessage, {
   handle: (request, call) => new Production(call, request.acks).run(request, call),
 })
 
-/** One request. It keeps nothing of the request's bytes. */
+/** One Produce request. It keeps no reference to the request's bytes. */
 class Production {
   private readonly broker: ListenerCall['broker']
   private readonly caller: ListenerCall['caller']
@@ -112,7 +112,7 @@ class Production {
     const { principal } = this.caller
     const write: Write = { kind: isCopy ? 'copy' : 'produce', topic, principal, batch: wholeBatch(bytes) }
     const rule = this.broker.services.admission.ruleAgainst(write)
-    // A migration ends, but the client's format would still be refused.
+    // Report the old format rather than a migration: the migration will end, but the format would still be refused.
     if ((bytes[BatchLayout.magicAt] ?? 2) < 2 && (rule === undefined || rule.name === 'migrating')) return oldFormat
     if (rule === undefined) return undefined
     return { code: errorTable[kafkaErrorOf(rule, write.kind)].code, explain: () => rule.error(write).message }
@@ -121,7 +121,7 @@ class Production {
   private refusalOf(outcome: ProduceOutcome): Refusal {
     const { code, partitionId, baseOffset } = outcome
     const explain = (): string => this.broker.services.refusalOf(code, partitionId, baseOffset).message
-    // Clients take that code for success, but a producer that began in the middle may never have stored the batch.
+    // Clients treat that code as success, but a producer that began mid-sequence may never have stored the batch.
     if (code === errorTable.DUPLICATE_SEQUENCE_NUMBER.code)
       return { code: errorTable.OUT_OF_ORDER_SEQUENCE_NUMBER.code, explain }
     return { code: codeInProduce(errorCodeIn(code), this.version), explain }
@@ -142,7 +142,7 @@ class Production {
     if (this.acks !== 0) return this.response
     const [first] = this.refused
     if (first === undefined) return undefined
-    // As in Kafka: only the end of its connection makes such a producer look for the leader again.
+    // As in Kafka, close the connection: nothing else makes an acks=0 producer look up the leader again.
     const name = errorNameOf(first.errorCode)
     throw new StreamBusError(name, `a batch with acks=0 was refused: ${first.errorMessage ?? name}`)
   }

@@ -57,7 +57,7 @@ function responseOf(progress: QuorumProgress, image: MetadataImage): kafka.Descr
   return { ...success, topics: [{ topicName: metadataTopic, partitions }], nodes }
 }
 
-/** A broker on its own has no port for peers. */
+/** A standalone broker has no peer port. */
 function peerListenersOf({ peerAddress = '' }: BrokerImage): kafka.DescribeQuorumResponseListener[] {
   const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(peerAddress) ?? []
   return host === undefined ? [] : [{ name: 'PEER', host, port: Number(port) }]

@@ -1,5 +1,6 @@
 /**
- * AlterPartitionReassignments and ListPartitionReassignments. The wish goes into the metadata; the planner moves.
+ * AlterPartitionReassignments and ListPartitionReassignments. The request is stored in the metadata, and the planner
+ * makes the moves.
  * Runs on: Kafka worker. Touches: the metadata, through main.
  */
 import { whyNotAssignable } from '#core/cluster/placement/assignments.js'
@@ -17,7 +18,7 @@ import { copyCountOf, replicasOf } from './replicas.js'
 
 type AskedPartition = kafka.AlterPartitionReassignmentsRequestReassignablePartition
 
-/** One command and one line of the audit log hold this many. */
+/** The most partitions in one command, and so in one audit log entry. */
 const partitionsPerCommand = 100
 
 export function invalidAssignment(errorMessage: string): KafkaOutcome {
@@ -112,7 +113,7 @@ async function reassign({ broker, caller }: ListenerCall, name: string, asked: A
     { name },
     { action: 'reassign', replicas },
     async (apply) => {
-      // On a broker of its own, the one valid assignment is in force already.
+      // On a standalone broker, the only valid assignment is already in effect.
       if (broker.image().cluster === undefined) return
       const { partitions } = broker.services.topicNamed(caller, name)
       const assignments = distinct(asked, (one) => one.partitionIndex).map((one) => ({

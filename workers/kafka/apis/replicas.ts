@@ -8,7 +8,7 @@ import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
 import type { PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 
 export interface Replicas {
-  /** With those that are being added and removed. */
+  /** Includes the replicas that are being added and removed. */
   readonly replicas: number[]
   readonly addingReplicas: number[]
   readonly removingReplicas: number[]

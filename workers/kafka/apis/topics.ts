@@ -45,7 +45,9 @@ function whyNotValues({ configs }: kafka.CreateTopicsRequestCreatableTopic): Kaf
   return { errorCode: errorTable.INVALID_CONFIG.code, errorMessage }
 }
 
-/** A missing right and a taken name come first, and `TopicAdmin` reports those. */
+/**
+ * Returns undefined for a missing right or a name in use: those errors take precedence, and `TopicAdmin` reports them.
+ */
 function whyNotCreated(call: ListenerCall, asked: kafka.CreateTopicsRequestCreatableTopic): KafkaOutcome | undefined {
   const { name, assignments } = asked
   if (assignments.length === 0 || !isAuthorized(call, rowOf('CreateTopic'), name.slice(0, 249))) return undefined

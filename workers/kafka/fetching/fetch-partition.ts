@@ -19,14 +19,14 @@ export function answerOf(partitionIndex: number, errorCode: number): kafka.Fetch
 
 export class FetchPartitionState implements Watcher {
   readonly partitionId: number
-  /** It moves past an empty batch at the end of the log, which the answer holds then. */
+  /** The offset to read from. It advances past an empty batch at the end of the log, which the response then holds. */
   offset: number
   readonly maxBytes: number
   readonly readsUncommitted: boolean
   readonly answer: kafka.FetchResponsePartitionData
-  /** Infinity: there are records, of unknown size. */
+  /** Infinity if there are records of unknown size. */
   availableBytes = 0
-  /** As of the last survey: a change doesn't say how much it brought. */
+  /** The bytes available at the last survey. A change notification doesn't include a size. */
   surveyedBytes = 0
   private readonly onChange: (wanted: FetchPartitionState) => void
 
@@ -80,7 +80,10 @@ export class FetchPartitionState implements Watcher {
     answer.logStartOffset = logStartOffset
   }
 
-  /** A read that succeeded names only the end that counts for this reader. The other is that of the survey. */
+  /**
+   * A successful read reports only the end offset that applies to this reader. The other end offset comes from the
+   * survey.
+   */
   read(endOffset: number, logStartOffset: number): void {
     const { answer } = this
     this.note(0, Math.max(endOffset, answer.highWatermark), logStartOffset)

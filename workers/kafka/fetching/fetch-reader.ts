@@ -12,7 +12,7 @@ import { abortedIn, dropEmptyBatches, endOffsetOf } from './served-batches.js'
 import { usualReadBytes } from '../buffer-budget.js'
 import type { FetchPartitionState } from './fetch-partition.js'
 
-/** Each reserves 8 KiB of a reply ring. */
+/** Each read reserves 8 KiB of a reply ring. */
 const readsAtOnce = 128
 
 export class FetchReader {
@@ -23,7 +23,7 @@ export class FetchReader {
   private readonly call: ListenerCall
   private readonly ready: readonly FetchPartitionState[]
   private readonly askedBytes: number
-  /** What was read, and what the reads in progress may bring. */
+  /** The bytes read so far, plus those that the reads in progress may return. */
   private plannedBytes = 0
   private startedCount = 0
   private runningCount = 0
@@ -35,7 +35,7 @@ export class FetchReader {
     this.askedBytes = Math.max(1, maxBytes)
   }
 
-  /** It shrinks while other responses take memory. */
+  /** The limit shrinks while other responses use memory. */
   private get maxBytes(): number {
     return Math.min(this.askedBytes, this.call.broker.bufferBudget.fetchBytes)
   }
@@ -53,7 +53,7 @@ export class FetchReader {
       const wanted = this.ready[this.startedCount]!
       const wishedBytes = Math.min(wanted.maxBytes, wanted.availableBytes)
       const leftBytes = this.maxBytes - this.plannedBytes
-      // Those in progress may need less than was planned.
+      // Wait for the reads in progress, which may need less than planned.
       if (leftBytes <= 0 || (leftBytes < wishedBytes && this.runningCount > 0)) break
       this.read(wanted, Math.min(wishedBytes, leftBytes))
     }
@@ -80,7 +80,7 @@ export class FetchReader {
       },
       keepBack: giveUp,
       onBatches: (block, highWatermark, logStartOffset, aborted = []) => {
-        // KafkaJS moves on only by records: it would ask for the same empty batches again and again.
+        // KafkaJS advances only past records, so it would request the same empty batches for ever.
         const nextOffset = block === undefined || recordCountOf(block) > 0 ? highWatermark : endOffsetOf(block)
         if (nextOffset < highWatermark) {
           broker.router.blocks.release(block!)
@@ -91,7 +91,7 @@ export class FetchReader {
       },
       onFetchError: (code, highWatermark, logStartOffset) => {
         wanted.note(code, highWatermark, logStartOffset)
-        // It may come during `start`, for one partition after the other.
+        // Defer, because the error may be reported during `start`, for one partition after another.
         setImmediate(() => {
           finish(0)
           broker.router.flushShards()
@@ -117,7 +117,7 @@ export class FetchReader {
     startAt(wanted.offset)
   }
 
-  /** One large batch may exceed maxFetchBytes. Otherwise busy partitions before it would keep it out for good. */
+  /** One large batch may exceed maxFetchBytes. Otherwise busy partitions before it could starve it for ever. */
   private hasSpaceFor(sizeBytes: number, otherBytes: number, wanted: FetchPartitionState): boolean {
     if (otherBytes + sizeBytes <= this.maxBytes) return true
     const isAskedFor = sizeBytes <= wanted.maxBytes && otherBytes + sizeBytes <= this.askedBytes

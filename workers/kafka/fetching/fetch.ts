@@ -15,9 +15,9 @@ import { FetchReader } from './fetch-reader.js'
 import { answerOf, FetchPartitionState } from './fetch-partition.js'
 
 const row = rowOf('Fetch')
-/** This many partitions are read right after they changed. For more, it pays to ask for their sizes first. */
+/** Up to this many changed partitions are read at once. With more, it is cheaper to survey their sizes first. */
 const maxUnsurveyed = 4
-/** Before an answer that has found batches and carries no record, because clients ask again at once. */
+/** The pause before a response that found batches but has no records, because clients retry at once. */
 const noRecordsPauseMs = 50
 
 export const fetch = listenerApi(kafka.fetchMessage, {
@@ -31,7 +31,7 @@ export const fetch = listenerApi(kafka.fetchMessage, {
 class Poll {
   private readonly call: ListenerCall
   private readonly wanted: FetchPartitionState[] = []
-  /** Since their last survey. */
+  /** The partitions that have changed since their last survey. */
   private readonly changed = new Set<FetchPartitionState>()
   private isOver = false
   private wake: (() => void) | undefined
@@ -66,7 +66,7 @@ class Poll {
         const gathering = new FetchReader(this.call, ready, request.maxBytes)
         await gathering.run()
         mayPause = !gathering.hasRecords && (gathering.hasEmptyBatches || gathering.isFull)
-        // An empty batch at the end of a log is no reason to answer early: kafka-go would go back to offset 1.
+        // Don't respond early for an empty batch at the end of a log: kafka-go would go back to offset 1.
         if (!mayPause || gathering.isFull || this.isOver) break
       }
     } finally {
@@ -122,8 +122,8 @@ class Poll {
   }
 
   /**
-   * OFFSET_OUT_OF_RANGE makes a consumer give up its position. A leader that was replaced without knowing it lacks the
-   * newest records, so it has to ask the majority first.
+   * OFFSET_OUT_OF_RANGE makes a consumer reset its position. A leader that was replaced without knowing it lacks the
+   * newest records, so confirm the end with the majority first.
    */
   private async confirmEnd(wanted: FetchPartitionState): Promise<void> {
     try {
@@ -147,7 +147,7 @@ class Poll {
         const surveyed = this.call.broker.watch.survey(changed)
         changed.clear()
         await surveyed
-        // Busy partitions may have changed again, and again.
+        // Check here, because busy partitions may keep changing during every survey.
         if (this.has(minBytes)) return
       }
     }

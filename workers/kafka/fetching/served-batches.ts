@@ -8,8 +8,8 @@ import { batchRecordCount, batchSizeBytes, forEachBatch } from '#core/storage/lo
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'
 
 /**
- * Removes batches without records, because kafka-go crashes at two in a row. Clients step over the gap, as in any
- * compacted log. The block's last batch stays, since it tells the client where to go on.
+ * Removes batches without records, because kafka-go crashes on two in a row. Clients skip the gap, as in any compacted
+ * log. The block's last batch stays, because it gives the client its next offset.
  */
 export function dropEmptyBatches(block: Block): void {
   const { bytes, view, start, end } = block
@@ -33,8 +33,8 @@ export function endOffsetOf({ bytes, start, end }: Block): number {
 }
 
 /**
- * A client drops a listed producer's records until it meets the marker. So a transaction whose marker compaction has
- * removed must not be listed: the producer's later, committed records would be dropped too.
+ * A client drops a listed producer's records until it sees the marker. So a transaction must not be listed if
+ * compaction has removed its marker: the producer's later, committed records would be dropped too.
  */
 export function abortedIn(block: Block, aborted: readonly AbortedRange[]): FetchResponseAbortedTransaction[] {
   if (aborted.length === 0) return []

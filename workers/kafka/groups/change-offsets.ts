@@ -19,9 +19,9 @@ import { type TopicName, topicOrCode } from './named-topic.js'
 const { UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, NON_EMPTY_GROUP, UNKNOWN_MEMBER_ID } = errorTable
 const invalidCommitOffsetSize = 28
 const groupSubscribedToTopic = 86
-/** The records of one step. A larger request takes several, so that each fits into the smallest journal. */
+/** The size of the records in one slice. A larger request is split, so that each slice fits in the smallest journal. */
 const smallSliceBytes = 64 * 1024
-/** Kafka stores a commit of up to this at once, and refuses a larger one. */
+/** Kafka stores a commit of up to this size in one piece, and refuses a larger one. */
 const commitSliceBytes = 1024 * 1024
 const longestRetentionMs = 36_500 * 86_400_000
 
@@ -46,7 +46,7 @@ function refuse<Row extends { errorCode: number }>(change: Row, errorCode: numbe
   return change
 }
 
-/** Refuses what the coordinator need not see, and puts the rest into slices. There is always at least one. */
+/** Refuses the partitions that the coordinator needn't see, and splits the rest into at least one slice. */
 export function plan<Partition extends AskedPartition>(
   call: KafkaCall,
   group: string,
@@ -139,7 +139,7 @@ export const offsetCommit: KafkaApi<messages.OffsetCommitRequest, messages.Offse
         markProblems(slice, problems, commitCodeOf)
       } catch (error) {
         const errorCode = refusalOfCommit(error, call.version)
-        // A shard with a small journal may have room for half of it.
+        // A shard with a small journal may have space for half of the slice.
         if (errorCode === invalidCommitOffsetSize && slice.length > 1) {
           slices.unshift(slice.slice(0, slice.length >> 1), slice.slice(slice.length >> 1))
         } else for (const change of [slice, ...slices.splice(0)].flat()) change.errorCode = errorCode

@@ -1,5 +1,5 @@
 /**
- * The way from a handler to a group's coordinator, with the checks that every request needs.
+ * Sends a handler's requests to a group's coordinator, with the checks that every request needs.
  * Runs on: Kafka worker. Touches: the rings through the guard.
  */
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -26,7 +26,7 @@ interface Message<Request, Response> {
   readonly response: Pick<Shape<Response>, 'read'>
 }
 
-/** Each needs the same right as this message of our own protocol. */
+/** Each Kafka message needs the same right as the listed message of our own protocol. */
 const rights: Readonly<Record<KafkaMessageName, ApiName>> = {
   classicJoin: 'JoinGroup',
   classicSync: 'SyncGroup',
@@ -49,7 +49,7 @@ export function isAuthorized(
   return broker.services.context.authorize(caller.principal, operation, resource, name)
 }
 
-/** Asks about one group. */
+/** Sends requests about one group. */
 export class CoordinatorClient {
   private readonly call: KafkaCall
   private readonly group: string
@@ -95,7 +95,7 @@ export class CoordinatorClient {
     return message.response.read(new ByteReader(answer))
   }
 
-  /** The same with an entry in the audit log. */
+  /** Like `send`, but also writes an entry to the audit log. */
   administer<Request, Response>(
     operation: ApiName,
     message: Message<Request, Response>,
@@ -114,7 +114,7 @@ export async function retryUntilAnswered<Answer>(
 ): Promise<Answer> {
   for (let isRepeat = false; !caller.isClosed; isRepeat = true) {
     let timer: NodeJS.Timeout | undefined
-    // Before the request, because the event can arrive together with its answer.
+    // Listen before sending the request, because the event can arrive together with the response.
     const woken = new Promise<void>((resolve) => {
       timer = setTimeout(resolve, repeatMs)
       caller.onGroupChanged = caller.onAbort = () => resolve()

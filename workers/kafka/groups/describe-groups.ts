@@ -22,7 +22,7 @@ import { failureOf, success } from '../kafka-errors.js'
 import { type CoordinatorClient, forEachGroup, isAuthorized } from './coordinator-client.js'
 import { classicStateOf, typesOf } from './group-types.js'
 
-/** docs/reference/protocol.md describes all of it. */
+/** A subset of the document. docs/reference/protocol.md describes all of it. */
 interface GroupDocument {
   readonly kind: string
   readonly state: string
@@ -57,7 +57,7 @@ async function documentOf(
   const { json } = await (isAdmin
     ? coordinator.send('DescribeGroup', whole, request)
     : coordinator.send('DescribeGroup', partial, request))
-  // The coordinator wrote it.
+  // The cast is safe, because the coordinator wrote the document.
   return JSON.parse(decodeUtf8(json)) as GroupDocument
 }
 

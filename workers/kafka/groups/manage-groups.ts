@@ -49,7 +49,7 @@ async function groupsHere(call: KafkaCall): Promise<messages.ListGroupsResponseL
   return listed
 }
 
-/** Kafka's clients ask every broker, and add up the answers. */
+/** Queries only this broker's coordinators, because Kafka's clients ask every broker and merge the results. */
 function coordinatorsHere({ broker }: KafkaCall): GroupSource {
   const { groups, context } = broker.services
   const skipIfElsewhere = (error: unknown): undefined => {

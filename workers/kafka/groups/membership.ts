@@ -19,10 +19,10 @@ const nameOf = ({ groupId, memberId, groupInstanceId }: Named) => ({
   instanceId: groupInstanceId ?? '',
 })
 
-/** Kafka's form. Assignors order members by their ids, so the prefix matters. */
+/** Uses Kafka's format. Assignors order members by their ids, so the prefix matters. */
 const newMemberId = (prefix: string): string => `${prefix.slice(0, 60).replace(/[\ud800-\udbff]$/, '')}-${randomUUID()}`
 
-/** Only ConsumerGroupHeartbeat may say FENCED_MEMBER_EPOCH. */
+/** Only ConsumerGroupHeartbeat may return FENCED_MEMBER_EPOCH. */
 export function memberCodeOf(error: unknown): number {
   const { errorCode } = failureOf(error, 'group')
   return errorCode === errorTable.FENCED_MEMBER_EPOCH.code ? errorTable.UNKNOWN_MEMBER_ID.code : errorCode

@@ -12,7 +12,7 @@ export interface TopicName {
   readonly topicId?: string
 }
 
-/** In both OffsetCommit and OffsetFetch. */
+/** The first version of both OffsetCommit and OffsetFetch that uses topic ids. */
 const firstVersionWithIds = 10
 
 /** The code never reveals whether a topic exists that the caller may not use. */

@@ -78,7 +78,7 @@ async function namedOffsets(call: KafkaCall, ask: AskOffsets, named: AskedTopic[
   const topicIds = new Set(found.map((topic) => (typeof topic === 'number' ? zeroUuid : topic.topicId)))
   const offsets = await ask([...topicIds])
   const committed = new Map(offsets.map((offset) => [keyOf(offset), offset]))
-  // Each partition once: its text is up to a thousand times as long as the request for it.
+  // Answer each partition only once: its metadata can be a thousand times as long as the request for it.
   const answered = new Set<string>()
   return named.map((asked, index) => {
     const topic = found[index]!

@@ -18,7 +18,7 @@ export function transactionCodeOf(error: unknown, version: number, since: FirstV
   const { name, code, retriable } = StreamBusError.from(error)
   const fenced = version < since.fenced ? INVALID_PRODUCER_EPOCH : errorTable.PRODUCER_FENCED
   if (name === 'PRODUCER_FENCED' || (name === 'TRANSACTION_ABORTABLE' && version < since.abortable)) return fenced.code
-  // The answer has no place for a message, and COORDINATOR_NOT_AVAILABLE would hide the cause.
+  // The response has no message field, and COORDINATOR_NOT_AVAILABLE would hide the cause.
   if (name === 'TOO_MANY_PRODUCERS') return errorTable.THROTTLING_QUOTA_EXCEEDED.code
   if (name === 'STALE_MEMBER_EPOCH') return ILLEGAL_GENERATION.code
   if (name === 'FENCED_MEMBER_EPOCH') return errorTable.UNKNOWN_MEMBER_ID.code
@@ -26,7 +26,9 @@ export function transactionCodeOf(error: unknown, version: number, since: FirstV
   return retriable && !isExpected ? COORDINATOR_NOT_AVAILABLE.code : kafkaCodeOf(code, 'group')
 }
 
-/** As in Kafka: a producer retries NOT_ENOUGH_REPLICAS, but knows nothing of coordinators in this answer. */
+/**
+ * As in Kafka: a producer retries NOT_ENOUGH_REPLICAS, but doesn't understand coordinator errors in a Produce response.
+ */
 export function codeInProduce(code: number, version: number): number {
   const name = errorNameOf(code)
   if (name === 'PRODUCER_FENCED') return INVALID_PRODUCER_EPOCH.code

@@ -5,7 +5,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { PatternCost } from '../../shared/pattern-cost.js'
 
-/** The instructions of the pattern times the length of an id. A match can't be interrupted. */
+/** Limits the pattern's instructions times the length of an id, because a match can't be interrupted. */
 const maxStepsPerId = 2_000_000
 const stepsPerSlice = 100_000
 
@@ -39,7 +39,7 @@ async function compile(pattern: string) {
   const { RE2JS } = await import('re2js')
   try {
     const regex = RE2JS.compile(pattern)
-    // Each state of its automaton takes 0.3 ms to make, and a pattern can need one for each character.
+    // Disable the DFA: each of its states takes 0.3 ms to build, and a pattern can need one for each character.
     regex.re2Input.dfa.failed = true
     return regex
   } catch (error) {

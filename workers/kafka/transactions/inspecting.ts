@@ -1,5 +1,5 @@
 /**
- * What Kafka's tools ask about transactions, and their way to abort one.
+ * The APIs with which Kafka's tools inspect transactions and abort one.
  * Runs on: Kafka worker. Touches: coordinators, the shards' rings.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -61,7 +61,7 @@ export const listTransactions = listenerApi(kafka.listTransactionsMessage, {
   },
 })
 
-/** Kafka's clients ask every broker. */
+/** Lists only the transactions that this broker coordinates, because Kafka's clients ask every broker. */
 async function coordinatedHere(call: ListenerCall, onlyUnfinished: boolean, producerId: number) {
   const { broker, caller } = call
   const { transactions } = broker.services
@@ -137,7 +137,7 @@ async function ledPartition(call: ListenerCall, name: string, index: number): Pr
   return partition.partitionId
 }
 
-/** Of one answer. The rest of the partitions list only open transactions. */
+/** The limit for one response. The remaining partitions list only open transactions. */
 const maxProducers = 20_000
 
 export const describeProducers = listenerApi(kafka.describeProducersMessage, {

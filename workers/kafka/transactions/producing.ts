@@ -1,5 +1,5 @@
 /**
- * What a transactional producer asks its coordinators.
+ * The requests that a transactional producer sends to its coordinators.
  * Runs on: Kafka worker. Touches: coordinators.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -31,7 +31,7 @@ export async function initTransactions(request: kafka.InitProducerIdRequest, cal
     const next = await call.broker.services.transactions.init(call.caller, { id, producerId, epoch, timeoutMs })
     return { producerId: next.producerId, producerEpoch: next.epoch }
   } catch (error) {
-    // The answer has no room for a message, and Kafka's clients name Kafka's setting.
+    // Log the reason, because the response has no message field, and Kafka's clients name Kafka's setting instead.
     if (StreamBusError.is(error) && error.name === 'INVALID_TRANSACTION_TIMEOUT') {
       call.broker.connections.logRefusal('transaction timeout', call.caller.remoteAddress, error.message)
     }
