@@ -8,7 +8,7 @@ import { addressOf, consoleOf } from '../store/cluster.js'
 import { exactText, latencyText, none, sizeText, spanText } from '../words.js'
 import { clusterVerdictOf } from './verdict.js'
 
-/** A broker that is down has the colour of what that does to the cluster. */
+/** A broker that is down takes the colour of its effect on the cluster. */
 export function BrokerState({ broker, cluster }: { broker: BrokerStatus; cluster: ClusterDocument }) {
   const { state, fault, forMs, catchUpBytesPerSecond, clockAheadMs } = broker
   if (state === 'down') {

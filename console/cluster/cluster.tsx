@@ -1,5 +1,5 @@
 /**
- * The Cluster page: a verdict, problems with their remedies, brokers, leaders, moves, and what happened.
+ * The Cluster page: a verdict, problems with their remedies, brokers, leaders, moves and events.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'

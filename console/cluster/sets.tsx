@@ -12,7 +12,7 @@ const tones = { leads: 'leads', 'in sync': '', behind: 'warn', joining: '', leav
 function Copy({ set, brokerId }: { set: SetStatus; brokerId: number }) {
   const copy = set.copies.find((one) => one.brokerId === brokerId)
   if (copy === undefined) return <span class="faint">{none}</span>
-  // Only a leader knows how far a copy is.
+  // Only a leader knows how far behind a copy is.
   if (set.leader < 0 && tones[copy.state] !== 'gone') return <span class="copy warn">no leader</span>
   const state = set.leader === brokerId ? 'leads' : copy.state
   const tone = tones[state] === 'gone' ? `gone ${set.leader < 0 ? 'bad' : 'warn'}` : tones[state]

@@ -1,15 +1,15 @@
 /**
- * How the cluster is, as a sentence.
+ * Sums up the cluster's health in a sentence.
  * Runs on: browsers. Touches: nothing.
  */
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import { countOf, numberWord } from '../words.js'
 
 export interface ClusterVerdict {
-  /** What is wrong; empty: nothing. */
+  /** What is wrong, or empty if nothing is. */
   readonly trouble: string
   readonly tone: 'warn' | 'bad'
-  /** What is well. */
+  /** What is still fine. */
   readonly comfort: string
 }
 

@@ -1,5 +1,5 @@
 /**
- * One connection: why it is slow, who it is, and what it receives now.
+ * The pane for one connection: who it is, why it is slow, and its live traffic.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
@@ -22,7 +22,7 @@ import { findConnections, nameOf, whoIs } from './found.js'
 
 const refreshMs = 2000
 const maxTopics = 5
-/** More would be more than anybody reads. */
+/** Nobody would read more than this. */
 const maxFrames = 200
 const nearEndPx = 8
 
@@ -49,11 +49,11 @@ function rightsText({ roles, topics }: DescribeConnectionResponse): string {
 interface Line {
   readonly key: number
   readonly frame: SeenFrame | undefined
-  /** Left out before this one. */
+  /** The number of frames skipped before this line. */
   readonly skipped: number
 }
 
-/** What it sends and receives, as it happens. */
+/** Shows the frames that the connection sends and receives, live. */
 function Frames({ connectionId }: { connectionId: number }) {
   const lines = useSignal<readonly Line[]>([])
   const isOver = useSignal(false)
@@ -120,15 +120,15 @@ function Frames({ connectionId }: { connectionId: number }) {
 
 interface ConnectionSnapshot {
   readonly found: FoundConnection
-  /** Only this broker's WebSocket connections have it, and only they can be watched and closed. */
+  /** Set only for this broker's WebSocket connections. Only those can be watched and closed. */
   readonly details: DescribeConnectionResponse | undefined
 }
 
-/** Null: it has ended. */
+/** Returns null if the connection has ended. */
 async function fetchConnection(current: Client, name: string, signal: AbortSignal): Promise<ConnectionSnapshot | null> {
   const query = name.includes('@') ? name : `${name}@`
   const { items } = await findConnections(current, { query, onlySlow: false, skip: 0, limit: 100 }, signal)
-  // A name without a broker means this one.
+  // A name without a broker refers to this broker.
   const found = items.find((one) => nameOf(one) === name) ?? items.find((one) => isHere(one) && isNamed(one, name))
   if (found === undefined) return null
   const isOwn = found.protocol === 'WebSocket' && isHere(found)
@@ -193,7 +193,7 @@ function Tools({ found: { connection, protocol, brokerId }, details }: Connectio
 export function ConnectionPane({ name, close }: { name: string; close: () => void }) {
   const { value, error } = useAnswer((current, signal) => fetchConnection(current, name, signal), name, refreshMs)
     .answer.value
-  // What was known stays when the connection ends.
+  // Keep showing the last snapshot after the connection ends.
   const known = useRef<ConnectionSnapshot>(undefined)
   known.current = value ?? known.current
   const looked = known.current

@@ -1,5 +1,5 @@
 /**
- * Who is connected, with any protocol and to any broker, how it goes, and why some are slow.
+ * Lists the connections of every protocol and broker, their state, and why some are slow.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentChildren } from 'preact'
@@ -19,7 +19,7 @@ import { anonymous, findConnections, nameOf, whoIs } from './found.js'
 import { ConnectionTabs, showsTransactions } from './tabs.js'
 import { Transactions } from './transactions.js'
 
-/** `extra` columns leave when there is little room. */
+/** `extra` columns are hidden when space is tight. */
 const columns: readonly (readonly [head: string, look?: string])[] = [
   ['Who'],
   ['Protocol', 'low'],
@@ -33,10 +33,10 @@ const columns: readonly (readonly [head: string, look?: string])[] = [
   ['How it goes', 'words'],
 ]
 
-/** Less is the time that records need anyway. */
+/** A shorter lag is just the normal delivery time. */
 const minBehindMs = 1000
 
-/** In place of the one that is open; empty: none. */
+/** Opens a connection's pane in place of the current one. An empty name closes the pane. */
 function choose(name: string): void {
   replace(hrefOf(name === '' ? ['connections'] : ['connections', name], Object.fromEntries(address.peek().query)))
 }

@@ -1,5 +1,5 @@
 /**
- * The connections that the brokers find, and what they are called.
+ * Searches the brokers for connections, and names them.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -18,7 +18,7 @@ import type { Client } from '#src/client/exports.js'
 import { isInCluster } from '../frame/session.js'
 import { ask } from '../store/broker.js'
 
-/** Everybody, where the broker asks for no token. */
+/** Every client's principal on a broker that requires no token. */
 export const anonymous = 'anonymous'
 
 export function findConnections(
@@ -34,7 +34,7 @@ export function whoIs({ principal, clientName }: ConnectionSummary): string {
   return principal === anonymous && clientName !== '' ? visibleInLine(clientName) : principal
 }
 
-/** As it appears in addresses. */
+/** Returns the connection's name as it appears in URLs. */
 export function nameOf({ protocol, brokerId, connection }: FoundConnection): string {
   return connectionName(protocol, connection.connectionId, isInCluster.value ? brokerId : undefined)
 }

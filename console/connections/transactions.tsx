@@ -1,5 +1,5 @@
 /**
- * Open transactions, the oldest first: what each holds up, and how to abort it.
+ * Lists open transactions, oldest first, with what each one blocks and how to abort it.
  * Runs on: browsers. Touches: the broker.
  */
 import { useRef } from 'preact/hooks'
@@ -30,7 +30,7 @@ import { countOf, exactText, spanText } from '../words.js'
 import { ConnectionTabs } from './tabs.js'
 
 const refreshMs = 2000
-/** The broker asks every partition, so an answer is kept for this many times as long as it took. */
+/** The broker queries every partition, so an answer is cached for this multiple of the time it took. */
 const keptForCosts = 20
 const maxNamed = 3
 const maxInPane = 50
@@ -44,11 +44,11 @@ const columns: readonly (readonly [head: string, look?: string])[] = [
   ['Holds up readers of', 'low'],
 ]
 
-/** The client's own method is in a part that the console's bundle leaves out. */
+/** The client has its own method for this, but the console's bundle leaves that part out. */
 async function listTransactions(client: Client, signal: AbortSignal): Promise<TransactionList> {
   const write = (writer: ByteWriter) => writeListTransactionsRequest(writer, { transactionalId: '' })
   const { json } = await ask(client, Api.ListTransactions, write, readListTransactionsResponse, signal)
-  // The broker that serves this page wrote it from the same type.
+  // The cast is safe: the broker that serves this page serialized the same type.
   return JSON.parse(new TextDecoder().decode(json)) as TransactionList
 }
 

@@ -1,5 +1,5 @@
 /**
- * The address of the page, which is its state: every link shows the same again. A token is never part of it.
+ * The page's URL, which holds its state, so that a link reproduces the page. It never contains a token.
  * Runs on: browsers. Touches: the address bar, the history of the tab.
  */
 import { signal } from '@preact/signals'
@@ -28,18 +28,18 @@ function decoded(part: string): string {
 /** `hrefOf(['topics', name, 'messages'], { from: '-15m' })`. Empty values are left out. */
 export function hrefOf(path: readonly string[], query: Readonly<Record<string, string>> = {}): string {
   const text = new URLSearchParams(Object.entries(query).filter(([, value]) => value !== '')).toString()
-  // Several topics in one address have a plus between them, which needs no encoding.
+  // A plus separates several topics in one URL, and needs no encoding.
   const parts = path.map((part) => encodeURIComponent(part).replaceAll('%2B', '+'))
   return `/${parts.join('/')}${text === '' ? '' : `?${text}`}`
 }
 
-/** Another page: a step in the history. */
+/** Navigates to another page, and adds a history entry. */
 export function go(href: string): void {
   history.pushState(null, '', href)
   address.value = readAddress()
 }
 
-/** A part of the same page's state, such as a filter: no step in the history. Empty leaves it out. */
+/** Stores page state, such as a filter, in the URL without adding a history entry. An empty value removes it. */
 export function keep(name: string, value: string): void {
   const { path, query } = address.peek()
   const entries = { ...Object.fromEntries(query), [name]: value }
@@ -51,7 +51,7 @@ export function replace(href: string): void {
   address.value = readAddress()
 }
 
-/** Links of the page lead on without loading it again. */
+/** Makes internal links navigate without reloading the page. */
 export function followLinks(): void {
   addEventListener('popstate', () => {
     address.value = readAddress()

@@ -1,6 +1,5 @@
 /**
- * The moment that the page shows: now, the time at which it was paused or lost its broker, or what is under the
- * pointer.
+ * The time that the page shows: the present, when it was paused or lost its broker, or the time under the pointer.
  * Runs on: browsers. Touches: a timer.
  */
 import { computed, signal } from '@preact/signals'
@@ -10,26 +9,26 @@ import { offlineSinceMs } from './session.js'
 export { hourMs } from '../store/span.js'
 
 const secondMs = signal(Date.now())
-/** The tab is not in sight. */
+/** True while the tab is not visible. */
 export const isHidden = signal(false)
-/** 0: the page is live. */
+/** 0 while the page is live. */
 export const pausedAtMs = signal(0)
-/** The moment under the pointer on one of the charts; 0: there is none. */
+/** The time under the pointer on one of the charts, or 0 if there is none. */
 export const cursorMs = signal(0)
 
-/** Where all charts end. It stands still while the page is paused, or offline. */
+/** The time at which all charts end. It freezes while the page is paused or offline. */
 export const nowMs = computed(() => pausedAtMs.value || offlineSinceMs.value || secondMs.value)
-/** What the tape and the charts cover. */
+/** The time span of the tape and the charts. */
 export const spanMs = computed(() => spanAt(nowMs.value))
-/** "Last 5 minutes". */
+/** For example, "Last 5 minutes". */
 export const spanName = computed(() => {
   const minutes = Math.round(spanMs.value / 60_000)
   return minutes === 60 ? 'Last hour' : `Last ${minutes} minutes`
 })
-/** What number columns show. */
+/** The time whose values the numeric columns show. */
 export const shownMs = computed(() => cursorMs.value || nowMs.value)
 
-/** Lists and numbers stand still; what comes is still collected. */
+/** While this is true, lists and numbers freeze, but incoming data is still collected. */
 export const isStill = computed(() => pausedAtMs.value > 0)
 
 export function togglePause(): void {

@@ -1,12 +1,12 @@
 /**
- * How the cluster is, on every page: a mark in the header, and links to the other brokers' consoles.
+ * Shows the cluster's health on every page: a mark in the header, and links to the other brokers' consoles.
  * Runs on: browsers. Touches: nothing.
  */
 import { clusterVerdictOf } from '../cluster/verdict.js'
 import { brokerCount, brokerFigures, clusterDocument, consoleOf, isCutOff } from '../store/cluster.js'
 import { offlineSinceMs } from './session.js'
 
-/** "3 of 3 brokers". Nothing for a broker on its own, or while the count would be stale. */
+/** Shows "3 of 3 brokers", or nothing if the broker is standalone or the count would be stale. */
 export function ClusterMark() {
   const { up, all } = brokerCount.value
   if (all === 0 || offlineSinceMs.value > 0) return null
@@ -24,7 +24,7 @@ export function ClusterMark() {
   )
 }
 
-/** "Open broker 1 or broker 2." */
+/** Links to the other brokers' consoles: "Try broker 1 or broker 2." */
 export function OtherConsoles() {
   const { brokerId: ownId, brokers = [] } = brokerFigures.value ?? {}
   const others = brokers.filter(({ brokerId }) => brokerId !== ownId).slice(0, 5)

@@ -1,5 +1,5 @@
 /**
- * What is around every page: the navigation, the tape, the line that says that the broker does not answer.
+ * The frame around every page: the navigation, the tape, and the alert for an unreachable broker.
  * Runs on: browsers. Touches: the title of the document.
  */
 import { useSignalEffect } from '@preact/signals'
@@ -62,7 +62,7 @@ function Top({ isIn }: { isIn: boolean }) {
   )
 }
 
-/** For thumbs, on phones. */
+/** The navigation bar for phones, within reach of a thumb. */
 function Thumbs() {
   const isElsewhere = !pages.value.slice(0, maxThumbs).some(({ path }) => path === currentPath())
   return (
@@ -104,7 +104,7 @@ function Alert() {
   )
 }
 
-/** `isIn`: the broker has let us in. */
+/** `isIn` is true once the broker has accepted the session. */
 export function Frame({ isIn, children }: { isIn: boolean; children: ComponentChildren }) {
   const [first = '', second = ''] = address.value.path
   const page = pages.value.find(({ path }) => path === first)?.name ?? ''

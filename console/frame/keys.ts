@@ -19,7 +19,7 @@ export const keyTexts = (): readonly (readonly [keys: string, text: string])[] =
   ['?', 'This list'],
 ]
 
-/** Within this time after G, another key means a page. */
+/** A key pressed within this time after G selects a page. */
 const secondKeyMs = 1200
 let leaderMs = Number.NEGATIVE_INFINITY
 
@@ -35,14 +35,14 @@ export function listenForKeys(openPalette: () => void): void {
   })
 }
 
-/** Whether the key means something here. */
+/** Handles a key press, and returns whether the key has a meaning here. */
 function pressed(key: string, target: Element): boolean {
   if (key === 'Escape') {
     const close = document.querySelector<HTMLElement>('.pane [aria-keyshortcuts="Escape"]')
     close?.click()
     const isTyping = target instanceof HTMLElement && target.matches('input, textarea, select')
     if (isTyping) target.blur()
-    // A browser would empty a search field, and its filter would stay on.
+    // By default the browser would clear a search field while its filter stayed active.
     return close !== null || isTyping
   }
   if (target.closest('input, textarea, select') !== null) return false
@@ -72,7 +72,7 @@ function leads(key: string): boolean {
   return page !== undefined
 }
 
-/** The focus goes to what opens the next row; from elsewhere, to the first one. */
+/** Focuses the next row's link or button, or the first row's if the focus is outside the list. */
 function moveToRow(target: Element, step: 1 | -1): boolean {
   const rows = Array.from(document.querySelectorAll('main .body .row, main tbody tr'))
     .filter((row) => row.querySelector('a, button') !== null)

@@ -1,17 +1,17 @@
 /**
- * The pages that there are, in the order of the navigation. `main.tsx` has what each of them shows.
+ * The console's pages, in navigation order. `main.tsx` maps each one to its content.
  * Runs on: browsers. Touches: nothing.
  */
 import { computed } from '@preact/signals'
 import { me, seesGroups, seesTopics } from './session.js'
 
 export interface PageRow {
-  /** The first part of its address; empty: the overview. */
+  /** The first segment of the page's path, or empty for the overview. */
   readonly path: string
   readonly name: string
-  /** After G. */
+  /** The key that opens the page after G. */
   readonly key: string
-  /** Whether it is for us, and the broker has what it shows; undefined: always. */
+  /** Whether the user may see the page and the broker supports it. If undefined, the page is always available. */
   readonly isOpen?: () => boolean
 }
 
@@ -27,7 +27,7 @@ const rows: readonly PageRow[] = [
   { path: 'settings', name: 'Settings', key: 's' },
 ]
 
-/** Those that exist in this release of the console; a broker may be ahead. */
+/** The pages that this release of the console implements. A broker may be newer. */
 export const builtPages = new Set(['', 'topics', 'groups', 'connections', 'cluster', 'settings'])
 
 export const pages = computed(() => rows.filter(({ path, isOpen }) => builtPages.has(path) && (isOpen?.() ?? true)))

@@ -1,5 +1,5 @@
 /**
- * The palette: goes to any page or topic, and does what has no place of its own.
+ * The command palette: navigates to any page or topic, and runs actions that have no other place.
  * Runs on: browsers. Touches: the broker, for names of topics.
  */
 import { useSignal } from '@preact/signals'

@@ -1,5 +1,5 @@
 /**
- * The page's connection to the broker that served it, the token for it, and who that makes us.
+ * The page's connection to the broker that served it, its token, and the identity that the token grants.
  * Runs on: browsers. Touches: the connection, this tab's session storage.
  */
 import { computed, signal } from '@preact/signals'
@@ -10,29 +10,29 @@ import { describeSession } from '../store/broker.js'
 export type SessionState =
   | { readonly kind: 'connecting' }
   | { readonly kind: 'connected'; readonly client: Client; readonly me: Me }
-  /** The client connects again by itself, and its consumers go on where they were. */
+  /** The client reconnects automatically, and its consumers resume where they were. */
   | { readonly kind: 'lost'; readonly client: Client; readonly me: Me; readonly sinceMs: number }
   /** No broker has answered this page yet. */
   | { readonly kind: 'unreachable'; readonly sinceMs: number }
-  /** The broker wants a token. `error`: what is wrong with the last one. */
+  /** The broker requires a token. `error` says why it rejected the last one. */
   | { readonly kind: 'signed-out'; readonly error: StreamBusError | undefined }
   | { readonly kind: 'refused'; readonly error: StreamBusError }
 
 export const session = signal<SessionState>({ kind: 'connecting' })
-/** 0: the broker answers. */
+/** 0 while the broker is reachable. */
 export const offlineSinceMs = computed(() => ('sinceMs' in session.value ? session.value.sinceMs : 0))
 /** Undefined before the first answer. */
 export const me = computed(() => ('me' in session.value ? session.value.me : undefined))
-/** The role metrics alone reads figures of the broker, and knows no topics and no groups. */
+/** A principal with only the `metrics` role can read the broker's figures, but sees no topics or groups. */
 export const seesTopics = computed(() => me.value?.roles.some((role) => role !== 'metrics') ?? false)
 export const seesGroups = computed(() => seesTopics.value && me.value!.features.includes('groups'))
 export const isInCluster = computed(() => me.value?.features.includes('cluster') ?? false)
 /** Stays the same while the connection is lost and comes back. */
 export const client = computed(() => ('client' in session.value ? session.value.client : undefined))
 
-/** The release that sent this page; the first broker that answers it. */
+/** The release that served this page, taken from the first broker that answers. */
 let ownRelease: string | undefined
-/** The broker was upgraded since, and has another console. Empty: it was not. */
+/** The broker's release if it was upgraded after the page loaded, and so has a different console. Otherwise empty. */
 export const newRelease = signal('')
 
 const tokenKey = 'streambus.token'
@@ -46,7 +46,7 @@ const unreachableErrors = new Set([
   'TOO_MANY_CONNECTIONS',
 ])
 
-/** Of an attempt to connect; what comes of an earlier one is too late. */
+/** Numbers the connection attempts, so that the result of an earlier one is ignored. */
 let attempt = 0
 
 export function hasToken(): boolean {
@@ -62,13 +62,13 @@ export async function openSession(): Promise<void> {
     opened = await connect({
       server: `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}`,
       token,
-      // The page shows this broker, and its policy allows no other address.
+      // The page shows this broker, and its security policy allows no other address.
       discover: false,
       clientName: 'console',
       onStateChange: (state, error) => {
         if (!isCurrent() || opened === undefined) return
         if (state === 'refused') ended(error!)
-        // What goes wrong there ends the connection again, and that is reported here as well.
+        // A failure in `welcome` ends the connection again, and that is also reported to this callback.
         else if (state === 'connected') welcome(opened, isCurrent).catch(() => {})
         else if (me.peek()) session.value = { kind: 'lost', client: opened, me: me.peek()!, sinceMs: Date.now() }
       },
@@ -80,7 +80,10 @@ export async function openSession(): Promise<void> {
   }
 }
 
-/** The first request shows whether the broker wants a token. After a restart, it may be another release. */
+/**
+ * The first request reveals whether the broker requires a token. After a restart, the broker may be a different
+ * release.
+ */
 async function welcome(opened: Client, isCurrent: () => boolean): Promise<void> {
   const described = await describeSession(opened)
   ownRelease ??= opened.brokerVersion
@@ -105,15 +108,15 @@ function ended(error: StreamBusError): void {
 const rightsOf = ({ principal, roles, topics }: Me) => JSON.stringify([principal, roles, topics])
 
 /**
- * The broker changes the rights of an open connection without notice. A new session makes every page forget what it
- * has shown, and offer what is allowed now.
+ * The broker changes an open connection's rights without notice, so poll them. A new session makes every page drop its
+ * data and offer only what the new rights allow.
  */
 export async function watchRights(): Promise<void> {
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, rightsIntervalMs))
     const state = session.peek()
     if (state.kind !== 'connected' || document.hidden) continue
-    // A lost connection has a line of its own.
+    // A lost connection has its own alert.
     const described = await describeSession(state.client).catch(() => state.me)
     if (session.peek() === state && rightsOf(described) !== rightsOf(state.me)) await reopenSession()
   }

@@ -1,6 +1,6 @@
 /**
- * The tape on top of every page: up to an hour, written upwards, read downwards, on one scale. Its holes are minutes,
- * punched where something happened. A band marks an outage.
+ * The tape at the top of every page: up to an hour of writes (upwards) and reads (downwards) on one scale. Its holes
+ * mark minutes, and are punched where an event occurred. A band marks an outage.
  * Runs on: browsers. Touches: nothing.
  */
 import { barScale, barsPath, type TimeRange } from '../store/charts.js'
@@ -16,20 +16,20 @@ import { offlineSinceMs, openSession, session } from './session.js'
 const minuteMs = 60_000
 const timeStepsMs = [1, 2, 5, 10].map((count) => count * minuteMs)
 const maxTimes = 6
-/** Nearer to an end than this share of the width, a time would be cut off. */
+/** A time label closer to an edge than this share of the width would be cut off. */
 const edgeShare = 0.03
 /** Bars stay thin: on a short tape, several show the same sample. */
 const barStepsMs = [2000, 4000, 10_000, slotMs, minuteMs]
 const maxBars = { phone: 80, wide: 180 }
 const holeStepsMs = [5000, 10_000, slotMs, minuteMs]
 const maxHoles = 60
-/** Within this share of the width from an event, the pointer means it. */
+/** The pointer selects an event within this share of the width. */
 const nearShare = 0.02
 
 const written = figures.series('writtenPerS')
 const read = figures.series('readPerS')
 
-/** What happened and is worth a hole: not that something is well again. */
+/** The events that get a hole. Recoveries don't. */
 const marked = () => events.value.filter(({ kind }) => kind !== 'good')
 
 function Holes() {
@@ -37,7 +37,7 @@ function Holes() {
   const newestMinute = Math.floor(toMs / minuteMs) * minuteMs
   const holes = new Map<number, string>()
   for (let timeMs = newestMinute; timeMs >= fromMs; timeMs -= minuteMs) holes.set(timeMs, '')
-  // A short tape has room for holes between the minutes. Of several things in one place, the worst counts.
+  // A short tape has space for holes between the minutes. If several events share a hole, the worst wins.
   const stepMs = holeStepsMs.find((ms) => ms * maxHoles >= spanMs.value)!
   const inSight = marked().filter(({ timeMs }) => timeMs >= fromMs && timeMs <= toMs)
   for (const kind of ['change', 'warn', 'bad']) {
@@ -71,7 +71,7 @@ function Times() {
   )
 }
 
-/** The mean of the three parts of a minute, at its middle: phones have room for a bar a minute. */
+/** Averages a minute's three samples around its middle, because phones only fit one bar per minute. */
 function byMinute(series: Series): Series {
   return (timeMs) => {
     const known = [-slotMs, 0, slotMs].map((ms) => series(timeMs + ms)).filter((value) => !Number.isNaN(value))
@@ -80,13 +80,13 @@ function byMinute(series: Series): Series {
 }
 
 function BarsOfHour() {
-  // Drawn again with every answer, and when time goes on.
+  // Read the signal to redraw on every response and as time advances.
   void newestShown.value
   const range = shownRange()
   const stepMs = barStepsMs.find((ms) => ms * maxBars[isPhone() ? 'phone' : 'wide'] >= spanMs.value)!
   const [up, down] = stepMs > slotMs ? [byMinute(written), byMinute(read)] : [written, read]
   const [high = 0, low = 0] = barScale([up, down], range, stepMs)
-  // One scale for both: the line between them moves.
+  // Both series share one scale, so the baseline between them moves.
   const base = high + low === 0 ? 50 : (high / (high + low)) * 100
   return (
     <Canvas>
@@ -104,7 +104,7 @@ interface Band extends TimeRange {
   readonly duration: string
 }
 
-/** Those in sight, by this browser's clock. */
+/** Returns the outages in the visible range, in this browser's time. */
 function outages(): Band[] {
   const range = shownRange()
   return (brokerFigures.value?.outages ?? []).flatMap((outage) => {
@@ -116,7 +116,7 @@ function outages(): Band[] {
   })
 }
 
-/** The share of the tape's width that a band needs to show all its words, or its duration. */
+/** The share of the tape's width that a band needs to show its full text, or just its duration. */
 const bandShares = { phone: { text: 0.6, duration: 0.2 }, wide: { text: 0.25, duration: 0.06 } }
 
 function Outages() {
@@ -135,7 +135,7 @@ function Outages() {
   )
 }
 
-/** What happened at the moment under the pointer. */
+/** Describes the event at the time under the pointer. */
 function Says() {
   const at = cursorMs.value
   if (at === 0) return null
@@ -200,7 +200,7 @@ function Clock() {
   )
 }
 
-/** The brokers that are missing from the totals on the page. Empty: none. */
+/** Names the brokers that are missing from the page's totals. Returns an empty string if none is. */
 function missingText(): string {
   if (cursorMs.value > 0) {
     const slot = Math.floor(cursorMs.value / slotMs)

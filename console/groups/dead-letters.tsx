@@ -1,5 +1,5 @@
 /**
- * The dead letters of a group: why records failed for good, and back to the group with them.
+ * Shows why a group's dead letters failed, and sends them back to the group.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
@@ -22,9 +22,9 @@ import { timeHere } from '../store/live.js'
 import { mayProduce } from '../topic/rights.js'
 import { countOf, exactText, spanText } from '../words.js'
 
-/** Groups that read by pattern may have thousands. */
+/** A group that subscribes by pattern may have thousands of topics. */
 export const maxTopics = 20
-/** More are counted by the command line. */
+/** Use the command line to count more than this. */
 const maxLetters = 10_000
 const maxCauses = 10
 

@@ -1,5 +1,5 @@
 /**
- * Deletes a group that nobody reads for.
+ * Deletes a group that has no members.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'

@@ -1,5 +1,5 @@
 /**
- * One consumer group: how far behind, why, who reads what, and how to move it.
+ * The page for one consumer group: its lag and the cause, its assignments, and how to reset its position.
  * Runs on: browsers. Touches: the broker.
  */
 import { memberTag } from '#core/client/member-tag.js'
@@ -34,10 +34,10 @@ import { Stopped } from './stopped.js'
 import { fetchGroupRow, trackOf } from './watch.js'
 
 const refreshMs = 2000
-/** Of one member. */
+/** The most partitions shown for one member. */
 const maxCells = 24
 const maxLinks = 5
-/** A partition that is further behind has a mark; far behind, a colour. */
+/** A partition that lags by more than `someMs` gets a mark, and by more than `farMs` a colour. */
 const someMs = 5000
 const farMs = 60_000
 
@@ -56,7 +56,7 @@ function progressText({ protocol = 'streambus', idleMs }: GroupMember) {
   return idleMs === 0 ? 'waits' : spanText(idleMs)
 }
 
-/** Of very many, those that are furthest behind. */
+/** Shows a cell per partition. If there are too many, it shows those that lag most. */
 function Cells({ partitions }: { partitions: readonly PartitionLag[] }) {
   const worst = new Set([...partitions].sort((one, other) => other.lagMs - one.lagMs).slice(0, maxCells))
   const shown = partitions.filter((one) => worst.has(one))
@@ -81,7 +81,7 @@ function Cells({ partitions }: { partitions: readonly PartitionLag[] }) {
   )
 }
 
-/** Members whose program has been busy with a batch since their partitions fell behind. */
+/** Names the members that have been busy with one batch while their partitions fell behind. */
 function whyOf({ description, partitions }: GroupState): string {
   const stuck = description.members.filter(
     ({ memberId, idleMs }) =>
@@ -133,12 +133,13 @@ function Members({ state: { description, partitions } }: { state: GroupState }) 
 
 function Nobody({ name, state: { description, partitions } }: { name: string; state: GroupState }) {
   const { emptySinceMs } = description
-  // An empty topic may be one for dead letters: only records show that.
+  // Skip empty topics, because only its records show whether a topic holds dead letters.
   const filled = partitions.filter(({ logStartOffset, endOffset }) => logStartOffset < endOffset)
   const topics = [...new Set(filled.map(({ topic }) => topic))].slice(0, maxTopics)
   const asked = useAnswer(async (client, signal) => {
     const letters = await deadLetterTopicsOf(client, topics, signal)
-    // `consume` would take the letters that were sent back, and the group's program would never get them.
+    // Don't suggest `consume` for dead-letter topics: it would take the letters that were sent back from the group's
+    // program.
     return { letters, others: topics.filter((topic) => !letters.includes(topic)) }
   }, topics.join(' '))
   const { letters = [], others = [] } = asked.answer.value.value ?? {}

@@ -1,5 +1,5 @@
 /**
- * All consumer groups, as sentences: how far behind, which way it goes, when it ends.
+ * Lists all consumer groups, each with a sentence on its lag, the trend, and when it will catch up.
  * Runs on: browsers. Touches: the broker.
  */
 import { aliasOf, mayBeAlias, resolveAlias } from '#core/base/text/name-alias.js'
@@ -21,7 +21,7 @@ const oldMs = 30_000
 
 function rowOf({ group, memberCount, track, stopped, unreachable, topics = [] }: GroupRow) {
   const records = unreachable > 0 ? undefined : track.last?.behindRecords
-  // Groups far down the list are as new as the broker's own look at them, which fails while a partition is down.
+  // Groups far down the list rely on the broker's own sample, which fails while a partition is down.
   const seenMs = track.last?.timeMs ?? nowMs.value
   const isOld = unreachable === 0 && nowMs.value - seenMs > oldMs
   return [
