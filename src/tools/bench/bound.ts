@@ -1,5 +1,5 @@
 /**
- * Whether a figure keeps its bound, and how far from it it is.
+ * Checks whether a figure is within its bound, and by what margin.
  * Runs on: main. Touches: nothing.
  */
 export interface Bound {
@@ -11,7 +11,7 @@ export function isHeld(measured: number, { wanted, bound }: Bound): boolean {
   return wanted === 'at most' ? measured <= bound : measured >= bound
 }
 
-/** The room that is left, as a share of the bound; negative when it is missed, undefined when the bound is 0. */
+/** Returns the margin as a fraction of the bound: negative if the bound is missed, undefined if the bound is 0. */
 export function marginShare(measured: number, { wanted, bound }: Bound): number | undefined {
   if (bound === 0) return undefined
   return (wanted === 'at most' ? bound - measured : measured - bound) / bound

@@ -1,6 +1,6 @@
 /**
- * Watches the broker while it is measured: CPU and memory from /proc where its process is on this machine, and the
- * metrics that it tells of itself. What can't be had is left out.
+ * Samples the broker during a run: its metrics, plus CPU and memory from /proc if it runs on this machine. Figures that
+ * are unavailable are left out.
  * Runs on: main. Touches: /proc, reading; HTTP to the broker.
  */
 import { request as httpRequest } from 'node:http'
@@ -13,7 +13,7 @@ import type { ThreadTarget } from './thread/thread-data.js'
 
 const answerTimeoutMs = 2000
 const maxAnswerBytes = 16 * 1024 * 1024
-/** A process of this machine is the broker when both say that it started then. */
+/** A local process is taken to be the broker if its age matches the broker's uptime to within this. */
 const sameStartMs = 10_000
 const MiB = 1024 * 1024
 
@@ -30,7 +30,7 @@ const glanced: ReadonlySet<string> = new Set([
 export interface BrokerSample {
   readonly atMs: number
   readonly cpuMs: number | undefined
-  /** CPU time by thread; empty where it was not asked for. */
+  /** CPU time by thread; empty if it was not requested. */
   readonly threads: ReadonlyMap<number, number>
   readonly residentMiB: number | undefined
   readonly metrics: BrokerMetrics | undefined
@@ -43,7 +43,7 @@ export class BrokerWatch {
   private asksMetrics: boolean
   private cpuSeconds = 0
 
-  /** `address`: that is connected, as HOST:PORT or wss://HOST:PORT. `status`: what ClusterStatus answered. */
+  /** `address` is the connected broker, as HOST:PORT or wss://HOST:PORT. `status` is its ClusterStatus response. */
   constructor(address: string, target: ThreadTarget, status: Readonly<Record<string, unknown>>, asksMetrics: boolean) {
     this.address = address
     this.target = target
@@ -51,13 +51,13 @@ export class BrokerWatch {
     this.pid = localPid(status)
   }
 
-  /** Everything there is to know. */
+  /** Takes a full sample, including CPU time by thread. */
   async sample(): Promise<BrokerSample> {
     const { pid } = this
     return { ...(await this.look()), threads: pid === undefined ? new Map() : threadCpuMs(pid) }
   }
 
-  /** What `brokerFigures` asks for, while the load goes on: it costs the measured as little as can be. */
+  /** Samples only what `brokerFigures` needs, to disturb the running load as little as possible. */
   glance(): Promise<BrokerSample> {
     return this.look(glanced)
   }
@@ -79,13 +79,13 @@ export class BrokerWatch {
     }
   }
 
-  /** Undefined when the broker does not tell; it is not asked again then. */
+  /** Returns undefined if the broker doesn't serve metrics, and then stops requesting them. */
   private async metrics(wanted?: ReadonlySet<string>): Promise<BrokerMetrics | undefined> {
     if (!this.asksMetrics) return undefined
     try {
       const metrics = new BrokerMetrics(await metricsText(this.address, this.target), wanted)
       const cpuSeconds = metrics.sum('streambus_process_cpu_seconds_total') ?? 0
-      // After a restart between two looks, its counters can't be compared with the earlier ones.
+      // If the broker restarted between two samples, its counters can't be compared with the earlier ones.
       this.asksMetrics = cpuSeconds >= this.cpuSeconds
       this.cpuSeconds = cpuSeconds
       return this.asksMetrics ? metrics : undefined
@@ -96,7 +96,7 @@ export class BrokerWatch {
   }
 }
 
-/** Undefined: the broker is this process, or on another machine, or the system has no /proc. */
+/** Returns undefined if the broker is this process or runs on another machine, or if the system has no /proc. */
 function localPid({ pid, uptimeMs }: Readonly<Record<string, unknown>>): number | undefined {
   if (typeof pid !== 'number' || typeof uptimeMs !== 'number' || pid === process.pid) return undefined
   const ageMs = ageMsOf(pid)
@@ -131,7 +131,7 @@ function metricsText(address: string, { tls, token }: ThreadTarget): Promise<str
   })
 }
 
-// What two samples say of the time between them.
+// Figures for the interval between two samples.
 
 type BrokerFigures = Pick<
   TimelinePoint,
@@ -158,7 +158,7 @@ export function brokerFigures(before: BrokerSample, after: BrokerSample): Broker
   return figures
 }
 
-/** Of the broker's busiest thread, in percent of one core; undefined: not known. */
+/** CPU use of the broker's busiest thread, in percent of one core, or undefined if unknown. */
 export function busiestThreadPercent(before: BrokerSample, after: BrokerSample): number | undefined {
   const cpuMs = busiestMs(before.threads, after.threads)
   return cpuMs === undefined ? undefined : (cpuMs / (after.atMs - before.atMs)) * 100
@@ -166,7 +166,7 @@ export function busiestThreadPercent(before: BrokerSample, after: BrokerSample):
 
 const gcHistogram = 'streambus_gc_pause_seconds'
 
-/** By thread; undefined: the broker does not tell. */
+/** Returns one result per thread, or undefined if the broker doesn't report GC metrics. */
 export function gcResults(before: BrokerSample, after: BrokerSample, recordCount: number): GcResult[] | undefined {
   if (before.metrics === undefined || after.metrics === undefined) return undefined
   const threads = after.metrics.all(`${gcHistogram}_count`).map(({ labels }) => labels['thread'] ?? '')

@@ -1,10 +1,13 @@
 /**
- * One clock for all threads of a benchmark: `performance.now()` of each counts from the start of that thread.
+ * One clock for all threads of a benchmark, because `performance.now()` counts from the start of each thread.
  * Runs on: main and load threads. Touches: the system's monotonic clock.
  */
 const readings = 5
 
-/** What to add to this thread's `performance.now()`. The reading with the least between its two halves counts. */
+/**
+ * The offset to add to this thread's `performance.now()`, from the reading with the shortest gap between its two clock
+ * calls.
+ */
 const offsetMs = Math.min(...Array.from({ length: readings }, offsetNow))
 
 function offsetNow(): number {

@@ -1,8 +1,9 @@
 /**
- * When records that are not answered yet were due, oldest first, in groups.
+ * The due times of unacknowledged records, grouped, oldest first.
  * Runs on: load threads. Touches: nothing.
  *
- * Its memory is used again and holds no objects: what a thread that measures makes is collected while it measures.
+ * The queue reuses its memory and holds no objects, because garbage from a load thread is collected during the
+ * measurement.
  */
 const firstGroups = 64
 
@@ -23,7 +24,7 @@ export class DueQueue {
     this.counts[this.end++] = 1
   }
 
-  /** Takes the oldest `count` records off. */
+  /** Removes the oldest `count` records. */
   take(count: number, onGroup: (dueMs: number, count: number) => void): void {
     let left = count
     while (left > 0 && this.start < this.end) {
@@ -36,7 +37,7 @@ export class DueQueue {
     if (this.start === this.end) this.start = this.end = 0
   }
 
-  /** Moves what is left to the front, or into twice the memory if that is more than half of it. */
+  /** Moves the remaining groups to the front, doubling the arrays if they are more than half full. */
   private grow(): void {
     const { start, end } = this
     const isCrowded = (end - start) * 2 > this.dues.length

@@ -1,5 +1,5 @@
 /**
- * What stands beside every figure: the machine, the Node.js, and how fast the machine was just then.
+ * The context recorded with every figure: the machine, the Node.js version, and the machine's speed at the time.
  * Runs on: main. Touches: the processor for about 20 ms when it calibrates.
  */
 import { availableParallelism, cpus } from 'node:os'
@@ -19,20 +19,20 @@ export function environmentOf(status: Readonly<Record<string, unknown>>): RunRes
 }
 
 const calibrationSteps = 10_000_000
-/** So that the loop is compiled when it counts. */
+/** Enough steps to get the loop compiled before it is timed. */
 const warmUpSteps = 1_000_000
 
-/** Milliseconds of a fixed loop of arithmetic: two runs are comparable as far as these are. */
+/** Times a fixed arithmetic loop. Two runs are comparable only as far as these times agree. */
 export function calibrationMs(): number {
   arithmetic(warmUpSteps)
   const startMs = performance.now()
   const result = arithmetic(calibrationSteps)
   const elapsedMs = performance.now() - startMs
-  // Used, so that the loop can't be left out.
+  // Use the result, so that the compiler can't eliminate the loop.
   return result === 0 ? 0 : elapsedMs
 }
 
-/** xorshift32: each step needs the one before. Never 0. */
+/** xorshift32: each step depends on the previous one. Never returns 0. */
 function arithmetic(steps: number): number {
   let state = 2_463_534_242 | 0
   for (let left = steps; left > 0; left--) {

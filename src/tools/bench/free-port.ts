@@ -1,6 +1,6 @@
 /**
- * Ports for a process that will listen on them soon, or again after a restart. A port is handed out only once while
- * this process runs: it claims a whole block of ports, by listening on the block's first, and counts through it.
+ * Finds ports for a process that will listen on them soon, or again after a restart. This process hands out each port
+ * only once: it claims a block of ports by listening on the first, and then counts through the block.
  * Runs on: main, and tests. Touches: loopback.
  */
 import { createServer, type Server } from 'node:net'
@@ -13,7 +13,7 @@ const lowest = 10_100
 const blockPorts = 128
 const blockCount = 170
 
-/** What is left of the newest block. */
+/** The unused part of the newest block. */
 let next = 0
 let end = 0
 let lastTurn: Promise<unknown> = Promise.resolve()
@@ -22,11 +22,11 @@ export function freePort(): Promise<number> {
   return freePorts(1)
 }
 
-/** Returns the first of `count` ports in a row; at most 127. */
+/** Returns the first of `count` consecutive ports. `count` must be at most 127. */
 export function freePorts(count: number): Promise<number> {
   if (count >= blockPorts) throw new RangeError(`count is ${count}; use at most ${blockPorts - 1}`)
   const first = lastTurn.then(() => take(count))
-  // Its caller gets the error.
+  // The caller gets the error through `first`.
   lastTurn = first.catch(() => undefined)
   return first
 }
@@ -43,7 +43,7 @@ async function take(count: number): Promise<number> {
 }
 
 async function claimBlock(): Promise<void> {
-  // At random, because what an earlier process has started may still use that process's block.
+  // Start at a random block, because the children of an earlier process may still be using that process's block.
   const start = Math.floor(Math.random() * blockCount)
   for (let step = 0; step < blockCount; step++) {
     const first = lowest + ((start + step) % blockCount) * blockPorts
@@ -63,7 +63,7 @@ async function isFree(port: number): Promise<boolean> {
   return server !== undefined
 }
 
-/** Undefined: the port is taken. */
+/** Resolves with undefined if the port is taken. */
 function listenOn(port: number): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy())

@@ -1,9 +1,10 @@
 /**
- * A latency histogram in shared memory: the thread that measures adds, main reads as it goes, at no cost to the other.
+ * A latency histogram in shared memory. The load thread records, and the main thread reads during the run without
+ * slowing it.
  * Runs on: main and load threads; one of them adds. Touches: its memory.
  *
- * The buckets are those of an HDR histogram of three figures over microseconds, so that one can be made of it exactly:
- * 2,048 of one microsecond each, then for each further power of two 1,024, each twice as wide as those before.
+ * The buckets match an HDR histogram of microseconds with three significant digits, so the conversion is exact. The
+ * first 2,048 are one microsecond wide. Each further power of two has 1,024, twice as wide as the previous ones.
  */
 import { build, encodeIntoCompressedBase64 } from 'hdr-histogram-js'
 import type { LatencyResult } from './run-result.js'
@@ -12,11 +13,11 @@ const halfBits = 10
 const halfCount = 1 << halfBits
 /** The least value with buckets wider than one. */
 const subBucketMask = 2 * halfCount - 1
-/** 35 minutes: longer ones count as that. */
+/** About 35 minutes. Longer latencies are clamped to this. */
 export const longestUs = 0x7fff_ffff
 export const bucketCount = bucketOf(longestUs) + 1
 
-/** Of whole microseconds. */
+/** `valueUs` must be a whole number. */
 export function bucketOf(valueUs: number): number {
   const power = 32 - Math.clz32(valueUs | subBucketMask) - halfBits - 1
   return (power << halfBits) + (valueUs >>> power)
@@ -29,7 +30,7 @@ export function lowestOf(bucket: number): number {
   return (bucket - (power << halfBits)) * 2 ** power
 }
 
-/** The largest value of a bucket, in microseconds: what a percentile is said to be. */
+/** The largest value of a bucket, in microseconds. Percentiles are reported as this value. */
 function highestOf(bucket: number): number {
   return lowestOf(bucket + 1) - 1
 }
@@ -41,7 +42,7 @@ export class LatencyHistogram {
     this.counts = counts
   }
 
-  /** `count` records that all took this long. */
+  /** Adds `count` records with the same latency. */
   record(latencyMs: number, count = 1): void {
     const valueUs = latencyMs <= 0.001 ? 1 : Math.round(latencyMs * 1000)
     this.counts[bucketOf(valueUs < longestUs ? valueUs : longestUs)]! += count
@@ -52,7 +53,7 @@ export class LatencyHistogram {
     return this
   }
 
-  /** What came since `before`. */
+  /** Returns the counts added since `before`. */
   since(before: LatencyHistogram): LatencyHistogram {
     const since = new LatencyHistogram()
     for (let bucket = 0; bucket < bucketCount; bucket++) {
@@ -67,7 +68,7 @@ export class LatencyHistogram {
     return sum
   }
 
-  /** In milliseconds; for a few points, cheaper than `result`. 0 when nothing was recorded. */
+  /** Cheaper than `result` for a few percentiles. Returns 0 if nothing was recorded. */
   percentileMs(percentile: number): number {
     let left = Math.max(1, Math.ceil((this.count * percentile) / 100))
     for (let bucket = 0; bucket < bucketCount; bucket++) {

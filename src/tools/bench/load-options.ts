@@ -1,5 +1,5 @@
 /**
- * What a load is: the options that people and profiles give, checked, with their defaults.
+ * The options of a load, as given by users and profiles, with their validation and defaults.
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -11,57 +11,65 @@ import { ValueSizes } from './value-sizes.js'
 /** All but `kind` have defaults, those of `streambus bench`. */
 export interface LoadOptions {
   readonly kind: Load['kind']
-  /** Of the row; made of the other options if absent. */
+  /** The name of the result row; derived from the other options if absent. */
   readonly name?: string | undefined
-  /** Default bench-P for P partitions; of several topics NAME-0, NAME-1 ... Those that are missing are created. */
+  /**
+   * Default bench-P for P partitions. Several topics are named NAME-0, NAME-1 and so on. Missing topics are created.
+   */
   readonly topic?: string | undefined
   /** Default 1. */
   readonly topics?: number | undefined
-  /** Of each topic that is created, default 1. */
+  /** Partitions per created topic, default 1. */
   readonly partitions?: number | undefined
-  /** Of each topic that is created: commit (default), interval or os. */
+  /** The flush mode of created topics: commit (default), interval or os. */
   readonly flush?: string | undefined
   /** Deletes the topics that the run created, default false. */
   readonly deleteTopics?: boolean | undefined
   /** Default 1; connections are spread over them. */
   readonly threads?: number | undefined
-  /** That produce, or with `consume` and `fanout` that read; default one a thread. `e2e` has as many that read. */
+  /**
+   * Producer connections, or reader connections for `consume` and `fanout`; default one per thread. `e2e` adds as many
+   * readers.
+   */
   readonly connections?: number | undefined
-  /** Of values: 100 (default), 50..200, or with weights 100:0.9,1000:0.1. */
+  /** The size of values: 100 (default), a range such as 50..200, or weighted sizes such as 100:0.9,1000:0.1. */
   readonly recordBytes?: number | string | undefined
-  /** So many keys in turn decide the partitions; default none. */
+  /** The number of keys, used round-robin, that decide the partitions; default none. */
   readonly keys?: number | undefined
   /** Default 256 KiB. */
   readonly batchBytes?: number | undefined
   /** Default 1. */
   readonly lingerMs?: number | undefined
-  /** Default none. With another codec values are words instead of random bytes. */
+  /** Default none. With any other codec, values are words instead of random bytes. */
   readonly compression?: string | undefined
-  /** Records a second over all connections, an open loop; absent: flat out, but 1000 for `e2e` and `fanout`. */
+  /** Records per second over all connections, as an open loop. Default unlimited, or 1000 for `e2e` and `fanout`. */
   readonly rate?: number | undefined
   /** Records fall due together in steps of this many milliseconds, default 1. */
   readonly stepMs?: number | undefined
-  /** Of `e2e`: the next record is sent when the one before was delivered. */
+  /** For `e2e`: send each record only after the previous one was delivered. */
   readonly oneAtATime?: boolean | undefined
-  /** Of `fanout`, default 10. */
+  /** For `fanout`, default 10. */
   readonly subscribers?: number | undefined
-  /** Of `consume`: look at each record, not only at batches. */
+  /** For `consume`: decode every record instead of handling whole batches. */
   readonly decode?: boolean | undefined
-  /** Of `consume`: records that are produced first to a topic that has fewer. */
+  /** For `consume`: first fill each topic up to this many records. */
   readonly fill?: number | undefined
   /** Default 10. */
   readonly seconds?: number | undefined
-  /** Seconds of the same load before, which do not count; default 0. */
+  /** Seconds of the same load to run before measuring; default 0. */
   readonly warmUpSeconds?: number | undefined
   /** Reads back every acknowledged offset afterwards, default true. */
   readonly verify?: boolean | undefined
-  /** The run is void when the P99 of its own lateness is above; default 1 and half of the P99 that it measured. */
+  /**
+   * The run is void if the P99 of its own lateness exceeds this. Default: 1 or half the measured P99, whichever is
+   * larger.
+   */
   readonly maxLatenessMs?: number | undefined
-  /** Asks the broker for its metrics each second, default true. */
+  /** Polls the broker's metrics every second, default true. */
   readonly brokerMetrics?: boolean | undefined
 }
 
-/** The same, complete and checked. What threads are given. */
+/** The options with defaults applied and validated. Load threads receive this. */
 export interface LoadPlan {
   readonly kind: Load['kind']
   readonly name: string
@@ -95,7 +103,7 @@ const maxConnections = 10_000
 const maxSubscribers = 100_000
 const maxPartitions = 10_000
 
-/** Throws USAGE for what can't be. */
+/** Throws USAGE for invalid options. */
 export function planOf(options: LoadOptions): LoadPlan {
   const { kind, keys = 0, fill = 0, oneAtATime = false, verify = true, decode = false } = options
   const threads = whole('threads', options.threads ?? 1, 1, maxThreads)
@@ -114,7 +122,7 @@ export function planOf(options: LoadOptions): LoadPlan {
   }
   const givenBytes = options.recordBytes ?? 100
   ValueSizes.parse(givenBytes)
-  // One size is told as a number, however it was given.
+  // Report a single size as a number, even if it was given as a string.
   const recordBytes = Number.isFinite(Number(givenBytes)) ? Number(givenBytes) : givenBytes
   const plan = {
     kind,

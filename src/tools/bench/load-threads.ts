@@ -1,5 +1,5 @@
 /**
- * The threads of one run: started, told what to do, waited for, ended; the pacer beside them while there is a rate.
+ * Starts, commands, awaits and stops the threads of one run, and the pacer if the load has a rate.
  * Runs on: main. Touches: worker threads, their shared memory.
  */
 import { Worker } from 'node:worker_threads'
@@ -11,7 +11,7 @@ import { ThreadMemory } from './thread-memory.js'
 import { alarmIntervalMs } from './thread/pace.js'
 import type { LoadThreadData, Phase, Sent, ThreadAnswer, ThreadData, ThreadRequest } from './thread/thread-data.js'
 
-/** A thread that was told to stop has so long for it. */
+/** How long a thread may take to stop once asked. */
 const stopTimeoutMs = 3000
 
 type AnswerOf<Type extends ThreadAnswer['type']> = Extract<ThreadAnswer, { type: Type }>
@@ -90,12 +90,12 @@ export class LoadThreads {
     this.memories = this.threads.map(({ memory }) => memory)
   }
 
-  /** Of a record; the others are counted. */
+  /** The first error that failed a record. Later ones are only counted. */
   get firstRecordError(): string | undefined {
     return this.firstError
   }
 
-  /** As the system counts threads; those that it does not tell are left out. */
+  /** The operating system's ids of the threads, omitting any that it doesn't report. */
   get systemThreadIds(): number[] {
     return this.threads.flatMap(({ systemThreadId }) => systemThreadId ?? [])
   }
@@ -109,12 +109,12 @@ export class LoadThreads {
     })
   }
 
-  /** The first moment from `earliestMs` on at which the pacer rings; without one any will do. */
+  /** Returns the pacer's first tick at or after `earliestMs`, or `earliestMs` itself if there is no pacer. */
   startFrom(earliestMs: number): number {
     return this.pacer?.nextFrom(earliestMs) ?? earliestMs
   }
 
-  /** Clears what was counted before. Resolves when nothing of the phase is under way any more. */
+  /** Resets the counters and runs the phase. Resolves when nothing of the phase is still in flight. */
   async run(phase: Phase): Promise<void> {
     for (const memory of this.memories) memory.clear()
     for (const thread of this.threads) thread.tell({ type: 'run', phase })
@@ -124,7 +124,7 @@ export class LoadThreads {
     })
   }
 
-  /** What they sent. They end by themselves then. */
+  /** Collects what the threads sent. They then exit on their own. */
   async finish(): Promise<ThreadResults> {
     this.pacer?.stop()
     for (const thread of this.threads) thread.tell({ type: 'finish' })
@@ -136,7 +136,7 @@ export class LoadThreads {
     }
   }
 
-  /** Asks them to come to an end, and ends those that do not. */
+  /** Asks the threads to stop, and terminates those that don't. */
   async stop(): Promise<void> {
     for (const thread of this.threads) thread.tell({ type: 'stop' })
     for (const { alarm } of this.memories) {
@@ -162,9 +162,12 @@ export class LoadThreads {
   }
 }
 
-/** Rings from before the first phase until the last has ended: a thread that is starting would ring for nobody. */
+/**
+ * Runs from before the first phase until the last one ends, because a pacer thread that is still starting would miss
+ * ticks.
+ */
 class Pacer {
-  /** Resolves when it rings, or has ended. */
+  /** Resolves when the pacer is ticking or has exited. */
   readonly ready: Promise<void>
   private readonly control = new SharedArrayBuffer(4)
   private readonly startMs = clockMs()

@@ -1,5 +1,5 @@
 /**
- * The topics of a run: created where they are missing, filled where there is too little to read, deleted when asked.
+ * Manages a run's topics: creates missing ones, fills those with too little to read, and deletes them on request.
  * Runs on: main. Touches: the client.
  */
 import { type Client, StreamBusError, type TopicInfo } from '#src/client/index.js'
@@ -10,19 +10,19 @@ import { ValueSizes } from './value-sizes.js'
 
 export interface LoadTopics {
   readonly places: readonly Place[]
-  /** Of the first topic. */
+  /** The partition count of the first topic. */
   readonly partitions: number
   readonly flush: string
   readonly created: readonly string[]
 }
 
-/** Rejects with what the broker says. */
+/** Rejects with the broker's error. */
 export async function prepareTopics(client: Client, plan: LoadPlan, signal?: AbortSignal): Promise<LoadTopics> {
   const admin = client.admin()
   const { partitions, flush, topicNames } = plan
   const known = new Set((await admin.listTopics({ signal })).map(({ name }) => name))
   const created = topicNames.filter((name) => !known.has(name))
-  // Several copies are always synced.
+  // Replicated topics are always synced, so other flush modes need a single replica.
   const settings = flush === 'commit' ? {} : { configs: { flush }, replicationFactor: 1 }
   for (const name of created) await admin.createTopic({ name, partitions, ...settings }, { signal })
   const topics = await infosOf(client, topicNames)
@@ -43,7 +43,7 @@ async function infosOf(client: Client, names: readonly string[]): Promise<TopicI
   })
 }
 
-/** Keys are laid out once for all topics. */
+/** All topics must have the same partition count, because keys are mapped to partitions only once. */
 function checkPartitions([first, ...others]: readonly TopicInfo[]): void {
   const different = others.find(({ partitions }) => partitions.length !== first!.partitions.length)
   if (different === undefined) return

@@ -1,9 +1,9 @@
 /**
- * The offsets that were acknowledged to one producer in one partition, as ranges in the order of the answers.
+ * The offsets acknowledged to one producer in one partition, as ranges in acknowledgement order.
  * Runs on: load threads. Touches: nothing.
  */
 export class OffsetRanges {
-  /** First offset and the one after the last, in pairs. */
+  /** Pairs of start offset and exclusive end offset. */
   readonly bounds: number[] = []
   recordCount = 0
 

@@ -1,5 +1,5 @@
 /**
- * CPU time and memory of processes and threads of this machine, from /proc; nothing elsewhere.
+ * Reads the CPU time and memory of local processes and threads from /proc. Returns nothing on systems without it.
  * Runs on: main. Touches: /proc, reading.
  */
 import { readdirSync, readFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ const startTimeField = 21
 
 function statFields(path: string): string[] | undefined {
   const stat = contentOf(path)
-  // The name in parentheses may hold spaces: fields count from after it, the third is first.
+  // The name in parentheses may contain spaces, so split after it. The result starts at the third field.
   return stat?.slice(stat.lastIndexOf(')') + 2).split(' ')
 }
 
@@ -35,7 +35,7 @@ export function residentMiBOf(pid: number): number | undefined {
   return statusMiB(pid, 'VmRSS')
 }
 
-/** Since the process began, or since its `clear_refs` was written. */
+/** Peak resident memory since the process started, or since its `clear_refs` was last written. */
 export function largestResidentMiBOf(pid: number): number | undefined {
   return statusMiB(pid, 'VmHWM')
 }
@@ -45,7 +45,7 @@ function statusMiB(pid: number, key: string): number | undefined {
   return kibibytes === undefined ? undefined : Number(kibibytes) / 1024
 }
 
-/** Of each thread of a process, in milliseconds by its id; empty where the system does not tell. */
+/** Returns the CPU time of each thread by thread id, or an empty map if the system doesn't report it. */
 export function threadCpuMs(pid: number): Map<number, number> {
   const found = new Map<number, number>()
   for (const id of threadIdsOf(pid)) {
@@ -63,7 +63,7 @@ function threadIdsOf(pid: number): number[] {
   }
 }
 
-/** The most that one thread used between two answers of `threadCpuMs`; undefined: nothing is known. */
+/** Returns the most CPU time that one thread used between two `threadCpuMs` samples, or undefined if unknown. */
 export function busiestMs(before: ReadonlyMap<number, number>, after: ReadonlyMap<number, number>): number | undefined {
   const used = Array.from(after, ([id, cpuMs]) => cpuMs - (before.get(id) ?? 0))
   return used.length === 0 ? undefined : Math.max(...used)

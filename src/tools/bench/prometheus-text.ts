@@ -1,5 +1,5 @@
 /**
- * Reads what a broker's GET /metrics answers, by name: what a release does not expose is absent.
+ * Parses a broker's GET /metrics response for look-up by name. Metrics that a release doesn't expose are absent.
  * Runs on: main. Touches: nothing.
  */
 import { type Histogram, noHistogram } from '#core/threads/metrics/histogram.js'
@@ -15,7 +15,10 @@ const labelPattern = /(\w+)="((?:[^"\\]|\\.)*)"/g
 export class BrokerMetrics {
   private readonly samples = new Map<string, Sample[]>()
 
-  /** `wanted`: names of samples (of a histogram NAME_bucket, NAME_sum, NAME_count); absent: all. */
+  /**
+   * `wanted` lists the sample names to keep (for a histogram: NAME_bucket, NAME_sum, NAME_count). By default all are
+   * kept.
+   */
   constructor(text: string, wanted?: ReadonlySet<string>) {
     for (const line of (wanted === undefined ? text : linesOf(text, wanted)).split('\n')) {
       const parts = line.startsWith('#') ? null : linePattern.exec(line)
@@ -34,13 +37,13 @@ export class BrokerMetrics {
     return this.samples.get(name) ?? []
   }
 
-  /** Over all labels; undefined: it is not exposed. */
+  /** Sums over all labels. Returns undefined if the metric is not exposed. */
   sum(name: string): number | undefined {
     const samples = this.samples.get(name)
     return samples?.reduce((sum, { value }) => sum + value, 0)
   }
 
-  /** Over the labels that `isWanted` takes; empty when it is not exposed. */
+  /** Merges the series that `isWanted` accepts. The result is empty if the metric is not exposed. */
   histogram(name: string, isWanted: (labels: Sample['labels']) => boolean = () => true): Histogram {
     const atMost = new Map<number, number>()
     for (const { labels, value } of this.all(`${name}_bucket`)) {
@@ -58,7 +61,7 @@ export class BrokerMetrics {
   }
 }
 
-/** The lines of the samples wanted, found without looking at all: those of one name stand together. */
+/** Extracts the lines of the wanted samples without parsing every line. Samples with the same name are contiguous. */
 function linesOf(text: string, wanted: ReadonlySet<string>): string {
   let lines = ''
   for (const name of wanted) {

@@ -1,5 +1,5 @@
 /**
- * Reads back everything that a run wrote, from where each partition ended before to where it ends now.
+ * Reads back everything that a run wrote, from each partition's end before the run to its current end.
  * Runs on: main. Touches: the client.
  */
 import { type Client, type ConsumedBatch, StreamBusError } from '#src/client/index.js'
@@ -7,7 +7,7 @@ import type { Place, Sent } from './thread/thread-data.js'
 import { ValueReader } from './value-pool.js'
 import { type Verified, Verifier } from './verifier.js'
 
-/** So long without a record: what is missing by then is lost. */
+/** After this long without a record, whatever is still missing counts as lost. */
 const stalledMs = 30_000
 const lookMs = 1000
 
@@ -16,7 +16,7 @@ export interface ReadBack extends Verified {
   readonly removed: number
 }
 
-/** `onRead` hears of records as they come. Rejects with the signal's reason. */
+/** Calls `onRead` as records arrive. Rejects with the signal's reason if aborted. */
 export async function readBack(
   client: Client,
   places: readonly Place[],
@@ -40,7 +40,7 @@ export async function readBack(
       for (const { partition, offset } of await client.admin().listOffsets(topic, 'earliest')) {
         removed += Math.max(0, offset - (offsets[partition] ?? offset))
       }
-      // During an election this waits for a leader. Without one, reading would stop at the end of any copy.
+      // During an election this waits for a leader. Without one, reading would stop at the end of an arbitrary replica.
       await client.admin().listOffsets(topic, 'latest')
       const from = { offsets }
       const whenOutOfRange = 'earliest'
@@ -51,7 +51,7 @@ export async function readBack(
       }
     }
   } catch (error) {
-    // What could not be read any more has been lost.
+    // Records that can't be read count as lost.
     const isLoss = stalled.signal.aborted || (StreamBusError.is(error) && error.name === 'CORRUPT_MESSAGE')
     if (!isLoss || signal?.aborted) throw error
   } finally {

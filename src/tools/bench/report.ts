@@ -9,7 +9,7 @@ export function printResult(result: RunResult, asJson: boolean): void {
   process.stdout.write(`${asJson ? JSON.stringify(result, undefined, 2) : linesOf(result).join('\n')}\n`)
 }
 
-/** In the order in which they matter: a figure that must not be used says so first. */
+/** Lines are in order of importance, so a void result says so first. */
 function linesOf(result: RunResult): string[] {
   const { records, lateness, cpu } = result
   const lines = [`bench ${result.name}: ${shapeOf(result)}`]

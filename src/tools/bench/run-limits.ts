@@ -1,15 +1,15 @@
 /**
- * What held a figure back, and whether it may be used at all.
+ * Determines what limited a figure, and whether the figure is valid at all.
  * Runs on: main. Touches: nothing.
  */
 import { isRateKept } from './verdicts.js'
 import type { LatencyResult, Load, RunResult } from './run-result.js'
 
-/** A thread that used more of a core than this had nothing left. */
+/** A thread that used more than this share of a core is saturated. */
 const fullPercent = 90
 
 export interface Busy {
-  /** Of the busiest thread of each side, in percent of one core. */
+  /** CPU use of each side's busiest thread, in percent of one core. */
   readonly clientThreadPercent: number | undefined
   readonly brokerThreadPercent: number | undefined
 }
@@ -31,7 +31,7 @@ export function limitOf(load: Load, recordsPerSecond: number, busy: Busy): RunRe
 const leastMaxLatenessMs = 1
 const latenessShare = 0.5
 
-/** Why the load was too late for its latencies to be the broker's; undefined: it was not. */
+/** Returns why the load was too late for its latencies to reflect the broker, or undefined if it was on time. */
 export function latenessProblem(
   lateness: LatencyResult | undefined,
   measured: LatencyResult | undefined,

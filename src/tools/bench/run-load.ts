@@ -1,5 +1,5 @@
 /**
- * Runs one load against a broker and tells what it found. Prints nothing.
+ * Runs one load against a broker and returns the result. Prints nothing.
  * Runs on: main; the load itself runs on threads of its own. Touches: a client of its own, worker threads, /proc.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -23,27 +23,27 @@ export interface LoadProgress {
   readonly phase: 'preparing' | 'warming up' | 'measuring' | 'reading back'
   /** Since the phase began. */
   readonly seconds: number
-  /** How long it takes; of `reading back`, absent. */
+  /** The planned length of the phase; absent for `reading back`. */
   readonly ofSeconds?: number
   readonly records: number
 }
 
 export interface LoadHooks {
-  /** Ends the run: it then rejects with the signal's reason, when everything of it has ended. */
+  /** Aborts the run, which rejects with the signal's reason once everything has shut down. */
   readonly signal?: AbortSignal | undefined
   /** Called ten times a second. */
   readonly onProgress?: ((progress: LoadProgress) => void) | undefined
-  /** What people should know, in a sentence. */
+  /** Receives one-sentence notices for the user. */
   readonly onNotice?: ((text: string) => void) | undefined
 }
 
-/** Threads need so long to hear of a phase; it begins for all at the same time. */
+/** Time for every thread to learn of a phase, so that they all start it together. */
 const leadMs = 30
 const progressIntervalMs = 100
-/** What was acknowledged is delivered soon after. */
+/** Acknowledged records should be delivered well within this time. */
 const deliveryTimeoutMs = 10_000
 
-/** Rejects with USAGE for options that can't be, and with what the client or the broker says. */
+/** Rejects with USAGE for invalid options, or with the client's or the broker's error. */
 export async function runLoad(target: ConnectOptions, options: LoadOptions, hooks: LoadHooks = {}): Promise<RunResult> {
   const plan = planOf(options)
   const calibratedMs = calibrationMs()
@@ -66,7 +66,10 @@ function topicList(names: readonly string[]): string {
   return names.length === 1 ? `topic ${names[0]}` : `topics ${names[0]} to ${names.at(-1)}`
 }
 
-/** Of the broker that answered: all threads measure the same. The others of its cluster stand in if it dies. */
+/**
+ * Lists the connected broker first, so that all threads measure the same one. The rest of its cluster are fallbacks if
+ * it dies.
+ */
 function threadTargetOf({ tls, token, discover }: ConnectOptions, client: Client): ThreadTarget {
   if (typeof token === 'function') {
     throw usage('the token is a function, which threads can not be given', 'Give the token itself.')
@@ -74,7 +77,7 @@ function threadTargetOf({ tls, token, discover }: ConnectOptions, client: Client
   return { servers: [client.server, ...(client.connection.cluster?.urls ?? [])], tls, token, discover }
 }
 
-/** One moment of both sides. */
+/** A sample of the client and the broker at one moment. */
 interface Moment {
   readonly atMs: number
   readonly cpu: NodeJS.CpuUsage
@@ -142,7 +145,7 @@ class Run {
     }
   }
 
-  /** Resolves with how long it took until all of it was acknowledged and delivered. */
+  /** Resolves with the time it took until all of the phase's records were acknowledged and delivered. */
   private async phase(name: LoadProgress['phase'], seconds: number): Promise<number> {
     const { hooks, plan } = this
     const threads = this.threads!
@@ -207,7 +210,7 @@ class Run {
     const fanOut = mergedOf(memories, 'fanOut').result()
     const lateness = mergedOf(memories, 'lateness').result()
     const problem = this.problem(measured, latenessProblem(lateness, endToEnd ?? produce, plan.maxLatenessMs))
-    // Fan-out has one record for many deliveries; what was asked for is records.
+    // Fan-out delivers each record many times, but the requested rate counts records.
     const recordsPerSecond = recordCount / seconds
     const askedPerSecond =
       (isRead && plan.kind === 'fanout' ? totalOf(memories, Counter.acknowledged) : recordCount) / plan.seconds
@@ -274,7 +277,7 @@ class Run {
     return undefined
   }
 
-  /** What was sent and acknowledged, or read. */
+  /** Returns the value bytes that were sent and acknowledged, or read. */
   private bytes(recordCount: number): number {
     const { memories } = this.threads!
     const valueBytes = totalOf(memories, Counter.valueBytes)
@@ -306,7 +309,7 @@ interface Measured {
   readonly verified: ReadBack | undefined
 }
 
-/** Numbers of records, which begin with one for each place. */
+/** The buffer is indexed by record number, and the numbers begin with one record for each place. */
 function reachedOf(plan: LoadPlan, { places }: LoadTopics): SharedArrayBuffer | undefined {
   if (plan.kind !== 'fanout') return undefined
   const count = places.length + Math.ceil((plan.warmUpSeconds + plan.seconds) * plan.rate!) + 2

@@ -1,16 +1,16 @@
 /**
- * What one measured run found: the one shape that every driver writes and every report, comparison and objective reads.
+ * The result of one measured run: the format that every driver writes and every report, comparison and objective reads.
  * Runs on: main. Touches: nothing.
  */
 
-/** Grows by new optional fields; a reader refuses a higher number. */
+/** The format grows by adding optional fields. A reader rejects a higher version. */
 export const runResultVersion = 1
 
-/** How the load was; kept with the result so that two results can be told apart. Times in seconds, sizes in bytes. */
+/** Describes the load, so that two results can be distinguished. Times are in seconds, sizes in bytes. */
 export interface Load {
   readonly kind: 'produce' | 'consume' | 'e2e' | 'fanout' | 'replay'
   readonly topics: number
-  /** Of each topic. */
+  /** Partitions per topic. */
   readonly partitions: number
   readonly connections: number
   readonly threads: number
@@ -20,14 +20,14 @@ export interface Load {
   readonly batchBytes: number
   readonly lingerMs: number
   readonly compression: string
-  /** Records a second over all connections; absent: flat out. */
+  /** Records per second over all connections; absent if unlimited. */
   readonly rate?: number
   /** With a rate: records fall due together in steps of this many milliseconds. */
   readonly stepMs?: number
   readonly subscribers?: number
   /** A closed loop: the next record was sent when the one before was delivered. */
   readonly oneAtATime?: boolean
-  /** Of `consume`: each record was looked at, not only batches. */
+  /** For `consume`: every record was decoded, not just whole batches. */
   readonly decode?: boolean
   readonly flush: string
 }
@@ -61,7 +61,7 @@ export interface TimelinePoint {
   readonly gcPauseMs?: number
 }
 
-/** One thread of the broker over the run. */
+/** Garbage collection in one broker thread during the run. */
 export interface GcResult {
   readonly thread: string
   readonly pausesOver1Ms: number
@@ -70,7 +70,7 @@ export interface GcResult {
   readonly heapBytesPerRecord?: number
 }
 
-/** One part of the broker's way of a produce, by the requests that it timed; milliseconds. */
+/** One stage of the broker's produce path, measured on the requests that the broker timed. */
 export interface StageResult {
   /** As in the broker's metric: receive, ring, gather, commit, reply, send, total. */
   readonly stage: string
@@ -82,9 +82,9 @@ export interface StageResult {
 
 export interface RunResult {
   readonly version: typeof runResultVersion
-  /** Of the row, such as `produce 100 B, 1 partition, flat out`. */
+  /** The name of the result row, such as `produce 100 B, 1 partition, flat out`. */
   readonly name: string
-  /** Who was measured: `StreamBus`, `Kafka, synced` and so on. */
+  /** The system that was measured: `StreamBus`, `Kafka, synced` and so on. */
   readonly subject: string
   /** ISO 8601. */
   readonly startedAt: string
@@ -104,22 +104,22 @@ export interface RunResult {
     readonly acknowledged: number
     readonly failed: number
     readonly delivered?: number
-    /** Read back after the run, every acknowledged offset: absent when it was not verified. */
+    /** Found by reading back every acknowledged offset after the run; absent if the run was not verified. */
     readonly lost?: number
     readonly duplicated?: number
     readonly outOfOrder?: number
   }
-  /** Of a record that failed. */
+  /** The first error that failed a record. */
   readonly firstError?: string
   readonly recordsPerSecond: number
   readonly mebibytesPerSecond: number
   readonly latency: {
     readonly produce?: LatencyResult
     readonly endToEnd?: LatencyResult
-    /** Until the last of the subscribers had it. */
+    /** Latency until the last subscriber received the record. */
     readonly fanOut?: LatencyResult
   }
-  /** In a cluster: the longest time for which a partition had records waiting, and no acknowledgement. */
+  /** In a cluster: the longest time that a partition had records waiting without an acknowledgement. */
   readonly longestGapMs?: number
   /** How late the load itself was; it is part of the latency. */
   readonly lateness?: LatencyResult
@@ -133,16 +133,16 @@ export interface RunResult {
     readonly residentMiB?: number
     readonly largestResidentMiB?: number
     readonly gc?: readonly GcResult[]
-    /** Of produce: in the order in which a request passes them. */
+    /** The stages of a produce request, in order. */
     readonly stages?: readonly StageResult[]
   }
-  /** What has no field of its own, such as `readyMs` of a start; the unit is in the name. */
+  /** Figures without a field of their own, such as a start's `readyMs`. Each name includes its unit. */
   readonly figures?: Readonly<Record<string, number>>
   readonly timeline: readonly TimelinePoint[]
-  /** What held the figure back, told when it can be told. */
+  /** What limited the figure, if that can be determined. */
   readonly limitedBy?: 'broker' | 'client' | 'rate'
-  /** Why the figure must not be used: the load was late beyond its bound, records were lost by the harness itself... */
+  /** Why the figure must not be used, for example because the load was too late or the harness itself lost records. */
   readonly void?: string
-  /** A fixed loop of arithmetic before the run: how fast the machine was just then. */
+  /** The time of a fixed arithmetic loop before the run, which shows how fast the machine was. */
   readonly calibrationMs: number
 }

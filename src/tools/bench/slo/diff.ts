@@ -14,29 +14,29 @@ export interface DiffRow {
   readonly after: number
   readonly beforeRuns: number
   readonly afterRuns: number
-  /** After by before; undefined where a zero is among them: then the change is of the difference. */
+  /** After divided by before. Undefined if any value is zero, in which case `change` is based on the difference. */
   readonly ratio?: number
-  /** Of the ratio, or of the difference. */
+  /** The confidence interval of the ratio, or of the difference. */
   readonly interval?: readonly [low: number, high: number]
   readonly change: Change
-  /** How much worse, in percent; negative: better. Undefined where there is no ratio. */
+  /** How much worse, in percent; negative if better. Undefined if there is no ratio. */
   readonly worsePercent?: number
 }
 
 export interface Diff {
   readonly rows: readonly DiffRow[]
-  /** Rows that only one of them has. */
+  /** Rows that only one of the files has. */
   readonly onlyBefore: readonly string[]
   readonly onlyAfter: readonly string[]
-  /** What makes the comparison doubtful: another machine, another load, void runs. */
+  /** Reasons to doubt the comparison: a different machine, a different load, void runs. */
   readonly notes: readonly string[]
 }
 
-/** Of a latency these; the others and the highest move too much from run to run to be shown unasked. */
+/** The figures shown by default. Other percentiles and the maximum vary too much from run to run. */
 const shown = /^(recordsPerSecond|brokerCpu|clientCpu|brokerMemory|.*\.(p50|p99|p99\.9))$/
 
 export interface DiffOptions {
-  /** Every figure that both have. */
+  /** Compare every figure that both files have. */
   readonly all?: boolean
 }
 
@@ -87,7 +87,7 @@ function worseBy({ wanted }: Figure, factor: number): number {
   return (wanted === 'at most' ? factor - 1 : 1 / factor - 1) * 100
 }
 
-/** Beyond this the machines, or their moments, were not alike. */
+/** Calibration times that differ by more than this factor mean that the machines, or their conditions, differed. */
 const calibrationSlack = 1.15
 
 function notesOn(name: string, one: readonly RunResult[], other: readonly RunResult[]): string[] {
@@ -144,8 +144,8 @@ function changeText({ change, beforeRuns, afterRuns }: DiffRow): string {
 }
 
 /**
- * What a gate complains of: figures that are worse by more than so many percent and surely so, and all that can't be
- * told. Nothing to compare is no pass.
+ * Lists what fails a gate: figures that are significantly worse by more than `percent`, and all that can't be decided.
+ * Having nothing to compare also fails.
  */
 export function regressions({ rows, onlyBefore }: Diff, percent: number): string[] {
   const lines = onlyBefore.map((name) => `missing: ${name} is not in the second file`)
