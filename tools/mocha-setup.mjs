@@ -1,6 +1,6 @@
 /**
  * Runs before the tests of each mocha process. Chai checks the names of its assertions through proxies, which makes an
- * assertion take four times as long (3.6 instead of 0.9 us). Our assertions are calls, so a wrong name throws anyway.
+ * assertion take four times as long (3.6 instead of 0.9 us). A misspelled call throws without them, too.
  */
 import { config } from 'chai'
 import { cacheWorkers } from '../build/test/support/cached-workers.js'
