@@ -26,8 +26,9 @@ import type { FromMetadata, ToMetadata } from '#core/cluster/metadata/metadata-c
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
-// A broker loads it when it needs it; in a simulation nothing can be loaded, only be there already.
+// A broker loads these on demand. A simulation cannot load a module, so they must be there already.
 import '#src/broker/gateway/gateway.js'
+import '#src/broker/jobs/leader-jobs.js'
 import type { Broker } from '#src/broker/start-broker.js'
 import { startLoaded } from '#src/broker/start-broker.js'
 import type { LoadedConfig } from '#src/broker/config/config-layers.js'
