@@ -1,5 +1,5 @@
 /**
- * Where the time of a produce went, stage by stage, out of the broker's own metrics over a run.
+ * Breaks down produce latency by stage, using the broker's own metrics for a run.
  * Runs on: main. Touches: nothing.
  */
 import { countsBetween, percentileMs, totalCount } from '#core/threads/metrics/histogram.js'
@@ -7,7 +7,7 @@ import { stageLabels } from '#core/threads/metrics/metric-table.js'
 import type { BrokerMetrics } from './prometheus-text.js'
 import type { StageResult } from './run-result.js'
 
-/** In the order in which a request passes them; undefined: the broker does not tell, or timed no request. */
+/** Returns the stages in request order, or undefined if the broker doesn't report them or timed no request. */
 export function stageResults(
   before: BrokerMetrics | undefined,
   after: BrokerMetrics | undefined,

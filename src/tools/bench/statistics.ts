@@ -1,18 +1,17 @@
 /**
- * What few repeated runs allow to say: a median, and how much one group of runs differs from another with which
- * confidence. Nothing is assumed of the distribution, and nothing is random.
+ * Statistics for a few repeated runs: the median, and the difference between two groups of runs with its confidence
+ * interval. The methods are distribution-free and deterministic.
  * Runs on: main. Touches: nothing.
  *
- * The difference is Hodges and Lehmann's: the median of all differences between a run of the one and a run of the
- * other. Its interval comes from the exact distribution of Mann and Whitney's U (Hollander, Wolfe, Nonparametric
- * Statistical Methods, 4.3): the k-th smallest to the k-th largest of these differences. With three runs against three
- * no interval of 95 % exists, since the most extreme order of them has a chance of 1 in 20 on either side; then there
- * is none.
+ * The difference is the Hodges-Lehmann estimate: the median of all pairwise differences between the two groups. Its
+ * interval comes from the exact distribution of the Mann-Whitney U (Hollander, Wolfe, Nonparametric Statistical
+ * Methods, 4.3): the k-th smallest to the k-th largest of these differences. Three runs against three have no 95 %
+ * interval, because their most extreme order has a chance of 1 in 20 on either side.
  */
 import type { LatencyResult } from './run-result.js'
 
 export interface Spread {
-  /** Of an even number of values the mean of the middle two. */
+  /** For an even number of values, the mean of the middle two. */
   readonly median: number
   readonly lowest: number
   readonly highest: number
@@ -51,13 +50,13 @@ export function latencyOf(times: number[]): LatencyResult {
 }
 
 export interface Difference {
-  /** The middle one. */
+  /** The median of the pairwise differences. */
   readonly estimate: number
-  /** Undefined: too few runs for this confidence. */
+  /** Undefined if there are too few runs for this confidence level. */
   readonly interval?: readonly [low: number, high: number]
 }
 
-/** Of `after` from `before`: positive when it is more. Undefined when either is empty. */
+/** Estimates `after` minus `before`. Returns undefined if either is empty. */
 export function difference(before: readonly number[], after: readonly number[]): Difference | undefined {
   const all = after.flatMap((one) => before.map((other) => one - other)).sort((a, b) => a - b)
   const estimate = median(all)
@@ -66,7 +65,7 @@ export function difference(before: readonly number[], after: readonly number[]):
   return rank === 0 ? { estimate } : { estimate, interval: [all[rank - 1]!, all[all.length - rank]!] }
 }
 
-/** The same as a factor: 2 when `after` is twice as much. All values are above 0. */
+/** Like `difference`, but as a factor: 2 if `after` is twice `before`. All values must be positive. */
 export function ratio(before: readonly number[], after: readonly number[]): Difference | undefined {
   const logs = difference(before.map(Math.log), after.map(Math.log))
   if (logs === undefined) return undefined
@@ -75,20 +74,20 @@ export function ratio(before: readonly number[], after: readonly number[]): Diff
   return { estimate: Math.exp(estimate), interval: [Math.exp(interval[0]), Math.exp(interval[1])] }
 }
 
-/** How sure an interval is to hold the true difference. */
+/** The confidence level of the intervals. */
 export const confidence = 0.95
 const tail = (1 - confidence) / 2
 const tailDeviations = 1.96
 
-/** Whether so many runs can have an interval at all. */
+/** Whether this many runs are enough to give an interval. */
 export function areEnough(beforeCount: number, afterCount: number): boolean {
   return rankOf(beforeCount, afterCount) > 0
 }
 
-/** From here on the normal distribution is near enough, and the counting would take long. */
+/** Above this many pairs the normal approximation is close enough, and exact counting would be slow. */
 const maxCounted = 2500
 
-/** The largest k with a chance of at most 2.5 % that U is below k; 0: there is none. */
+/** Returns the largest k for which the chance that U is below k is at most 2.5 %, or 0 if there is none. */
 function rankOf(one: number, other: number): number {
   if (one * other > maxCounted) {
     const deviation = Math.sqrt((one * other * (one + other + 1)) / 12)
@@ -102,7 +101,7 @@ function rankOf(one: number, other: number): number {
   return rank
 }
 
-/** How many orders of `one` and `other` values have each U from 0 to one * other. */
+/** For each U from 0 to one * other, counts the orderings of `one` and `other` values that have it. */
 function orderCounts(one: number, other: number): number[] {
   // The Gaussian binomial coefficient: the product of (1 - x^(other + i)) / (1 - x^i) for i from 1 to `one`.
   const counts = new Array<number>(one * other + 1).fill(0)

@@ -1,5 +1,6 @@
 /**
- * What one load thread counts, in shared memory: the thread writes, main reads while it runs and clears it in between.
+ * One load thread's counters, in shared memory. The thread writes them; the main thread reads them during a phase and
+ * clears them between phases.
  * Runs on: main and load threads. Touches: its memory.
  *
  *  0            64           then four histograms: produce, endToEnd, fanOut, lateness
@@ -10,7 +11,7 @@
  */
 import { bucketCount, LatencyHistogram } from './latency-histogram.js'
 
-/** Where each counter is. */
+/** The index of each counter. */
 export const Counter = { sent: 0, acknowledged: 1, failed: 2, delivered: 3, valueBytes: 4, longestGapMs: 5 } as const
 const latencyNames = ['produce', 'endToEnd', 'fanOut', 'lateness'] as const
 
@@ -28,7 +29,7 @@ export class ThreadMemory implements Record<LatencyName, LatencyHistogram> {
   readonly endToEnd: LatencyHistogram
   readonly fanOut: LatencyHistogram
   readonly lateness: LatencyHistogram
-  /** The alarm of the thread's pace: grows when there may be something to send. */
+  /** The pacer increments this when the thread may have something to send. */
   readonly alarm: Int32Array
   private readonly counters: Float64Array
 
@@ -47,17 +48,17 @@ export class ThreadMemory implements Record<LatencyName, LatencyHistogram> {
     return this.counters[counter]!
   }
 
-  /** Called by the thread alone. */
+  /** Only the load thread may call this. */
   add(counter: CounterIndex, count: number): void {
     this.counters[counter]! += count
   }
 
-  /** Keeps the largest value. Called by the thread alone. */
+  /** Keeps the largest value. Only the load thread may call this. */
   raise(counter: CounterIndex, value: number): void {
     if (value > this.counters[counter]!) this.counters[counter] = value
   }
 
-  /** While the thread is idle: what was counted so far was the warm-up. */
+  /** Discards the counts so far, which belong to the warm-up. Call it only while the thread is idle. */
   clear(): void {
     this.counters.fill(0)
     for (const name of latencyNames) this[name].counts.fill(0)
@@ -68,12 +69,12 @@ function histogramAt(buffer: SharedArrayBuffer, index: number): LatencyHistogram
   return new LatencyHistogram(new Uint32Array(buffer, histogramsAt + index * histogramBytes, bucketCount))
 }
 
-/** Over all threads. */
+/** Sums a counter over all threads. */
 export function totalOf(memories: readonly ThreadMemory[], counter: CounterIndex): number {
   return memories.reduce((sum, memory) => sum + memory.count(counter), 0)
 }
 
-/** Over all threads, as a copy. */
+/** Merges a histogram over all threads into a new one. */
 export function mergedOf(memories: readonly ThreadMemory[], name: LatencyName): LatencyHistogram {
   return memories.reduce((sum, memory) => sum.add(memory[name]), new LatencyHistogram())
 }

@@ -1,5 +1,5 @@
 /**
- * Looks once a second at what the threads count and at the broker, for the points over time.
+ * Samples the threads' counters and the broker once a second, to build the timeline.
  * Runs on: main. Touches: a timer, the threads' memory (reading), the broker watch.
  */
 import { brokerFigures, type BrokerSample, type BrokerWatch } from './broker-watch.js'
@@ -8,13 +8,12 @@ import { Counter, mergedOf, type ThreadMemory, totalOf } from './thread-memory.j
 
 const intervalMs = 1000
 const figures = 3
-/** Enough for V8 to compile what goes over all buckets. */
+/** Enough for V8 to compile the loops over all buckets. */
 const warmUpSamples = 30
 
 /**
- * What a look costs the machine, it costs what is measured, once in a second. Call it before the warm-up: the passes
- * over the buckets take 0.3 to 1.8 ms when they were compiled, waits included, and 0.4 to 5 when not (two cores, two or
- * three runs).
+ * Call this before the warm-up, because sampling takes CPU from the measured load every second. The passes over the
+ * buckets take 0.3 to 1.8 ms once compiled, waits included, and 0.4 to 5 ms before (two cores, two or three runs).
  */
 export function warmUpSampling(memories: readonly ThreadMemory[]): void {
   const before = mergedOf(memories, 'produce')
@@ -40,7 +39,7 @@ export class Timeline {
   private looking: Promise<void> = Promise.resolve()
   private readonly timer: NodeJS.Timeout
 
-  /** Begins at once, with the sample of now. */
+  /** Starts immediately, with `broker` as the current sample. */
   constructor(kind: Load['kind'], memories: readonly ThreadMemory[], watch: BrokerWatch, broker: BrokerSample) {
     this.memories = memories
     this.watch = watch
@@ -54,14 +53,14 @@ export class Timeline {
     }, intervalMs)
   }
 
-  /** Resolves when the last look is over. What is left of a second is no point of its own. */
+  /** Resolves when the last sample is done. A final partial second gets no point. */
   async end(): Promise<void> {
     clearInterval(this.timer)
     await this.looking
   }
 
   private async look(): Promise<void> {
-    // What is counted first, so that it belongs to the clock beside it.
+    // Read the counters first, so that they match the time read with them.
     const nowMs = performance.now()
     const records = totalOf(this.memories, this.counter)
     const latency = mergedOf(this.memories, this.latencyName)

@@ -1,5 +1,5 @@
 /**
- * The values that a load sends: each says whose and the how manyth it is and when it was due; no two are the same.
+ * The values that a load sends. Each is unique and carries its producer's tag, its sequence number and its due time.
  * Runs on: load threads; main reads them back. Touches: its memory, randomness when it is made.
  *
  *  0               8               16        20                        end - 4
@@ -7,8 +7,8 @@
  *  | number: f64   | due: f64, ms  | tag: u32| random bytes or words | seal:u32|    big-endian
  *  +---------------+---------------+---------+-----------------------+---------+
  *
- * tag: of the producer, in this run alone. seal: of number and tag, so that a value that was cut, moved or mixed with
- * another is found; the batch's CRC covers what lies between.
+ * The tag identifies the producer within this run. The seal is computed from the number and the tag, to detect a value
+ * that was truncated, shifted or mixed with another. The batch's CRC covers the bytes in between.
  */
 import { randomFillSync } from 'node:crypto'
 import type { ValueSizes } from './value-sizes.js'
@@ -19,10 +19,13 @@ const tagAt = 16
 const bodyAt = 20
 const sealBytes = 4
 export const headBytes = bodyAt + sealBytes
-/** A due time of records that are not measured. */
+/** The due time of records that are not measured. */
 export const notDue = 0
 
-/** So many bytes of values are made; they come in turn, so that a batch rarely holds two with the same random bytes. */
+/**
+ * The total size of the pool's values. They are used in rotation, so a batch rarely holds two with the same random
+ * bytes.
+ */
 const poolBytes = 1 << 20
 const minValues = 64
 const maxValues = 8192
@@ -38,10 +41,10 @@ export class ValuePool {
   private readonly view: DataView
   private readonly tag: number
   private at = 0
-  /** Of the next value; so many were made. */
+  /** The number of values handed out, which is also the next value's number. */
   count = 0
 
-  /** `isText`: words instead of random bytes, which no codec could pack. */
+  /** If `isText`, values are words instead of random bytes, which no codec could compress. */
   constructor(sizes: ValueSizes, tag: number, isText: boolean) {
     const wanted = Math.floor(poolBytes / sizes.meanBytes)
     const valueCount = Math.min(maxValues, Math.max(minValues, wanted))
@@ -63,7 +66,7 @@ export class ValuePool {
     }
   }
 
-  /** The next value; valid until as many others were taken as the pool has. */
+  /** Returns the next value, which stays valid until the pool wraps around. */
   next(dueMs: number): Buffer {
     const { view, at } = this
     const number = this.count++
@@ -76,14 +79,14 @@ export class ValuePool {
   }
 }
 
-/** Reads values that lie in bytes that change seldom: one DataView serves all of a batch. */
+/** Reads values in place. The underlying bytes rarely change, so one DataView serves a whole batch. */
 export class ValueReader {
   private bytes: Uint8Array = new Uint8Array(0)
   private view = new DataView(this.bytes.buffer)
   private start = 0
   private end = 0
 
-  /** False: it is none of ours. */
+  /** Returns false if the value can't be one of the benchmark's. */
   over(bytes: Uint8Array, start: number, end: number): boolean {
     if (bytes !== this.bytes) {
       this.bytes = bytes
@@ -117,7 +120,7 @@ const words =
   'to total track train user value vehicle west zone'
 const vocabulary = words.split(' ')
 
-/** Text of words at random: gzip makes about a third of it. */
+/** Fills `bytes` with random words, which gzip compresses to about a third. */
 function fillWithWords(bytes: Buffer): void {
   const random = randomFillSync(new Uint32Array(4096))
   let at = 0

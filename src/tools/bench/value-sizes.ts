@@ -42,7 +42,7 @@ export class ValueSizes {
     return Math.max(...this.shares.map((share) => share.maxBytes))
   }
 
-  /** `random`: from 0 to less than 1. */
+  /** `random` must be at least 0 and less than 1. */
   sizeFor(random: number): number {
     let at = random * this.weight
     const share = this.shares.find(({ weight }) => (at -= weight) < 0) ?? this.shares.at(-1)!

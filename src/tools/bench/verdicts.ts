@@ -1,5 +1,5 @@
 /**
- * The judge of all benchmarks: whether runs hold an objective, keep their rate, or differ from other runs.
+ * The checks that all benchmarks share: whether runs meet an objective, keep their rate, or differ from other runs.
  * Runs on: main. Touches: nothing.
  */
 import { type Bound, isHeld, marginShare } from './bound.js'
@@ -13,7 +13,7 @@ export interface BoundResult {
   readonly marginPercent?: number
 }
 
-/** Judges one value per run. Undefined without values: an objective that wasn't measured is never held. */
+/** Checks one value per run. Returns undefined if there are no values, because an unmeasured objective never holds. */
 export function checkValues(values: readonly number[], bound: Bound, by: 'median' | 'worst'): BoundResult | undefined {
   const spread = spreadOf(values)
   if (spread === undefined) return undefined
@@ -29,7 +29,7 @@ export function isRateKept(share: number): boolean {
   return share >= 0.98
 }
 
-/** same: within the noise. too few: the runs give no interval. */
+/** `same` means within the noise. `too few` means that the runs give no interval. */
 export type Change = 'better' | 'worse' | 'same' | 'too few'
 
 /** A change counts if its whole interval lies on one side of `unchanged`: 1 for a ratio, 0 for a difference. */

@@ -1,10 +1,11 @@
 /**
- * Holds what was read back against what was acknowledged: each record once, whole, in its producer's order.
+ * Compares what was read back with what was acknowledged. Each record must appear once, intact, and in its producer's
+ * order.
  * Runs on: main. Touches: memory, one bit a record.
  *
- * Every value has its producer's tag and a number that the producer gave once, so a number that is missing at the
- * acknowledged offsets is a record that was lost, one that comes again is a duplicate, and one below an earlier one of
- * the same producer and partition is out of order.
+ * Every value carries its producer's tag and a number that the producer used once. A number that is missing from the
+ * acknowledged offsets is lost, and a repeated one is a duplicate. A number below an earlier one from the same producer
+ * and partition is out of order.
  */
 import type { Sent } from './thread/thread-data.js'
 
@@ -17,7 +18,7 @@ export interface Verified {
 class Source {
   readonly seen: Uint32Array
   readonly last: Float64Array
-  /** By place: into its bounds, and the bounds sorted. */
+  /** For each place: a cursor into its bounds, and the sorted bounds. */
   readonly cursors: Int32Array
   readonly bounds: readonly Float64Array[]
   acknowledgedCount = 0
@@ -33,7 +34,7 @@ class Source {
     }
   }
 
-  /** Offsets of a place come in order. */
+  /** The offsets of each place must be passed in order. */
   isAcknowledged(place: number, offset: number): boolean {
     const bounds = this.bounds[place]!
     let at = this.cursors[place]!
@@ -43,7 +44,7 @@ class Source {
   }
 }
 
-/** Answers on several connections come in any order; nothing to do when they came in the log's. */
+/** Responses on several connections arrive in any order. Skips the sort if they arrived in log order. */
 function sortedBounds(bounds: readonly number[]): Float64Array {
   const pairs = Array.from({ length: bounds.length / 2 }, (_, index) => [bounds[2 * index]!, bounds[2 * index + 1]!])
   if (pairs.some(([start], index) => index > 0 && start! < pairs[index - 1]![0]!)) pairs.sort(([a], [b]) => a! - b!)
@@ -61,14 +62,14 @@ export class Verifier {
     this.sources = new Map(sent.map((one) => [one.tag, new Source(one)]))
   }
 
-  /** A whole record, as it lies at an offset of a place; those of a place in the order of their offsets. */
+  /** Counts an intact record found at an offset of a place. Each place's records must be passed in offset order. */
   found(place: number, offset: number, tag: number, number: number): void {
     if (tag !== this.lastTag) {
       this.lastTag = tag
       this.lastSource = this.sources.get(tag)
     }
     const source = this.lastSource
-    // Of somebody else, or of no number that was ever given.
+    // Ignore records from other producers, and numbers that were never issued.
     if (source === undefined || !(number >= 0 && number < source.seen.length * 32)) return
     const word = number >>> 5
     const bit = 1 << (number & 31)

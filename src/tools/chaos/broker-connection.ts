@@ -1,5 +1,5 @@
 /**
- * A connection that stays with one broker: to inject faults into it, and to read its own copies.
+ * A connection pinned to one broker, for injecting faults into it and reading its own replicas.
  * Runs on: the command line. Touches: that connection.
  */
 import type { Fault } from '#core/base/chaos/fault-table.js'
@@ -50,7 +50,7 @@ export class BrokerConnection {
     return this.send({ brokerId: this.brokerId, kind: 'heal', durationMs: 0, amountMs: 0, peers: [] })
   }
 
-  /** The broker asks whichever broker it takes for the leader, which may be itself. */
+  /** The broker asks whichever broker it believes to be the leader, which may be itself. */
   async latest(partitionId: number, timeoutMs: number): Promise<number> {
     const call = listOffsetsCall({ partitionId, timestampMs: timestampOf('latest') })
     return (await this.request(call, timeoutMs)).offset

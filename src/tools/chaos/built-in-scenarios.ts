@@ -13,7 +13,7 @@ function scenario(name: string, description: string, steps: Step[], changes: Par
   return { ...scenarioDefaults, name, description, steps, ...changes }
 }
 
-/** With one partition, the follower leads nothing of the load. */
+/** With one partition, the follower leads none of the load's partitions. */
 const unnoticed = { partitions: 1, longestWaitMs: 1000 }
 
 // biome-ignore format: a table

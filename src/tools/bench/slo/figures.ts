@@ -1,6 +1,6 @@
 /**
- * The figures of a run that objectives, reports and comparisons speak of: a table. Profiles, their documentation and
- * their JSON schema are made from its rows.
+ * The table of a run's figures that objectives, reports and comparisons refer to. Profiles, their documentation and
+ * their JSON schema are derived from its rows.
  * Runs on: main. Touches: nothing.
  */
 import { bytesText, countText, latencyText, threeFigures } from '#core/base/text/quantities.js'
@@ -18,16 +18,19 @@ export type FigureUnit =
   | 'bytes'
 
 export interface Figure {
-  /** As profiles name it; with a point: below the name before it, as `produce.p99`. */
+  /** The name in profiles. A dot means nesting, as in `produce.p99`. */
   readonly id: string
-  /** For people: `produce P99`. */
+  /** The display name, such as `produce P99`. */
   readonly title: string
   readonly unit: FigureUnit
   /** Which way an objective bounds it, and which way is better. */
   readonly wanted: 'at most' | 'at least'
-  /** Of repeated runs the median is judged; of what must never happen the worst, whatever else was void about it. */
+  /**
+   * Repeated runs are checked by their median. Things that must never happen are checked by the worst run, even a void
+   * one.
+   */
   readonly judgedBy: 'median' | 'worst'
-  /** What a slower machine does to it: takes longer, does less, nothing. */
+  /** Whether a slower machine raises the figure, lowers it, or has no effect. */
   readonly onSlowMachine: 'more' | 'less' | 'same'
   readonly about: string
   /** Undefined when this kind of load does not have it, or it could not be measured. */
@@ -46,7 +49,7 @@ function timed(title: string, unit: FigureUnit, about: string, read: Row['read']
   return { ...common, title, unit, onSlowMachine: 'more', about, read }
 }
 
-/** Of the thread where it is worst. */
+/** Returns the highest value among the broker's threads. */
 function worstThread(run: RunResult, of: (thread: GcResult) => number | undefined): number | undefined {
   const values = (run.broker.gc ?? []).map(of).filter((value) => value !== undefined)
   return values.length === 0 ? undefined : Math.max(...values)
@@ -127,7 +130,7 @@ const rows: Readonly<Record<string, Row>> = {
 
 export type LatencyKind = keyof RunResult['latency']
 
-/** What latencies are measured of: their names in profiles and for people. */
+/** The kinds of latency, with their names in profiles and their display names. */
 export const latencyKinds: readonly { readonly id: LatencyKind; readonly title: string; readonly about: string }[] = [
   { id: 'produce', title: 'produce', about: 'From when a record was due until it was acknowledged.' },
   { id: 'endToEnd', title: 'end to end', about: 'From when a record was due until a subscriber received it.' },
@@ -161,7 +164,7 @@ export const figures: readonly Figure[] = [
   ...latencyFigures,
 ].map((figure) => ({ ...figure, read: (run) => finite(figure.read(run)) }))
 
-/** A file of results may have been written by anything: what is no number is not there. */
+/** A results file may come from any program, so anything but a finite number counts as absent. */
 export function finite(value: unknown): number | undefined {
   return typeof value === 'number' && Number.isFinite(value) ? value : undefined
 }
@@ -172,7 +175,7 @@ export function figureOf(id: string): Figure | undefined {
   return byId.get(id)
 }
 
-/** These hold for every load that measures them, whether its profile says so or not. */
+/** Objectives that apply to every load that measures them, whether or not its profile states them. */
 export const implied: readonly string[] = ['lost', 'duplicated', 'outOfOrder', 'failed']
 
 /** `4.25 ms`, `612,000 records/s`, `0`. */

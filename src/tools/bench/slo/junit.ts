@@ -2,7 +2,8 @@
  * A report as JUnit XML, the way Jenkins, GitLab and others read it: a suite for each load, a case for each objective.
  * Runs on: main. Touches: nothing.
  *
- * Missed is a failure; void, not measured and a load that did not run are errors: a test that did not take place.
+ * A missed objective is a failure. Void or unmeasured objectives and loads that did not run are errors, because the
+ * test did not take place.
  */
 import { escapeXml } from '../../plot/markup.js'
 import type { ObjectiveResult, SloReport } from './slo-report.js'
@@ -29,7 +30,7 @@ function suiteOf(report: SloReport, load: string): Suite {
   const failure = report.failures.find((one) => one.load === load)
   const runs = report.runs.filter((run) => run.name === load)
   const cases = objectives.map(caseOf)
-  // A load without objectives that could not run would else be told of nowhere.
+  // Without this case, a failed load that has no objectives would not be reported at all.
   if (failure !== undefined) cases.unshift(testCase(load, 'runs to its end', [element('error', failure.message)]))
   const failures = objectives.filter(({ verdict }) => verdict === 'missed').length
   const errors = cases.length - failures - objectives.filter(({ verdict }) => verdict === 'held').length
@@ -47,7 +48,7 @@ function suiteOf(report: SloReport, load: string): Suite {
   return { lines: [open, ...cases, '  </testsuite>'], tests: cases.length, failures, errors }
 }
 
-/** Its name is the same from run to run, whatever the bound: servers keep the history of a case by its name. */
+/** The name leaves out the bound, because CI servers track a case's history by its name. */
 function caseOf(one: ObjectiveResult): string {
   const bound = boundText(one)
   const measured = valueText(one, one.measured)
@@ -73,7 +74,7 @@ function output(text: string): string {
   return `<system-out>${escapeXml(text)}</system-out>`
 }
 
-/** The message is what lists show, the text what a case shows. */
+/** Lists show the message, and the case's own view shows the text. */
 function element(name: 'failure' | 'error', message: string): string {
   return `<${name}${attributes({ message, type: name })}>${escapeXml(message)}</${name}>`
 }

@@ -1,9 +1,9 @@
 /**
- * The objectives of a profile's load: which runs count, and which bounds the judge gets.
+ * The objectives of a profile's load: which runs count, and which bounds they are checked against.
  * Runs on: main. Touches: nothing.
  *
- * The median of the runs is judged, but what must never happen (loss, duplicates, order, refusals) by the worst run,
- * void ones included. An objective whose figure nobody measured is not held: silence is no success.
+ * Objectives are checked against the median run. Things that must never happen (loss, duplicates, reordering, refusals)
+ * are checked against the worst run, including void ones. An objective that was not measured does not hold.
  */
 import { checkValues } from '../verdicts.js'
 import type { RunResult } from '../run-result.js'
@@ -18,7 +18,10 @@ export function slownessOf({ calibrationMs }: Pick<Profile, 'calibrationMs'>, ru
   return calibrationMs === undefined || now === undefined ? 1 : Math.max(1, now / calibrationMs)
 }
 
-/** `runs`: those of this load. `failure`: what ended them. `isStopped`: fewer than planned is nobody's fault. */
+/**
+ * `runs` are this load's runs, and `failure` is the error that ended them. If `isStopped`, missing runs are not held
+ * against the load.
+ */
 export function checkObjectives(
   load: ProfileLoad,
   runs: readonly RunResult[],
@@ -29,7 +32,7 @@ export function checkObjectives(
     const figure = figureOf(bound.figure)!
     const usable = figure.judgedBy === 'worst' ? runs : runs.filter((run) => run.void === undefined)
     const values = usable.map((run) => figure.read(run)).filter((value) => value !== undefined)
-    // A rate that is asked for is kept or not, however slow the machine.
+    // A requested rate must be kept however slow the machine is.
     const isAskedFor = figure.wanted === 'at least' && load.options.rate !== undefined
     const widened = isAskedFor ? bound.bound : widen(figure, bound.bound, slowness)
     const fields = {
@@ -53,7 +56,7 @@ export function checkObjectives(
   })
 }
 
-/** What is stated, and what holds for every load that measures it. */
+/** Returns the stated bounds, plus the implied ones that the runs measured. */
 function boundsOf({ bounds }: ProfileLoad, runs: readonly RunResult[]): Bound[] {
   const stated = new Set(bounds.map(({ figure }) => figure))
   const isMeasured = (id: string) => runs.some((run) => figureOf(id)!.read(run) !== undefined)

@@ -28,7 +28,7 @@ function entries(files: OutputFiles): [keyof OutputFiles, string][] {
   })
 }
 
-/** Before minutes are spent on what then can't be kept. Throws USAGE. */
+/** Checks that the files are writable before minutes are spent on results that can't be saved. Throws USAGE. */
 export function checkOutputs(files: OutputFiles): void {
   for (const [name, path] of entries(files)) {
     try {
@@ -41,7 +41,7 @@ export function checkOutputs(files: OutputFiles): void {
   }
 }
 
-/** The paths that were written. */
+/** Returns the paths that were written. */
 export function writeOutputs(files: OutputFiles, report: SloReport): string[] {
   return entries(files).map(([name, path]) => {
     writeFileSync(path, makers[name](report))

@@ -1,5 +1,5 @@
 /**
- * A broker for one run: a process of its own on a free port, with an empty folder that goes with it.
+ * A broker for one run: a separate process on a free port, with an empty folder that is removed with it.
  * Runs on: main. Touches: a child process, a folder below the system's temporary folder.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -31,7 +31,7 @@ export class OwnBroker {
     this.endNow = endNow
   }
 
-  /** Resolves when it is ready. Throws what it complained of otherwise. */
+  /** Resolves when the broker is ready, or else throws with its error output. */
   static async start(config: Partial<BrokerConfig>): Promise<OwnBroker> {
     const folder = TemporaryFolder.make()
     const port = await freePort()
@@ -40,7 +40,8 @@ export class OwnBroker {
     const settings = { logLevel: 'warn', ...config, dataFolder: join(folder.path, 'data'), host: '127.0.0.1', port }
     writeFileSync(file, JSON.stringify(settings))
     let complaints = ''
-    // A group of its own: Ctrl-C is for the benchmark, which still reads back what the broker holds.
+    // Use a separate process group, so that Ctrl-C reaches only the benchmark, which still has to read back from the
+    // broker.
     const child = spawn(process.execPath, [...programArguments(), 'broker', '--config', file], {
       stdio: ['ignore', 'ignore', 'pipe'],
       detached: true,

@@ -1,6 +1,6 @@
 /**
- * Makes a profile of what stands in its file, and finds every mistake in one go: unknown keys with the nearest known
- * one, wrong values with what was expected, each with its place.
+ * Builds a profile from its file and reports every mistake in one pass, each with its position: unknown keys with the
+ * nearest known key, and wrong values with what was expected.
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -27,7 +27,7 @@ const { name: _name, ...defaultRows } = loadRows
 const objectiveFields = Object.fromEntries(plainFigures.map(({ id, unit }) => [id, boundField(unit)]))
 const percentileFields = Object.fromEntries(percentileKeys.map((key) => [key, boundField('ms')]))
 
-/** Keys that other loads have no use for. */
+/** Keys that apply only to certain kinds of load. */
 const onlyFor: Readonly<Record<string, readonly LoadOptions['kind'][]>> = {
   oneAtATime: ['e2e'],
   subscribers: ['fanout'],
@@ -35,7 +35,7 @@ const onlyFor: Readonly<Record<string, readonly LoadOptions['kind'][]>> = {
   fill: ['consume'],
 }
 
-/** Of `problems` nothing is thrown: they are added. */
+/** Appends problems to `problems` instead of throwing. */
 export function checkProfile(file: ConfigFile, path: string, problems: ConfigProblem[]): Profile {
   return new Check(file, problems).profile(file.values, path)
 }
@@ -66,7 +66,7 @@ class Check {
     }
   }
 
-  /** What holds for all loads: none of it is required there. */
+  /** The defaults for all loads. No key is required here. */
   private defaults(given: unknown): Values {
     if (given === undefined) return {}
     return this.check.fields(['defaults'], this.map(['defaults'], given), fieldsOf(defaultRows))
@@ -123,7 +123,7 @@ class Check {
     }
   }
 
-  /** What single rows can't say. */
+  /** Checks the rules that span several keys. */
   private contradictions(path: Path, values: Values, own: Values, kind: LoadOptions['kind']): void {
     for (const [key, kinds] of Object.entries(onlyFor)) {
       if (!(key in values) || kind === undefined || kinds.includes(kind)) continue
@@ -155,7 +155,7 @@ class Check {
     return bounds
   }
 
-  /** Every row's value: what is given, else what holds for all, else the row's own. */
+  /** Resolves each row to the given value, or else the profile's default, or else the row's default. */
   private values(path: Path, given: Values, rows: Rows, otherKeys: string[], defaults: Values = {}): Values {
     const valid = this.check.fields(path, given, fieldsOf(rows), otherKeys)
     const found: Record<string, unknown> = {}

@@ -1,5 +1,5 @@
 /**
- * Reads a profile, and changes it as the command line wants.
+ * Reads a profile and applies the command line's overrides.
  * Runs on: main. Touches: the file.
  */
 import { configFileOf, readConfigFile, type ConfigFile } from '#src/broker/config/config-file.js'
@@ -16,7 +16,7 @@ export function readProfile(path: string): Profile {
   return profileOf(readConfigFile(path, `Name a profile with --profile FILE. ${remedy}`), path)
 }
 
-/** The same of a text that stands in `path`. */
+/** Like `readProfile`, for text that was already read from `path`. */
 export function parseProfile(text: string, path: string): Profile {
   return profileOf(configFileOf(path, text), path)
 }
@@ -48,7 +48,7 @@ export function changed(profile: Profile, changes: ProfileChanges): Profile {
   return { ...profile, loads: loads.map(change) }
 }
 
-/** What must never happen stays so. */
+/** Bounds on things that must never happen are not loosened. */
 export function loosened({ figure, bound }: Bound, factor: number): Bound {
   const { wanted, judgedBy } = figureOf(figure)!
   if (judgedBy === 'worst') return { figure, bound }

@@ -1,6 +1,6 @@
 /**
- * The JSON schema of profiles, for editors: made from the rows that check them. What spans several keys, and the
- * nearest key of a misspelt one, only `bench slo` itself tells.
+ * The JSON schema of profiles, for editors, generated from the rows that validate them. Only `bench slo` itself checks
+ * rules that span keys and suggests the nearest key for a misspelt one.
  * Runs on: main. Touches: nothing.
  */
 import { type Figure, figures, latencyKinds } from './figures.js'

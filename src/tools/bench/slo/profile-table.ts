@@ -1,6 +1,6 @@
 /**
- * What a profile may hold: the keys of the profile, of a load and of its objectives, as rows. Checking, the reference
- * page and the JSON schema for editors are made from them.
+ * The keys of a profile, its loads and their objectives, as rows. Validation, the reference page and the JSON schema
+ * for editors are derived from them.
  * Runs on: main. Touches: nothing.
  */
 import type { Load } from '../run-result.js'
@@ -8,15 +8,15 @@ import { figures, type LatencyKind, latencyKinds, percentiles } from './figures.
 
 export interface ProfileRow {
   readonly type: 'text' | 'count' | 'size' | 'time' | 'choice' | 'number' | 'switch'
-  /** Of numbers; inclusive. Sizes in bytes; times in `unit`. */
+  /** Inclusive limits for numbers. Sizes are in bytes, and times in `unit`. */
   readonly min?: number
   readonly max?: number
-  /** What a plain number counts. */
+  /** The unit of a plain number. */
   readonly unit?: 'bytes' | 'ms' | 's'
   readonly choices?: readonly string[]
   readonly defaultValue?: string | number | boolean
   readonly isRequired?: boolean
-  /** A text of this form is taken as well, and described so. */
+  /** Strings that match `form` are also accepted, and `words` describes them. */
   readonly orText?: { readonly form: RegExp; readonly words: string }
   readonly about: string
 }
@@ -25,7 +25,7 @@ export type Rows = Readonly<Record<string, ProfileRow>>
 
 const day = 86_400
 
-/** For each run of a load; given at the top they hold for all loads that do not say otherwise. */
+/** The timing of a load's runs. At the top level, these keys are the defaults for all loads. */
 export const timingRows = {
   seconds: { type: 'time', unit: 's', min: 0.1, max: day, defaultValue: 10, about: 'How long each run is measured.' },
   warmUp: {
@@ -165,7 +165,7 @@ export const loadRows = {
   },
 } as const satisfies Rows
 
-/** Keys of the whole file that hold something else than a value. */
+/** Top-level keys that hold a map or a list rather than a single value. */
 export const profileParts = {
   defaults: "Keys for all loads that don't set them.",
   broker:
@@ -174,7 +174,7 @@ export const profileParts = {
   loads: 'The loads; at least one.',
 } as const
 
-/** Bounds of figures: latencies stand below their kind, the others by themselves. */
+/** Figures whose bounds are top-level keys of the objectives. Latency bounds are nested under their kind. */
 export const plainFigures = figures.filter(({ id }) => !id.includes('.'))
 export const latencyKeys: readonly string[] = latencyKinds.map(({ id }) => id)
 export const percentileKeys: readonly string[] = percentiles.map(({ id }) => id)
@@ -188,7 +188,7 @@ export const latenciesOf: Readonly<Record<Load['kind'], readonly LatencyKind[]>>
   fanout: ['produce', 'endToEnd', 'fanOut'],
 }
 
-/** The other way round, for the reference page. */
+/** The inverse of `latenciesOf`, for the reference page. */
 export const latencyAbouts = latencyKinds.map(({ id, about }) => ({
   id,
   about,

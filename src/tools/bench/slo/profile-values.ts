@@ -1,5 +1,6 @@
 /**
- * Single values of a profile: the rule of each, how its text becomes a number, and what is expected in words.
+ * The scalar values of a profile: each one's validation rule, its conversion to a number, and the description of what
+ * is expected.
  * Runs on: main. Touches: nothing.
  */
 import { countText } from '#core/base/text/quantities.js'
@@ -10,7 +11,7 @@ import type { ProfileRow, Rows } from './profile-table.js'
 
 const msOf: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
 
-/** Converts `500us`, `1.5 ms` or `2s` to `unit`. Fractions are as they stand, unlike in a broker's keys. */
+/** Converts `500us`, `1.5 ms` or `2s` to `unit`. Fractions are kept, unlike in the broker's configuration. */
 function timeIn(given: unknown, unit: 'ms' | 's'): number | undefined {
   const parts = typeof given === 'string' ? /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(given) : null
   if (parts === null || !Object.hasOwn(msOf, parts[2]!)) return undefined
@@ -49,7 +50,7 @@ function ruleOf(row: ProfileRow): Pick<Field, 'rule' | 'read'> {
   }
 }
 
-/** In words, after "expected". */
+/** Returns the words that follow "expected" in an error. */
 export function expectationOf(row: ProfileRow): string {
   const range = `${grouped(row.min)} to ${grouped(row.max)}`
   switch (row.type) {

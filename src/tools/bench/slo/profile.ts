@@ -1,5 +1,5 @@
 /**
- * A profile: the loads that a broker is measured with, and what is to hold of each.
+ * A profile: the loads to measure a broker with, and the objectives of each.
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -10,9 +10,9 @@ export interface Profile {
   readonly description: string
   /** The file it came from. */
   readonly file: string
-  /** What the calibration loop took where the bounds were set. */
+  /** The time of the calibration loop on the machine where the bounds were set. */
   readonly calibrationMs?: number
-  /** Of the broker that is started for the run. */
+  /** Configuration for the broker that is started for the run. */
   readonly broker: Partial<BrokerConfig>
   readonly loads: readonly ProfileLoad[]
 }
@@ -27,20 +27,20 @@ export interface ProfileLoad {
   readonly bounds: readonly Bound[]
 }
 
-/** One objective as it was stated: a figure, and what it must not be beyond. */
+/** One objective as stated in the profile: a figure and its bound. */
 export interface Bound {
-  /** Of `figures`. */
+  /** An id from `figures`. */
   readonly figure: string
   readonly bound: number
 }
 
-/** What the command line changes of a profile. */
+/** The command line's overrides of a profile. */
 export interface ProfileChanges {
   readonly seconds?: number | undefined
   readonly warmUp?: number | undefined
   readonly repeat?: number | undefined
-  /** Only loads whose name holds this text. */
+  /** Run only the loads whose name contains this text. */
   readonly only?: string | undefined
-  /** Every bound is so many times as wide. */
+  /** Widens every bound by this factor. */
   readonly loosen?: number | undefined
 }

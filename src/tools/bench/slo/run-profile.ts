@@ -1,5 +1,6 @@
 /**
- * Runs the loads of a profile, in turns, as often as each says. What measures a load is given: a test gives its own.
+ * Runs the loads of a profile round-robin, each as often as it specifies. The caller supplies the function that
+ * measures a load, so tests can substitute their own.
  * Runs on: main. Touches: nothing itself.
  */
 import { releaseVersion } from '#core/version.js'
@@ -8,10 +9,10 @@ import { checkObjectives, slownessOf } from './load-objectives.js'
 import type { Profile, ProfileLoad } from './profile.js'
 import { type SloReport, sloReportVersion } from './slo-report.js'
 
-/** Measures one load once. Throws what kept it from that; ends early when the signal is aborted, with an error. */
+/** Measures one load once, or throws the error that prevented it. Rejects early if the signal is aborted. */
 export type RunOnce = (load: ProfileLoad, signal: AbortSignal) => Promise<RunResult>
 
-/** What is told on the way. `index` counts from 1; a run that is done again keeps its number. */
+/** Progress callbacks. `index` starts at 1, and a retried run keeps its number. */
 export interface ProfileListener {
   onStart?(load: ProfileLoad, index: number, total: number): void
   onResult?(load: ProfileLoad, index: number, total: number, run: RunResult): void
@@ -20,12 +21,12 @@ export interface ProfileListener {
 
 export interface ProfileRunOptions extends ProfileListener {
   readonly runOnce: RunOnce
-  /** Aborted: the run under way is given up, what was measured before is judged. */
+  /** Aborting abandons the current run. The completed runs are still checked. */
   readonly signal: AbortSignal
   readonly now?: () => Date
 }
 
-/** A void run is done once more; what is void again stays void. */
+/** A void run is retried once. If the retry is also void, it stays void. */
 const attempts = 2
 
 export async function runProfile(profile: Profile, options: ProfileRunOptions): Promise<SloReport> {
@@ -88,14 +89,14 @@ export async function runProfile(profile: Profile, options: ProfileRunOptions): 
   }
 }
 
-/** One run of each, then the next of each: what the machine does at a time meets all of them. */
+/** Interleaves the runs of the loads, so that changes in the machine's speed affect all of them. */
 function inTurns(loads: readonly ProfileLoad[]): ProfileLoad[] {
   const most = Math.max(0, ...loads.map(({ repeat }) => repeat))
   const turns = Array.from({ length: most }, (_, turn) => loads.filter(({ repeat }) => turn < repeat))
   return turns.flat()
 }
 
-/** What running it takes at least, without void runs and connecting. */
+/** The minimum time to run the profile, not counting void runs or connecting. */
 export function secondsOf({ loads }: Pick<Profile, 'loads'>): number {
   return loads.reduce((sum, { repeat, seconds, warmUpSeconds }) => sum + repeat * (seconds + warmUpSeconds), 0)
 }

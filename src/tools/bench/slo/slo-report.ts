@@ -1,5 +1,5 @@
 /**
- * What `bench slo` found, as it is written to a file, and read again by `bench report` and `bench diff`.
+ * The results of `bench slo`, as saved to a file and read by `bench report` and `bench diff`.
  * Runs on: main. Touches: the file.
  */
 import { readFileSync } from 'node:fs'
@@ -8,35 +8,35 @@ import { settingsText } from '#core/base/text/text-reader.js'
 import { type RunResult, runResultVersion } from '../run-result.js'
 import { figures, type FigureUnit } from './figures.js'
 
-/** Grows by new optional fields; a higher number is refused. */
+/** The format grows by adding optional fields. A higher version is rejected. */
 export const sloReportVersion = 1
 
 /**
- * held, missed; void: the load was not what it was to be, twice; not measured: there is no such figure in the runs.
- * Only the first is good.
+ * `void` means that the load did not run as specified, twice. `not measured` means that the runs lack the figure. Only
+ * `held` passes.
  */
 export type Verdict = 'held' | 'missed' | 'void' | 'not measured'
 
 export interface ObjectiveResult {
   /** The load's name. */
   readonly load: string
-  /** Of the table of figures. */
+  /** An id from the table of figures. */
   readonly figure: string
   readonly title: string
   readonly unit: FigureUnit
   readonly wanted: 'at most' | 'at least'
-  /** What was judged with. */
+  /** The bound that was applied. */
   readonly bound: number
-  /** What the profile says, when the bound was widened for a slow machine. */
+  /** The bound in the profile. Present only if it was widened for a slow machine. */
   readonly stated?: number
   readonly verdict: Verdict
-  /** Of the runs: the median, or the worst where that is judged. */
+  /** The median of the runs, or the worst run for figures that are checked that way. */
   readonly measured?: number
   readonly lowest?: number
   readonly highest?: number
   /** How many runs it comes from. */
   readonly runs: number
-  /** How far from its bound, in percent of it; negative: beyond. */
+  /** The distance from the bound, in percent of it; negative if the bound was missed. */
   readonly marginPercent?: number
   /** Why it is void or not measured. */
   readonly reason?: string
@@ -53,14 +53,14 @@ export interface SloReport {
   }
   readonly startedAt: string
   readonly seconds: number
-  /** Of the StreamBus that measured. */
+  /** The StreamBus release that ran the benchmark. */
   readonly release: string
-  /** Every run in order, void ones too; `name` is the load's. */
+  /** Every run in order, including void ones. Each `name` is the load's name. */
   readonly runs: readonly RunResult[]
   readonly objectives: readonly ObjectiveResult[]
   /** Loads that could not be run to their end. */
   readonly failures: readonly { readonly load: string; readonly message: string }[]
-  /** Ended before all runs were done, by a signal. */
+  /** Present if a signal stopped the profile before all runs were done. */
   readonly stopped?: { readonly runs: number; readonly planned: number }
 }
 
@@ -76,7 +76,7 @@ export function isGood({ objectives, failures, stopped }: SloReport): boolean {
   return stopped === undefined && failures.length === 0 && objectives.every(({ verdict }) => verdict === 'held')
 }
 
-/** What a comparison needs of a file: runs, of `bench slo` or of single commands. Throws USAGE. */
+/** Reads the runs to compare from the output of `bench slo` or of a single command. Throws USAGE. */
 export function readRuns(path: string): RunResult[] {
   const found = readJson(path)
   const runs = isRecord(found) && Array.isArray(found['runs']) ? found['runs'] : Array.isArray(found) ? found : [found]
@@ -160,7 +160,7 @@ function isRecord(value: unknown): value is Values {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** What every reader of runs counts on; the rest is looked at where it is used. */
+/** Validates the fields that every reader of runs relies on. Other fields are checked where they are used. */
 function isRun(run: Values): boolean {
   const parts = ['load', 'environment', 'records', 'latency', 'cpu', 'broker']
   return (

@@ -1,5 +1,5 @@
 /**
- * A report as text: the table, the sentence above it, and each objective that did not hold in a line.
+ * A report as text: the table, the summary above it, and a line for each objective that did not hold.
  * Runs on: main. Touches: nothing.
  */
 import type { Cell } from '#src/terminal/columns.js'
@@ -21,7 +21,7 @@ export function objectiveRows(report: Pick<SloReport, 'objectives'>): Cell[][] {
   ])
 }
 
-/** What never happened in a load stands in one line: `records lost, duplicated, out of order, refused`. */
+/** Merges a load's zero-count objectives that held into one line: `records lost, duplicated, out of order, refused`. */
 export function shortened(objectives: readonly ObjectiveResult[]): ObjectiveResult[] {
   const isQuiet = (one: ObjectiveResult) => implied.includes(one.figure) && one.bound === 0 && one.verdict === 'held'
   const lines: ObjectiveResult[] = []
@@ -33,7 +33,7 @@ export function shortened(objectives: readonly ObjectiveResult[]): ObjectiveResu
   return lines
 }
 
-/** `0.61 to 0.65 ms`: the unit once. */
+/** Formats a range with the unit shown once, as in `0.61 to 0.65 ms`. */
 export function rangeText(low: number, high: number, unit: FigureUnit): string {
   const [first, last] = [figureText(low, unit), figureText(high, unit)]
   if (first === last) return first
@@ -60,7 +60,7 @@ export function marginText({ marginPercent }: ObjectiveResult): string {
   return marginPercent >= 0 ? `${text} left` : `${text} beyond`
 }
 
-/** What did not hold, a line each; for stderr. */
+/** Returns one line for stderr for each thing that did not hold. */
 export function complaints(report: SloReport): string[] {
   const lines = report.failures.map(({ load, message }) => `failed: ${load}: ${message}`)
   for (const one of report.objectives) {
@@ -89,7 +89,7 @@ export function outcomeText({ objectives, stopped }: SloReport): string {
   return parts.join(', ')
 }
 
-/** How much the bounds were widened; undefined: they were not. */
+/** Describes how much the bounds were widened. Returns undefined if they weren't. */
 export function widenedText({ objectives, profile }: SloReport): string | undefined {
   const widened = objectives.find(({ stated }) => stated !== undefined)
   if (widened?.stated === undefined || profile.calibrationMs === undefined) return undefined

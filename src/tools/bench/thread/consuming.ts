@@ -1,5 +1,5 @@
 /**
- * Reading what is in the topics, as fast as it comes, from the beginning again when the end is reached.
+ * Reads the topics as fast as possible, and starts over on reaching the end.
  * Runs on: load threads. Touches: its connections, the thread's memory.
  */
 import { type Client, connect, type ConsumedBatch } from '#src/client/index.js'
@@ -23,7 +23,10 @@ class ConsumingConnection {
     this.client = await connect({ ...this.context.data.target, clientName: 'streambus-bench' })
   }
 
-  /** By topic; with more connections than places several connections read the same. */
+  /**
+   * Returns this connection's partitions by topic. If there are more connections than places, several read the same
+   * partition.
+   */
   private partitionsByTopic(): Map<string, number[]> {
     const { places, plan } = this.context.data
     const byTopic = new Map<string, number[]>()
@@ -44,7 +47,7 @@ class ConsumingConnection {
     )
   }
 
-  /** To the end of what is there; false: there is nothing. */
+  /** Reads to the current end. Returns false if there was nothing to read. */
   private async readOnce(topic: string, partitions: number[], endMs: number, isOver: () => boolean): Promise<boolean> {
     const ending = new AbortController()
     this.controllers.add(ending)

@@ -1,5 +1,5 @@
 /**
- * From producing to delivery: `e2e`, where each record has one reader, and `fanout`, where each has many.
+ * Measures from produce to delivery: `e2e`, where each record has one reader, and `fanout`, where each has many.
  * Runs on: load threads. Touches: its connections, the thread's memory, how many subscribers each record has reached.
  */
 import { type Client, connect, type ConsumedBatch, type Consumer } from '#src/client/index.js'
@@ -20,7 +20,7 @@ class Reader {
   private readonly values = new ValueReader()
   private readonly reached: Int32Array | undefined
   private readonly onDelivered: (number: number) => void
-  /** The largest number that came, by partition; -1: none. */
+  /** The highest record number received, by partition, or -1 if none. */
   private readonly last: Float64Array
   private consumer: Consumer | undefined
   private reading: Promise<void> = Promise.resolve()
@@ -35,7 +35,7 @@ class Reader {
     this.last = new Float64Array(places[0]!.partitionCount).fill(-1)
   }
 
-  /** Resolves when something has come from each partition; `failed` hears when nothing more can come. */
+  /** Resolves once every partition has delivered something. Calls `failed` if the consumer fails. */
   start(client: Client, failed: (error: unknown) => void): Promise<void> {
     const { topic, places } = this
     const offsets = Object.fromEntries(places.map(({ partition, startOffset }) => [partition, startOffset]))
@@ -72,7 +72,7 @@ class Reader {
     memory.add(Counter.delivered, deliveredCount)
   }
 
-  /** Whoever makes a record's count complete was the last to have it. */
+  /** The subscriber that completes a record's count was the last to receive it. */
   private reachedOne(reached: Int32Array, partition: number, number: number, latencyMs: number): void {
     const { plan } = this.context.data
     if (number === this.last[partition]) this.duplicated++
@@ -136,7 +136,7 @@ export class DeliveringDriver implements Driver {
     return this.readersByTopic(places.filter((_, index) => index % plan.connections === number))
   }
 
-  /** Each subscriber reads all. */
+  /** Every subscriber reads every place. */
   private subscribersOf(number: number): Reader[] {
     const { places, plan } = this.context.data
     const count = Math.floor((plan.subscribers + plan.connections - 1 - number) / plan.connections)
@@ -164,7 +164,7 @@ export class DeliveringDriver implements Driver {
     for (const connection of this.producing) await connection.flush()
   }
 
-  /** A closed loop: nothing is due while the record before is under way. */
+  /** A closed loop: no record is due while the previous one is in flight. */
   private async oneAtATime({ startMs, seconds }: Phase): Promise<void> {
     const endMs = startMs + seconds * 1000
     const [connection] = this.producing

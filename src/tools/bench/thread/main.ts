@@ -1,5 +1,5 @@
 /**
- * The entry of a benchmark's threads: one that loads the broker, or the one that says when.
+ * The entry point of a benchmark's threads: the load threads and the pacer.
  * Runs on: load threads and the pacer thread. Touches: its port.
  */
 import { readlinkSync } from 'node:fs'
@@ -46,7 +46,7 @@ function runLoad(data: LoadThreadData): void {
   driver.prepare().then(() => answer({ type: 'ready', threadId: systemThreadId() }), reportError)
 }
 
-/** As Linux counts threads; undefined elsewhere. */
+/** Returns the Linux thread id, or undefined on other systems. */
 function systemThreadId(): number | undefined {
   try {
     return Number(/task\/(\d+)/.exec(readlinkSync('/proc/thread-self'))?.[1])

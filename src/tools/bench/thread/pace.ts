@@ -1,11 +1,11 @@
 /**
- * An open loop: calls for the records of each step when it is due, whatever the broker does.
+ * An open loop: sends each step's records when they are due, regardless of how the broker responds.
  * Runs on: load threads. Touches: the alarm that the pacer rings, the clock. Never: timers, which fire a millisecond
  * late and more.
  */
 import { clockMs } from '../clock.js'
 
-/** Which records are this thread's, and when. */
+/** Which records this thread sends, and when. */
 export interface Schedule {
   readonly startMs: number
   readonly seconds: number
@@ -16,29 +16,29 @@ export interface Schedule {
   readonly threadCount: number
 }
 
-/** How far apart steps with records are: what the pacer's alarm needs. */
+/** The interval between steps that have records, which is the pacer's alarm interval. */
 export function alarmIntervalMs(rate: number, stepMs: number): number {
   return Math.max(stepMs, 1000 / rate)
 }
 
-/** How many records of all threads are due once `step` is. */
+/** Returns how many records are due by `step`, over all threads. */
 function dueCount({ rate, stepMs, seconds }: Schedule, step: number): number {
   const elapsedMs = Math.min((step + 1) * intervalOf(rate, stepMs), seconds * 1000)
-  // What a sum of fractions lacks of a whole record is no record less.
+  // The epsilon keeps a floating-point rounding error from dropping a record.
   return Math.floor((elapsedMs * rate) / 1000 + 1e-6)
 }
 
 const intervalOf = alarmIntervalMs
 
-/** Of so many records of all threads: record i is thread i % count's. */
+/** Returns this thread's share of `count` records. Record i belongs to thread i % threadCount. */
 function shareOf({ threadIndex, threadCount }: Schedule, count: number): number {
   return Math.floor((count + threadCount - 1 - threadIndex) / threadCount)
 }
 
 export interface PacedWork {
-  /** Takes records; a promise: wait for it before there are more. */
+  /** Sends records. If it returns a promise, wait for it before sending more. */
   send(count: number, dueMs: number): Promise<void> | undefined
-  /** How late a step was, not counting what a promise made it wait. */
+  /** Reports how late a step was, not counting time spent waiting for a promise from `send`. */
   late(lateMs: number): void
   isStopped(): boolean
 }

@@ -1,6 +1,6 @@
 /**
- * Rings the alarms of the load threads when a step is due. It blocks, which wakes it within a tenth of a millisecond;
- * the threads that it wakes can't, because their sockets need the event loop.
+ * Rings the load threads' alarms when a step is due. This thread blocks, so it wakes within a tenth of a millisecond.
+ * The load threads can't block, because their sockets need the event loop.
  * Runs on: the pacer thread. Touches: the alarms.
  */
 import { clockMs } from '../clock.js'
@@ -10,7 +10,7 @@ import type { PacerData } from './thread-data.js'
 export function ringUntilStopped({ memories, control, startMs, intervalMs }: PacerData): void {
   const alarms = memories.map((memory) => new ThreadMemory(memory).alarm)
   const stop = new Int32Array(control)
-  // Steps that were missed are not rung for: one look at the clock finds them all.
+  // Skip missed steps, because a load thread finds them all with one reading of the clock.
   let step = Math.max(0, Math.ceil((clockMs() - startMs) / intervalMs))
   for (;;) {
     const waitMs = startMs + step * intervalMs - clockMs()

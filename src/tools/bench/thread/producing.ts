@@ -1,5 +1,6 @@
 /**
- * Producing, flat out or at a rate: through the public Producer, idempotent, acks all, a distinct value per record.
+ * Produces at full speed or at a fixed rate through the public Producer, with idempotence, acks all and a distinct
+ * value per record.
  * Runs on: load threads. Touches: its connections, the thread's memory.
  */
 import { StickyPartitioner } from '#core/client/partitioner.js'
@@ -14,7 +15,7 @@ import { type Driver, type DriverContext, nothingFinished, sharesOf } from './dr
 import { paced } from './pace.js'
 import type { Finished, LoadThreadData, Phase, Place, Sent } from './thread-data.js'
 
-/** Records between two looks at the clock. */
+/** The number of records between two readings of the clock. */
 const recordsPerLook = 500
 
 /** One connection with its producer. */
@@ -29,15 +30,15 @@ export class ProducingConnection {
   private readonly dues: DueQueue[]
   private readonly ranges: OffsetRanges[]
   private readonly firstPlaces: ReadonlyMap<string, number>
-  /** Of each key, which place of the first topic it goes to; the others' are as far into theirs. */
+  /** Each key with its partition, which is the same in every topic. */
   private readonly keys: readonly { readonly key: Buffer; readonly partition: number }[]
-  /** When each place got its last answer, and when any did. */
+  /** When each place, and when any place, last received a response. */
   private readonly answeredAtMs: Float64Array
   private anyAnsweredAtMs = 0
   private next: number
   private isTimed = false
 
-  /** `number`: of the connection; each begins elsewhere. */
+  /** `number` is the connection's number. Each connection starts at a different place. */
   constructor({ data, memory }: DriverContext, number: number) {
     const { plan, places } = data
     this.data = data
@@ -52,7 +53,7 @@ export class ProducingConnection {
     this.next = number
   }
 
-  /** One record in each place, not measured: topics and the producer id are known then. */
+  /** Sends one unmeasured record to each place, so that the topics and the producer id are known before the run. */
   async prepare(): Promise<void> {
     const { target, plan, places } = this.data
     this.client = await connect({ ...target, clientName: 'streambus-bench' })
@@ -65,7 +66,7 @@ export class ProducingConnection {
     const { producer, values } = this
     for (const { topic, partition } of places) {
       const isTaken = producer.write({ topic, partition, value: values.next(notDue) })
-      // Values are used again: those that wait until their topic is known must be sent before.
+      // Values are reused, so flush any that are waiting for their topic's look-up first.
       if (!isTaken) await producer.flush()
     }
     await producer.flush()
@@ -83,13 +84,13 @@ export class ProducingConnection {
       this.firstError ??= error.message
     }
     const nowMs = clockMs()
-    // Flat out, places take turns: the silence of one counts only if its batch had to be sent again.
+    // At full speed the places take turns, so a gap in one place counts only if its batch was retried.
     const lastMs = this.isTimed || retryCount > 0 ? this.answeredAtMs[place]! : this.anyAnsweredAtMs
     this.answeredAtMs[place] = this.anyAnsweredAtMs = nowMs
     if (!this.isTimed) return memory.raise(Counter.longestGapMs, nowMs - lastMs)
     this.dues[place]!.take(recordCount, (dueMs, count) => {
       memory.raise(Counter.longestGapMs, nowMs - Math.max(lastMs, dueMs))
-      // What failed was not delivered in any time.
+      // Failed records have no latency.
       if (error === undefined) memory.produce.record(nowMs - dueMs, count)
     })
   }
@@ -101,7 +102,7 @@ export class ProducingConnection {
     return number
   }
 
-  /** Until `endMs`, as fast as the producer takes them. */
+  /** Writes records as fast as the producer accepts them, until `endMs`. */
   async flatOut(endMs: number, isStopped: () => boolean): Promise<void> {
     this.isTimed = false
     this.anyAnsweredAtMs = clockMs()
@@ -122,7 +123,7 @@ export class ProducingConnection {
     }
   }
 
-  /** With keys, or over several topics. */
+  /** The variant of `flatOut` for keys or several topics. */
   private async flatOutInTurn(endMs: number, isStopped: () => boolean): Promise<void> {
     for (let nowMs = clockMs(); nowMs < endMs && !isStopped(); nowMs = clockMs()) {
       for (let left = recordsPerLook; left > 0; left--) {
@@ -131,7 +132,9 @@ export class ProducingConnection {
     }
   }
 
-  /** Record after record to the next place, as many producers would; a promise: the producer has enough. */
+  /**
+   * Sends each record to the next place, as many producers would. Returns a promise if the producer's buffer is full.
+   */
   sendDue(count: number, dueMs: number): Promise<void> | undefined {
     this.isTimed = true
     let hasBufferSpace = true
@@ -219,7 +222,7 @@ export class ProducingDriver implements Driver {
   }
 }
 
-/** Each step's records go to the next connections in turn. */
+/** Spreads each step's records over the connections round-robin. */
 export function produceAtRate(
   { data, memory }: DriverContext,
   connections: readonly ProducingConnection[],

@@ -1,6 +1,6 @@
 /**
- * Producing batches that were encoded beforehand, again and again: what the broker takes when the client does next to
- * nothing. A row of its own, never to be compared with what `Producer` sends: the values repeat, nothing is idempotent.
+ * Sends pre-encoded batches repeatedly, to measure what the broker accepts when the client does almost nothing. Never
+ * compare this row with `Producer` loads: the values repeat, and nothing is idempotent.
  * Runs on: load threads. Touches: its connections, the thread's memory.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -20,9 +20,9 @@ import { ValueSizes } from '../value-sizes.js'
 import { type Driver, type DriverContext, nothingFinished, sharesOf } from './driver.js'
 import type { Finished, Phase } from './thread-data.js'
 
-/** Different ones, so that no cache holds the only one. */
+/** Use several batches, so that a single one doesn't simply stay in a cache. */
 const batchCount = 8
-/** Unanswered on one connection; the broker's own limit may be lower. */
+/** The most requests in flight on one connection. The broker's own limit may be lower. */
 const maxUnanswered = 16
 
 interface Batch {

@@ -1,17 +1,17 @@
 /**
- * What a load thread is told at its start and later, and what it answers.
+ * A load thread's start-up data, and the messages that it receives and sends.
  * Runs on: main and load threads. Touches: nothing.
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import type { ConnectOptions } from '#src/client/index.js'
 import type { LoadPlan } from '../load-options.js'
 
-/** What can be handed to another thread: no functions. */
+/** The connect options that can be passed to another thread, which excludes functions. */
 export type ThreadTarget = Pick<ConnectOptions, 'server' | 'servers' | 'tls' | 'discover'> & {
   readonly token?: string | undefined
 }
 
-/** A partition of one of the topics; the list of all is the same in every thread. */
+/** A partition of one of the topics. Every thread has the same list of places. */
 export interface Place {
   readonly topic: string
   readonly partition: number
@@ -27,19 +27,19 @@ export interface LoadThreadData {
   readonly target: ThreadTarget
   readonly plan: LoadPlan
   readonly places: readonly Place[]
-  /** Of the values of connection 0; the other connections' follow. */
+  /** The tag in connection 0's values. The other connections' tags follow consecutively. */
   readonly firstTag: number
   /** See ThreadMemory. */
   readonly memory: SharedArrayBuffer
-  /** Of `fanout`: how many subscribers each record has reached, by its number. */
+  /** For `fanout`: how many subscribers each record has reached, indexed by record number. */
   readonly reached: SharedArrayBuffer | undefined
 }
 
 export interface PacerData {
   readonly role: 'pacer'
-  /** Of the load threads: their alarms are in there. */
+  /** The load threads' memory, which contains their alarms. */
   readonly memories: readonly SharedArrayBuffer[]
-  /** One i32: 1 ends it. */
+  /** One i32. Setting it to 1 stops the pacer. */
   readonly control: SharedArrayBuffer
   readonly startMs: number
   readonly intervalMs: number
@@ -47,7 +47,7 @@ export interface PacerData {
 
 export type ThreadData = LoadThreadData | PacerData
 
-/** By the shared clock. */
+/** Times are on the shared clock. */
 export interface Phase {
   readonly startMs: number
   readonly seconds: number
@@ -55,19 +55,19 @@ export interface Phase {
 
 export type ThreadRequest = { readonly type: 'run'; readonly phase: Phase } | { readonly type: 'stop' | 'finish' }
 
-/** What one producing connection had acknowledged over all phases: what must be there when it is read back. */
+/** The records acknowledged to one producing connection over all phases. The read-back must find them all. */
 export interface Sent {
   readonly tag: number
-  /** Numbers below were written. */
+  /** All record numbers below this were written. */
   readonly count: number
   /** By place, see OffsetRanges. */
   readonly ranges: readonly (readonly number[])[]
 }
 
-/** What a driver knows in the end. */
+/** A driver's final results. */
 export interface Finished {
   readonly sent: readonly Sent[]
-  /** Of `fanout`, by subscribers. */
+  /** For `fanout`: as counted by the subscribers. */
   readonly duplicated: number
   readonly outOfOrder: number
 }

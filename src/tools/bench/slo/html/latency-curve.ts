@@ -9,10 +9,10 @@ import type { Point } from '../../../plot/line-plot.js'
 import { ninesOf, percentOfNines } from '../../../plot/scale.js'
 
 const stepsPerNine = 24
-/** Beyond, a percentile is the highest value. */
+/** Percentiles with more nines than this are treated as the maximum. */
 const maxNines = 6
 
-/** How many nines so many values can tell of. */
+/** Returns how many nines of percentile `count` values can resolve. */
 export function ninesFor(count: number): number {
   return Math.min(maxNines, Math.max(1, Math.log10(Math.max(10, count))))
 }
@@ -34,12 +34,12 @@ function curveOfHistogram({ histogram, count }: LatencyResult): Point[] | undefi
     }
     return points.every(([, value]) => Number.isFinite(value)) ? points : undefined
   } catch {
-    // A file may hold anything there; the named percentiles are still right.
+    // A file may contain an invalid histogram. The named percentiles are still usable.
     return undefined
   }
 }
 
-/** The highest stands where a last value of so many stands. */
+/** The maximum is placed at the highest percentile that the number of values can resolve. */
 export function namedPoints(latency: LatencyResult): Point[] {
   const nines = ninesFor(latency.count)
   const points: Point[] = []

@@ -1,5 +1,5 @@
 /**
- * One load on the page: what it was, its figures, its plots and its runs.
+ * The page's section for one load: its description, figures, plots and runs.
  * Runs on: main. Touches: nothing.
  */
 import { bytesText, countText } from '#core/base/text/quantities.js'
@@ -43,7 +43,7 @@ ${gcPart(runs)}
 </section>`
 }
 
-/** As long as was planned; how long each took exactly is in its figures. */
+/** Shows the planned duration. Each run's exact duration is in its figures. */
 function runsText(runs: readonly RunResult[], load: ReportLoad | undefined): string {
   const { seconds, warmUpSeconds } = load ?? runs[0]!
   const voids = runs.filter((run) => run.void !== undefined).length
@@ -52,7 +52,7 @@ function runsText(runs: readonly RunResult[], load: ReportLoad | undefined): str
   return `${count} of ${numberText(seconds)} s ${warmUp}${voids === 0 ? '' : `, ${voids} of them void`}.`
 }
 
-/** What kind of load it was, in words. */
+/** Describes the load in words. */
 export function loadText(load: Load): string {
   const rate = load.rate === undefined ? 'flat out' : `${countText(load.rate)} records/s`
   const size = typeof load.recordBytes === 'number' ? bytesText(load.recordBytes) : `sizes ${load.recordBytes}`
@@ -72,7 +72,7 @@ export function loadText(load: Load): string {
 }
 
 function tiles(runs: readonly RunResult[]): Markup {
-  // The last kind that it has is the one that it is about.
+  // The last kind of latency that the load measures is its main one.
   const kind = latencyKinds.filter(({ id }) => runs.some((run) => run.latency[id] !== undefined)).at(-1)?.id
   const latency = kind === undefined ? [] : ['p50', 'p99', 'p99.9'].map((percentile) => `${kind}.${percentile}`)
   const ids = ['recordsPerSecond', ...latency, 'brokerCpu', 'clientCpu', 'brokerMemory']
@@ -138,7 +138,7 @@ function percentilePlot(
   return figureOf(heading, caption, drawing, percentileTable(kind, runs))
 }
 
-/** The bound of the highest value stands at the right edge. */
+/** The bound on the maximum is drawn at the right edge. */
 function marksOf(kind: LatencyKind, objectives: readonly ObjectiveResult[], nines: number): Mark[] {
   const marks: Mark[] = []
   for (const { id, percent } of percentiles) {

@@ -18,7 +18,7 @@ export function pill(verdict: Verdict): Markup {
   return html`<span class="pill ${pillClass[verdict]}">${sign} ${verdict}</span>`
 }
 
-/** The worst of a load's; undefined when it has none. */
+/** Returns the worst verdict among a load's objectives, or undefined if it has none. */
 export function verdictOf(objectives: readonly ObjectiveResult[]): Verdict | undefined {
   const worst: readonly Verdict[] = ['missed', 'void', 'not measured', 'held']
   return worst.find((verdict) => objectives.some((one) => one.verdict === verdict))
@@ -66,7 +66,7 @@ function spreadText(one: ObjectiveResult): string {
 const width = 150
 const middle = 10
 
-/** Where the runs lie, and the side on which they should: the same scale in each, its end a little beyond all. */
+/** Draws the range of the runs and the good side of the bound. Every scale ends slightly beyond its largest value. */
 function bullet({ bound, measured, lowest, highest, wanted, verdict, title }: ObjectiveResult): Markup | undefined {
   if (measured === undefined || lowest === undefined || highest === undefined || bound <= 0) return undefined
   const end = Math.max(bound, highest) * 1.12

@@ -1,6 +1,6 @@
 /**
- * A report as one page that needs nothing else: no network, no script, so that it opens from a mail, an archive of a CI
- * run, or without a connection.
+ * Renders a report as one self-contained page with no network access or scripts, so that it opens from an email, from a
+ * CI archive, or offline.
  * Runs on: main. Touches: nothing.
  */
 import type { RunResult } from '../../run-result.js'
@@ -14,7 +14,7 @@ import { objectiveTable } from './objectives.js'
 import { numberText } from '../../../plot/scale.js'
 import { style } from './style.js'
 
-/** Nothing of what is shown may do anything, whatever a name in it holds. */
+/** Blocks all active content, whatever the names in the report contain. */
 export const policy =
   "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'"
 

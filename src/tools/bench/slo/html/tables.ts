@@ -1,5 +1,5 @@
 /**
- * The figures of plots and runs as tables, for who reads them so.
+ * The figures of plots and runs as tables, for readers who prefer them.
  * Runs on: main. Touches: nothing.
  */
 import type { RunResult } from '../../run-result.js'
@@ -22,7 +22,7 @@ export function runName(at: number, run: RunResult): string {
   return `run ${at + 1}${run.void === undefined ? '' : ' (void)'}`
 }
 
-/** Every figure that any of the runs has, a column a run. */
+/** Lists every figure that any run has, with one column per run. */
 export function runTable(runs: readonly RunResult[]): Markup {
   const known = figures.filter((figure) => runs.some((run) => figure.read(run) !== undefined))
   const textOf = (id: string) => (run: RunResult) => {

@@ -1,6 +1,5 @@
 /**
- * What happened second by second: throughput and latency of each run, and the broker's own metrics below one another on
- * one time axis.
+ * Per-second plots: the throughput and latency of each run, and the broker's metrics stacked on one time axis.
  * Runs on: main. Touches: nothing.
  */
 import { bytesText, shortCountText } from '#core/base/text/quantities.js'
@@ -14,9 +13,9 @@ import { folded, runName, table } from './tables.js'
 
 type Field = Exclude<keyof TimelinePoint, 'atSeconds'>
 
-/** A line is drawn of at most so many points: more can't be seen, and a page of a long run stays small. */
+/** The most points in a line. More would not be visible, and the limit keeps the page of a long run small. */
 const maxPoints = 300
-/** So many of them can be pointed at. */
+/** The most points with a tooltip. */
 const maxHints = 60
 
 export function colourOf(at: number): string {
@@ -32,7 +31,7 @@ function pointsOf(run: RunResult, field: Field): Point[] {
   return thinned(points)
 }
 
-/** The highest of each group stands for it: what hurts must stay to be seen. */
+/** Keeps the highest point of each group, so that spikes stay visible. */
 export function thinned(points: readonly Point[], most = maxPoints): Point[] {
   const size = Math.ceil(points.length / most)
   if (size <= 1) return [...points]
@@ -74,7 +73,7 @@ function valuesOf(series: readonly Series[]): number[] {
   return series.flatMap(({ points }) => points.map(([, y]) => y))
 }
 
-/** `before`: how many plots stand before these, two in a row. */
+/** `before` is the number of plots that precede these, at two per row. */
 export function timePlots(runs: readonly RunResult[], before: number): Markup[] {
   if (runs.every(({ timeline }) => timeline.length === 0)) return []
   const x = timeAxis(runs)
@@ -147,10 +146,10 @@ const panels: readonly Panel[] = [
 
 const tallPanel = 96
 const lowPanel = 62
-/** The names of the axis. */
+/** Space for the axis labels. */
 const axisHeight = 34
 
-/** `isTall`: beside two others. */
+/** `isTall` means that the figure sits beside two others. */
 function brokerPlots(runs: readonly RunResult[], x: Axis, isTall: boolean): Markup | undefined {
   const known = panels
     .map((panel) => ({
