@@ -1,5 +1,5 @@
 /**
- * The console: the pages at a broker's own address. Chooses the page for the address and the session.
+ * The console, served at a broker's own address. Chooses the page from the URL and the session.
  * Runs on: browsers. Touches: the document.
  */
 import { type ComponentType, render } from 'preact'
@@ -25,7 +25,7 @@ import { Refused, SignIn } from './sign-in/sign-in.js'
 import { Topic } from './topic/topic.js'
 import { Topics } from './topics/topics.js'
 
-/** `isFull`: it scrolls inside, and takes the height of the window. */
+/** With `isFull`, the page takes the window's height and scrolls internally. */
 interface Content {
   readonly show: ComponentType
   readonly isFull?: boolean
@@ -61,12 +61,12 @@ function NoPage() {
 function Page() {
   const { path } = address.value
   const { show: Show, isFull } = contentOf(path)
-  // Another page, or another topic, begins anew; a connection is chosen in the list that stays.
+  // Remount for a different page or topic, but not for a different connection, whose list stays in place.
   const key = path[0] === 'connections' ? path[0] : path.slice(0, 2).join('/')
   const main = useRef<HTMLElement>(null)
   const isFirst = useRef(true)
   useEffect(() => {
-    // Who follows a link by keyboard goes on from the top of the page.
+    // After following a link, a keyboard user continues from the top of the page.
     if (!isFirst.current) main.current!.focus({ preventScroll: true })
     isFirst.current = false
   }, [key])

@@ -1,5 +1,5 @@
 /**
- * What a person prefers in this browser: colours, height of rows, clock.
+ * The user's preferences in this browser: colours, row height and clock.
  * Runs on: browsers. Touches: local storage, the attributes of the document that the styles follow.
  */
 import { effect, signal } from '@preact/signals'
@@ -26,7 +26,7 @@ function read(name: PreferenceName): string {
   return values.includes(kept) ? kept : values[0]!
 }
 
-/** Undefined in browsers that forbid it, and where there is no page. */
+/** Returns undefined outside a page, and in browsers that forbid local storage. */
 function storage(): Storage | undefined {
   try {
     return globalThis.localStorage
@@ -41,7 +41,7 @@ export function prefer(name: PreferenceName, value: string): void {
   else storage()?.setItem(`streambus.${name}`, value)
 }
 
-/** Styles and texts follow from now on. */
+/** Keeps styles and texts in sync with the preferences from here on. */
 export function applyPreferences(): void {
   const { dataset } = document.documentElement
   effect(() => {

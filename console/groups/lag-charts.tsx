@@ -1,5 +1,6 @@
 /**
- * A group's lag in time and in records: what the broker has kept, what the page has seen, and how it goes on.
+ * Charts a group's lag in time and in records, from the broker's history and the page's own readings, with a
+ * projection.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -19,7 +20,7 @@ import type { LagTrack } from './lag.js'
 
 const historyRefreshMs = 20_000
 const minuteMs = 60_000
-/** The shortest that holds all readings is shown, and a fifth of it for what comes. */
+/** The chart shows the shortest span that holds all readings, plus a fifth of it for the projection. */
 const pastsMs = [5, 15, 30, 60].map((minutes) => minutes * minuteMs)
 const partCount = 5
 const stepCount = 200
@@ -39,7 +40,7 @@ interface ChartProps {
   readonly value: string
   readonly pastMs: number
   readonly past: Series
-  /** How it goes on if nothing changes. */
+  /** The projection if the trend holds. */
   readonly coming?: Series
   /** Returns the top of the scale for the highest value. */
   round(highest: number): number
@@ -96,7 +97,7 @@ interface LagChartsProps {
   readonly group: string
   readonly track: LagTrack
   readonly partitionCount: number
-  /** The present lag. Undefined: it is not known. */
+  /** The current lag, or undefined if it is unknown. */
   readonly last: LagReading | undefined
 }
 
@@ -109,7 +110,7 @@ export function LagCharts({ group, track, partitionCount, last }: LagChartsProps
   const { trend } = track
   const pastOf = (field: 'behindMs' | 'behindRecords'): Series => {
     const through = seriesThrough(readings, field, partitionCount)
-    // The newest reading is a second or two old.
+    // The newest reading is a second or two old, so extend it to the present.
     return (timeMs) => (timeMs > toMs ? Number.NaN : last && timeMs > last.timeMs ? last[field] : through(timeMs))
   }
   const coming: Series = (timeMs) =>

@@ -1,5 +1,5 @@
 /**
- * Readings of a group's lag as lines, and scales with round numbers for them.
+ * Turns readings of a group's lag into chart series, and picks round scales for them.
  * Runs on: browsers. Touches: nothing.
  */
 import type { LagReading } from '#core/client/lag-track.js'
@@ -8,10 +8,10 @@ import type { Series } from '../store/figures.js'
 /** The broker samples a quiet group once a minute, and takes longer the more partitions a group has. */
 const usualGapMs = 150_000
 const gapPerPartitionMs = 40
-/** Beside the page's own readings, one of the broker's adds only noise. */
+/** A broker reading this close to one of the page's own only adds noise. */
 const nearMs = 10_000
 
-/** In order of time. */
+/** Merges the broker's readings with the page's, in time order. */
 export function joinReadings(kept: readonly LagReading[], seen: readonly LagReading[]): LagReading[] {
   const far = kept.filter(({ timeMs }) => !seen.some((one) => Math.abs(one.timeMs - timeMs) < nearMs))
   return [...far, ...seen].sort((one, other) => one.timeMs - other.timeMs)
@@ -34,7 +34,7 @@ export function seriesThrough(
   }
 }
 
-/** The half of each is round as well. */
+/** Rounds up to a number whose half is also round. */
 export function roundCount(highest: number): number {
   const power = 10 ** Math.floor(Math.log10(Math.max(10, highest)))
   return [1, 2, 4, 6, 10].map((factor) => factor * power).find((count) => count >= highest)!

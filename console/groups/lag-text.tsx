@@ -1,5 +1,5 @@
 /**
- * The sentence about a group's lag, in its tone.
+ * Shows the sentence about a group's lag, coloured by severity.
  * Runs on: browsers. Touches: nothing.
  */
 import { countOf } from '../words.js'

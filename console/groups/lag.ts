@@ -1,5 +1,5 @@
 /**
- * How far a group is behind, as a sentence in the console's words.
+ * Describes a group's lag in a sentence, using the console's formatting.
  * Runs on: browsers. Touches: nothing.
  */
 import * as core from '#core/client/lag-track.js'

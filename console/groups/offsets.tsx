@@ -1,5 +1,5 @@
 /**
- * A group's offsets, a row for each partition. Only the rows in sight are drawn.
+ * A group's offsets, one row per partition. Only the visible rows are drawn.
  * Runs on: browsers. Touches: the address.
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
@@ -11,10 +11,10 @@ type Order = (one: PartitionLag, other: PartitionLag) => number
 
 const maxRowsInSight = 12
 
-/** What is not known comes first. */
+/** Partitions with unknown lag sort first. */
 const weightOf = ({ endOffset }: PartitionLag, lag: number) => (endOffset < 0 ? Number.MAX_SAFE_INTEGER : lag)
 
-/** The broker sends them by topic and partition. */
+/** The broker already sorts them by topic and partition. */
 const orders: Readonly<Record<string, Order>> = {
   topic: () => 0,
   records: (one, other) => weightOf(other, other.lagRecords) - weightOf(one, one.lagRecords),
@@ -56,7 +56,7 @@ function cellsOf(one: PartitionLag, member: string | undefined) {
 
 interface OffsetsProps {
   readonly partitions: readonly PartitionLag[]
-  /** By the members' ids. */
+  /** Keyed by member id. */
   readonly memberNames: ReadonlyMap<string, string>
 }
 

@@ -28,12 +28,15 @@ type Place = (typeof places)[number][0]
 
 interface Move {
   readonly partition: PartitionLag
-  /** Where it goes on now. */
+  /** The offset from which the group would resume without the reset. */
   readonly from: number
   readonly to: number
 }
 
-/** `only` is a topic, or empty for all but the dead letters: those that were sent back would come a second time. */
+/**
+ * `only` is a topic, or empty for all topics except dead letters, because letters that were sent back would be
+ * delivered twice.
+ */
 async function partitionsToMove(
   current: Client,
   group: string,

@@ -1,5 +1,5 @@
 /**
- * Partitions of a group whose next record has failed for good: why, and how the group goes on.
+ * Shows a group's partitions whose next record has failed permanently, the reason, and how to resume.
  * Runs on: browsers. Touches: nothing.
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
@@ -9,7 +9,7 @@ import { quoted } from '../parts/quoted.js'
 import type { StoppedPartition } from '../store/broker.js'
 import { countOf, exactText } from '../words.js'
 
-/** What to do is the same for the others. */
+/** The remedy is the same for the rest. */
 const maxShown = 3
 
 interface StoppedProps {

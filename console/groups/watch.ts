@@ -1,5 +1,5 @@
 /**
- * How far groups are behind, seen again and again while a page shows them. What was seen stays until the tab is closed.
+ * Polls the lag of groups while a page shows them. The readings are kept until the tab is closed.
  * Runs on: browsers. Touches: the broker.
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
@@ -13,20 +13,20 @@ export interface GroupRow {
   readonly group: string
   readonly memberCount: number
   readonly track: LagTrack
-  /** Undefined: nobody has looked. */
+  /** Undefined if the group's partitions haven't been fetched. */
   readonly topics: readonly string[] | undefined
   readonly stopped: readonly StoppedPartition[]
-  /** Partitions whose lag is not known. While there are any, the track stands still. */
+  /** The number of partitions whose lag is unknown. While there are any, the track gets no readings. */
   readonly unreachable: number
 }
 
 const maxGroups = 200
 /**
- * Each of these is a question of its own, every two seconds; the others are as new as the broker's own look at them.
+ * Each of these groups costs a request every two seconds. The others rely on the broker's own samples.
  */
 const maxLive = 20
 const maxTracks = 500
-/** Of those that are furthest behind, for the overview. */
+/** How many of the most lagging groups the overview checks. */
 const maxWorst = 10
 
 const maxTries = 5
@@ -42,7 +42,7 @@ export function trackOf(group: string): LagTrack {
   return track
 }
 
-/** Undefined: it was deleted meanwhile. */
+/** Returns undefined if the group has been deleted. */
 export async function fetchGroupRow(
   client: Client,
   group: string,
@@ -58,10 +58,10 @@ export async function fetchGroupRow(
   }
 }
 
-/** Asks the broker for the groups that are furthest behind, and remembers that. */
+/** Asks the broker for the groups that are furthest behind, and adds their lag to their tracks. */
 async function fetchWorstGroups(client: Client, prefix: string, limit: number, signal: AbortSignal): Promise<string[]> {
   let { groups, isWhole } = await groupLags(client, { prefix, limit }, signal)
-  // Nobody has asked for a while, so the broker has just begun to look.
+  // If nobody has asked for a while, the broker has only just started sampling.
   for (let tries = 0; !isWhole && tries < maxTries; tries++) {
     await new Promise((resolve) => setTimeout(resolve, tryMs))
     ;({ groups, isWhole } = await groupLags(client, { prefix, limit }, signal))
@@ -75,7 +75,7 @@ async function fetchWorstGroups(client: Client, prefix: string, limit: number, s
 }
 
 export interface GroupRows {
-  /** Furthest behind first; those that nobody reads for last. */
+  /** Sorted by lag, highest first. Groups without members come last. */
   readonly rows: readonly GroupRow[]
   readonly hasMore: boolean
 }
@@ -93,7 +93,7 @@ function rowOf(group: string, memberCount: number): GroupRow {
   return { group, memberCount, track: trackOf(group), topics: undefined, stopped: [], unreachable: 0 }
 }
 
-/** Adds what only the group's partitions show. Undefined: it was deleted meanwhile. */
+/** Adds the details that only the group's partitions provide. Returns undefined if the group has been deleted. */
 async function withPartitions(client: Client, row: GroupRow, signal: AbortSignal): Promise<GroupRow | undefined> {
   const partitions = await fetchGroupRow(client, row.group, signal)
   if (partitions === undefined) return undefined
@@ -110,7 +110,7 @@ function inOrder(a: GroupRow, b: GroupRow): number {
   return isRead(b) - isRead(a) || behind(b) - behind(a) || (a.group < b.group ? -1 : 1)
 }
 
-/** Groups that have members and have stopped or are late all the same, the furthest behind first. */
+/** Returns the groups that have members but are stopped or late, furthest behind first. */
 export async function fetchLateGroups(client: Client, signal: AbortSignal): Promise<readonly GroupRow[]> {
   const [worst, members] = await Promise.all([
     fetchWorstGroups(client, '', maxGroups, signal),
@@ -119,14 +119,14 @@ export async function fetchLateGroups(client: Client, signal: AbortSignal): Prom
   const late = worst.filter((group) => trackOf(group).needsLook)
   // A partition stops long before its group counts as late.
   const read = [...new Set([...late, ...worst, ...members.keys()])].filter((group) => members.has(group))
-  // The broker's own look at them knows no partitions, which tell whether a group catches up.
+  // The broker's own samples have no partitions, which are needed to see whether a group is catching up.
   const rows = await Promise.all(
     read.slice(0, maxWorst).map((group) => withPartitions(client, rowOf(group, members.get(group)!), signal)),
   )
   return rows.filter((row) => row !== undefined).filter(({ track, stopped }) => stopped.length > 0 || track.needsLook)
 }
 
-/** How many members each group has that has any. */
+/** Returns the member count of every group that has members. */
 async function membersOf(client: Client, signal: AbortSignal): Promise<ReadonlyMap<string, number>> {
   const found = new Map<string, number>()
   let after = ''

@@ -1,5 +1,5 @@
 /**
- * The Overview's look at the groups: those that are furthest behind, and those that need a look.
+ * The Overview's snapshot of the groups: those that are furthest behind, and those that need attention.
  * Runs on: browsers. Touches: the broker.
  */
 import { aliasOf } from '#core/base/text/name-alias.js'
@@ -14,7 +14,7 @@ import type { Concern, Uncertainty } from './verdict.js'
 
 export interface GroupsSnapshot extends GroupRows {
   readonly late: readonly GroupRow[]
-  /** False: the broker is still measuring some of them. */
+  /** False while the broker is still measuring some groups. */
   readonly isWhole: boolean
   readonly timeMs: number
 }
@@ -22,7 +22,7 @@ export interface GroupsSnapshot extends GroupRows {
 export const groupsPollMs = 5000
 /** An all-clear needs a check of the groups that is newer than this. */
 const staleMs = 10_000 + groupsPollMs
-/** More than the time between two commits of a group that keeps up. */
+/** Longer than the commit interval of a group that keeps up. */
 const trailingMs = 30_000
 
 export async function fetchGroupsSnapshot(client: Client, signal: AbortSignal): Promise<GroupsSnapshot> {
@@ -35,7 +35,7 @@ export async function fetchGroupsSnapshot(client: Client, signal: AbortSignal): 
   return { ...found, late: await fetchLateGroups(client, signal), isWhole, timeMs: Date.now() }
 }
 
-/** `shownSinceMs`: when the page began to wait for a look. */
+/** `shownSinceMs` is when the page started waiting for a snapshot. */
 export function groupConcernsOf(
   { value, error }: Answer<GroupsSnapshot | undefined>,
   shownSinceMs: number,

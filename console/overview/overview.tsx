@@ -1,5 +1,5 @@
 /**
- * The first page: an answer, and under it traffic, groups, brokers and topics.
+ * The first page: a verdict, followed by traffic, groups, brokers and topics.
  * Runs on: browsers. Touches: the broker.
  */
 import { useMemo } from 'preact/hooks'
@@ -21,7 +21,7 @@ const busiestCount = 10
 const topicsMs = 2000
 const stateMs = 5000
 
-/** Sentences of the broker end with a full stop, and ours are put together. */
+/** The broker's sentences end with a full stop, but the page adds its own when it joins them. */
 const withoutStop = (text: string) => text.replace(/\.$/, '')
 
 function Concerns({ concerns }: { concerns: readonly Concern[] }) {
@@ -111,7 +111,7 @@ export function Overview() {
     groupsPollMs,
   )
   const look = groups.answer.value
-  // Nothing is asked while the tab is hidden, and answers stand still while the page is paused.
+  // Polling stops while the tab is hidden, and answers freeze while the page is paused.
   const shownSinceMs = useMemo(() => Date.now(), [isHidden.value, isStill.value])
   const found = seesGroups.value ? groupConcernsOf(look, shownSinceMs, nowMs.value) : ({ why: 'no right' } as const)
   return (

@@ -1,5 +1,5 @@
 /**
- * The charts of the Overview: traffic and latency first, and further down what goes on inside the broker.
+ * The Overview's charts: traffic and latency first, then the broker's internals.
  * Runs on: browsers. Touches: nothing.
  */
 import { cursorMs } from '../frame/clock.js'
@@ -10,7 +10,7 @@ import type { Figure } from '../store/figures.js'
 import { figures, figureShown, newestShown } from '../store/live.js'
 import { exactText, latencyText, percentText, rateText, sizeText, thin } from '../words.js'
 
-/** A share below this is no news. */
+/** A share below this is insignificant. */
 const minShare = 0.02
 
 const of = (figure: Figure) => ({ value: figureShown(figure), series: figures.series(figure) })

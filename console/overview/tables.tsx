@@ -68,7 +68,7 @@ export function Brokers() {
     if (missing === '' || status.state === 'down') return <BrokerState broker={status} cluster={cluster} />
     return <span class="warn">no figures: {missing}</span>
   }
-  // Rows keep their places unless some have to be left out.
+  // Rows keep their order unless some have to be left out.
   const troubleFirst = [...brokers].sort((a, b) => b.missing.length - a.missing.length).slice(0, maxBrokers)
   return (
     <section>

@@ -1,5 +1,5 @@
 /**
- * How the broker is, as a sentence, and what needs a look.
+ * Sums up the broker's health in a sentence, and lists what needs attention.
  * Runs on: browsers. Touches: nothing.
  */
 import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'
@@ -20,61 +20,61 @@ import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
 
 const minuteMs = 60_000
 const dayMs = 86_400_000
-/** A trend over less says little. */
+/** A trend over a shorter time is unreliable. */
 const minTrendMs = 10 * minuteMs
 const diskWarningMs = 7 * dayMs
 const certificateWarningMs = 30 * dayMs
-/** Clients notice a main thread that is later than this. */
+/** Clients notice a main thread delay above this. */
 const lateMs = 100
 const fullShare = 0.75
-/** From here on, a shard's gauge is red. */
+/** Above this share, a shard's gauge is red. */
 const busiestShare = 0.9
-/** A minute: what is over sooner needs nobody. */
+/** Three samples are a minute. Anything shorter needs no attention. */
 const minSamples = 3
 
-/** What ClusterStatus says beyond the figures of the hour. */
+/** What ClusterStatus reports in addition to the last hour's figures. */
 export interface BrokerState {
   readonly problem: { readonly message: string; readonly remedy: string } | null
   readonly damagedSegments: number
   readonly transactionWaitMs?: number
-  /** Undefined: no TLS. */
+  /** Undefined without TLS. */
   readonly tlsExpiresAtMs: number | undefined
   readonly connections: number
   readonly maxConnections: number
   readonly cluster?: ClusterDocument
-  /** In a cluster they are among its problems too. */
+  /** In a cluster, these also appear among the cluster's problems. */
   readonly clockProblems?: readonly ClusterProblem[]
 }
 
 export interface Concern {
-  /** What it is about. */
+  /** The subject of the concern. */
   readonly name: string
-  /** Empty: no page says more. */
+  /** Empty if no page has more detail. */
   readonly href: string
   readonly fact: string
   readonly detail: string
-  /** 0: not known. */
+  /** 0 if unknown. */
   readonly sinceMs: number
-  /** It is a group, and a record that fails has stopped one of its partitions. */
+  /** True for a group in which a failing record has stopped a partition. */
   readonly hasStopped?: boolean
 }
 
-/** Why there is no all-clear, although no group is known to need a look. */
+/** Why there is no all-clear, although no group is known to need attention. */
 export type Uncertainty =
   | { readonly why: 'waiting' | 'no right' }
   | { readonly why: 'failed'; readonly detail: string }
-  /** A group is behind, but not far enough to need a look. */
+  /** A group is behind, but not far enough to need attention. */
   | { readonly why: 'trailing'; readonly group: string; readonly behindMs: number }
 
 export interface Verdict {
   readonly sentence: string
   readonly tone: '' | 'faint' | 'warn' | 'bad'
-  /** "Two things need a look."; empty: none does. */
+  /** For example, "Two things need a look." Empty if there are no concerns. */
   readonly call: string
   readonly concerns: readonly Concern[]
 }
 
-/** When the disk is full, if it goes on as in the last hour; infinite: it does not fill up. */
+/** Returns the time until the disk is full at the last hour's rate, or Infinity if it isn't filling up. */
 export function diskFullInMs(samples: readonly HistorySample[]): number {
   const known = samples.filter(({ diskFreeBytes }) => diskFreeBytes >= 0)
   const [first, last] = [known[0], known.at(-1)]
@@ -85,7 +85,7 @@ export function diskFullInMs(samples: readonly HistorySample[]): number {
 
 type Headline = Pick<Verdict, 'sentence' | 'tone'>
 
-/** `samples`: of the last hour, the oldest first. `groups`: those that are late or have stopped. */
+/** `samples` cover the last hour, oldest first. `groups` are those that are late or stopped. */
 export function verdictOf(
   samples: readonly HistorySample[],
   state: BrokerState | undefined,
@@ -121,7 +121,7 @@ function problemsOf(state: BrokerState | undefined, groups: readonly Concern[]):
   return found
 }
 
-/** An all-clear needs a look at the groups. */
+/** Gives an all-clear only if the groups have been checked. */
 function calmOf(samples: readonly HistorySample[], doubt: Uncertainty | undefined): Headline {
   if (doubt?.why === 'waiting') return { sentence: 'Looking at the groups …', tone: 'faint' }
   if (doubt?.why === 'failed') return { sentence: 'The groups can’t be checked.', tone: 'warn' }

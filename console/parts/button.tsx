@@ -1,5 +1,5 @@
 /**
- * Buttons that answer in their own place, and commands to copy.
+ * Buttons that show their result in place of their label, and commands to copy.
  * Runs on: browsers. Touches: the clipboard.
  */
 import { useSignal } from '@preact/signals'
@@ -10,7 +10,7 @@ const answerMs = 1400
 type ButtonProps = Omit<JSX.IntrinsicElements['button'], 'onClick' | 'class'> & {
   /** `main`, `bad`, `small` or `plain`. */
   readonly look?: string
-  /** Text that it returns is shown in the button for a moment. */
+  /** If it returns a string, the button shows it briefly. */
   readonly onClick?: () => unknown
   readonly children: ComponentChildren
 }
@@ -39,7 +39,7 @@ export function Button({ look = '', onClick, children, ...more }: ButtonProps) {
   )
 }
 
-/** What the button then says. */
+/** Returns the text for the button to show afterwards. */
 export async function copyText(text: string): Promise<string> {
   try {
     await navigator.clipboard.writeText(text)
@@ -71,7 +71,7 @@ export function Command({ text }: { text: string }) {
 
 const defaultAddresses = ['127.0.0.1:9400', 'localhost:9400']
 
-/** `rest` as a command line that reaches this broker. */
+/** Builds a command line from `rest` that connects to this broker. */
 export function commandLine(rest: string): string {
   const isTls = location.protocol === 'https:'
   if (!isTls && defaultAddresses.includes(location.host)) return `streambus ${rest}`

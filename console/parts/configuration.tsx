@@ -1,5 +1,5 @@
 /**
- * A table of settings, of a broker or a topic. Values are written as people write them; the broker takes units.
+ * A table of broker or topic settings. Values are shown with human-readable units, which the broker accepts.
  * Runs on: browsers. Touches: nothing.
  */
 import type { ConfigRow } from '#core/base/config/config-row.js'
@@ -11,7 +11,7 @@ function sourceText(source: string): string {
   return ` Set by ${source === 'option' ? 'an option' : source}.`
 }
 
-/** There is one value that it can have. */
+/** Whether the setting allows only one value. */
 function isFixed({ choices, min, max }: ConfigRow): boolean {
   return choices?.length === 1 || (min !== undefined && min === max)
 }
@@ -19,9 +19,9 @@ function isFixed({ choices, min, max }: ConfigRow): boolean {
 export interface Setting {
   readonly name: string
   readonly row: ConfigRow
-  /** As the broker wrote it. */
+  /** The value as the broker reported it. */
   readonly value: string
-  /** It is not the default. */
+  /** True if the value is not the default. */
   readonly isOwn: boolean
   /** Where it comes from, such as FILE:LINE. */
   readonly source?: string
@@ -30,7 +30,7 @@ export interface Setting {
 interface ConfigurationProps {
   readonly label: string
   readonly settings: readonly Setting[]
-  /** What was typed so far, by name. Undefined: nothing can be changed. */
+  /** The edits typed so far, by name. Undefined if the table is read-only. */
   readonly changes?: ReadonlyMap<string, string> | undefined
   change?(name: string, value: string): void
 }

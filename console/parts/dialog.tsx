@@ -1,5 +1,5 @@
 /**
- * Dialogs: only where something is made, moved or destroyed. One at a time.
+ * Dialogs, used only to create, move or delete something. One is open at a time.
  * Runs on: browsers. Touches: nothing.
  */
 import { signal } from '@preact/signals'
@@ -19,7 +19,7 @@ export function closeDialog(): void {
 
 export const isDialogOpen = () => open.peek() !== undefined
 
-/** The place of the open dialog in the page. */
+/** Renders the open dialog, if there is one. */
 export function OpenDialog() {
   return open.value ?? null
 }
@@ -40,7 +40,7 @@ export function Modal({ label, look, children }: { label: string; look: string; 
       aria-label={label}
       onClose={closeDialog}
       onClick={(event) => {
-        // Outside of what it holds: the backdrop belongs to the element.
+        // The backdrop belongs to the dialog element, so this is a click outside its contents.
         if (event.target === element.current && look === 'palette') closeDialog()
       }}
     >
@@ -52,7 +52,7 @@ export function Modal({ label, look, children }: { label: string; look: string; 
 interface DialogProps {
   readonly title: string
   readonly children: ComponentChildren
-  /** The button that does it, and says so. */
+  /** The submit button, labelled with its action. */
   readonly action: ComponentChildren
   onSubmit(): void
 }

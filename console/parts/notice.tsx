@@ -1,6 +1,6 @@
 /**
- * States that take the place of a page's contents: loading, an error, nothing there, "you may not". Each says what is
- * so, and what to do.
+ * Notices that replace a page's contents: loading, error, empty and forbidden. Each states the situation and what to
+ * do.
  * Runs on: browsers. Touches: nothing.
  */
 import { type ReadonlySignal, useSignal } from '@preact/signals'
@@ -23,7 +23,7 @@ export function Notice({ title, text, children }: { title: string; text?: string
   )
 }
 
-/** The head of a page: its name, facts beside it, and at the end what can be done. */
+/** A page's heading: its name, followed by facts and then actions. */
 export function Title({
   text,
   facts,
@@ -42,7 +42,7 @@ export function Title({
   )
 }
 
-/** A figure with the words that belong to it. */
+/** A figure with its label. */
 export function Fact({ value, children }: { value: ComponentChildren; children?: ComponentChildren }) {
   return (
     <span>
@@ -55,7 +55,7 @@ const quietMs = 300
 const slowMs = 1500
 const blankRows = 24
 
-/** Blank paper of the size of what comes; nothing at all when it comes soon. */
+/** A loading placeholder the size of the expected content. It shows nothing if the content arrives quickly. */
 export function Blank({ rows = blankRows }: { rows?: number }) {
   const isLate = useSignal(false)
   const sinceMs = useRef(nowMs.peek())
@@ -78,7 +78,7 @@ export function Blank({ rows = blankRows }: { rows?: number }) {
 
 export function errorTexts(thrown: unknown): { readonly message: string; readonly remedy: string } {
   const { name, message, remedy } = StreamBusError.from(thrown)
-  // These begin with the name of the one who may not.
+  // These messages begin with the principal's name, which must keep its case.
   const isDenied = name.endsWith('_AUTHORIZATION_FAILED')
   return { message: isDenied ? `${message}.` : sentence(message), remedy: message.includes(remedy) ? '' : remedy }
 }
@@ -88,7 +88,7 @@ function sentence(text: string): string {
   return /[.!?]$/.test(first) ? first : `${first}.`
 }
 
-/** What went wrong with something that a person has just asked for. */
+/** Shows the error of an action that the user has just requested. */
 export function Problem({ error }: { error: unknown }) {
   if (error === undefined) return null
   const { message, remedy } = errorTexts(error)
@@ -103,7 +103,7 @@ interface ErrorNoticeProps {
   /** What can't be read, such as "The topics". */
   readonly what: string
   readonly error: StreamBusError
-  /** 0: it is not. */
+  /** 0 if no retry is scheduled. */
   readonly retryAtMs?: number
   again?(): void
 }
@@ -145,7 +145,7 @@ export function ErrorNotice({ what, error, retryAtMs = 0, again }: ErrorNoticePr
   )
 }
 
-/** Above figures that could not be refreshed. */
+/** A warning above figures that could not be refreshed. */
 export function Stale({ error }: { error: StreamBusError | undefined }) {
   if (error === undefined) return null
   return (
@@ -162,10 +162,10 @@ interface AnsweredProps<Value> {
   children(value: Value): ComponentChildren
 }
 
-/** What the broker answered, or the state in its place. */
+/** Renders the broker's answer, or a placeholder or error in its place. */
 export function Answered<Value>({ of: { answer, again }, what, rows, children }: AnsweredProps<Value>) {
   const { value, error, retryAtMs } = (answer as ReadonlySignal<Answer<Value>>).value
-  // What was answered before is still worth more than a notice, unless the right to see it is gone.
+  // A stale answer is more useful than an error notice, unless the right to see it was revoked.
   const isDenied = error?.name.endsWith('_AUTHORIZATION_FAILED') ?? false
   if (value !== undefined && !isDenied) {
     return (

@@ -10,12 +10,12 @@ import { none, roughSpanText, timeText } from '../words.js'
 
 export const shownRange = () => ({ fromMs: nowMs.value - spanMs.value, toMs: nowMs.value })
 
-/** Where a moment is, in percent of the width. */
+/** Returns the position of a time, as a percentage of the width. */
 export function placeOf(timeMs: number): string {
   return `${((1 - (nowMs.value - timeMs) / spanMs.value) * 100).toFixed(2)}%`
 }
 
-/** Stretched over its element; lines keep their width. */
+/** An SVG that stretches to fill its element. Lines keep their width. */
 export function Canvas({ children }: { children: ComponentChildren }) {
   return (
     <svg viewBox="0 0 1000 100" preserveAspectRatio="none" aria-hidden="true">
@@ -47,7 +47,7 @@ const keySteps: Readonly<Record<string, number>> = {
   PageUp: 15 * slotMs,
 }
 
-/** The same as with a pointer. Past the end, the page is live again. */
+/** Moves the cursor as a pointer would. Stepping past the end makes the page live again. */
 function stepWithKeys(event: KeyboardEvent): void {
   const stepMs = keySteps[event.key]
   if (event.key === 'Escape') leave()
@@ -57,7 +57,7 @@ function stepWithKeys(event: KeyboardEvent): void {
   cursorMs.value = timeMs >= nowMs.value ? 0 : Math.max(timeMs, nowMs.value - spanMs.value)
 }
 
-/** What makes a plot the one that takes the focus: the others follow it. */
+/** The props that make a plot focusable. The other plots follow its cursor. */
 const sliderProps = () =>
   ({
     role: 'slider',
@@ -101,18 +101,18 @@ export interface PanelProps {
   readonly value: number
   readonly series: Series
   readonly words: (value: number) => string
-  /** The words for the round value at the top of the axis. */
+  /** Formats the round value at the top of the axis. */
   readonly top: (value: number) => string
-  /** Beside the value, such as the median. */
+  /** Text beside the value, such as the median. */
   readonly note?: string
-  /** Drawn as an area below the line. Absent: the series itself. */
+  /** Drawn as an area below the line. Defaults to the series itself. */
   readonly area?: Series
   readonly tone?: 'written' | 'read'
-  /** The scale reaches at least so far: less is no news. */
+  /** The scale reaches at least this value, because anything smaller is insignificant. */
   readonly minHigh?: number
 }
 
-/** A small chart: what it shows and how much that is now, right above its line. */
+/** A small chart, with its label and current value right above the line. */
 export function Panel({ label, metric, value, series, words, top, note, area, tone, minHigh = 0 }: PanelProps) {
   const range = shownRange()
   const scale = { low: 0, high: roundScale(Math.max(minHigh, extentOf(series, range, slotMs)?.high ?? 0)) }
@@ -145,7 +145,7 @@ export function Panel({ label, metric, value, series, words, top, note, area, to
 /** A small line over time, in a row of a table. */
 export function Spark({ points, kind = 'written' }: { points: readonly number[]; kind?: string }) {
   if (points.length === 0) return <span class="spark" />
-  // Its own hour: it is as new as the answer that brought it.
+  // The sparkline has its own time range, because it is only as fresh as the response that brought it.
   const range = { fromMs: 0, toMs: points.length }
   const series = seriesOf(points.map(knownOnly), range)
   const high = Math.max(...points) * 1.04 || 1

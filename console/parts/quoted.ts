@@ -1,5 +1,5 @@
 /**
- * Text as one word of a command line.
+ * Quotes text as one word of a command line.
  * Runs on: browsers. Touches: nothing.
  */
 

@@ -1,5 +1,5 @@
 /**
- * A long list of the broker as a table, with the states that it can be in.
+ * Shows a long server-side list as a table, including its loading, error and empty states.
  * Runs on: browsers. Touches: nothing by itself.
  */
 import type { ComponentChildren } from 'preact'
@@ -10,19 +10,19 @@ import { List, type RowProps } from './table.js'
 
 interface ServerTableProps<Item> {
   readonly list: ServerList<Item, ListPart<Item>>
-  /** "Topics": the name of the table, and what can't be read when the broker refuses. */
+  /** The table's name, such as "Topics". The error notice uses it too. */
   readonly label: string
-  /** The class that has its columns. */
+  /** The CSS class that defines the columns. */
   readonly look: string
   readonly head: ComponentChildren
-  /** How the cells of each column are set; see `Column`. */
+  /** The style of each column's cells. See `Column`. */
   readonly looks: readonly (string | undefined)[]
   cells(item: Item): readonly ComponentChildren[]
   keyOf(item: Item): string | number
   rowProps?(item: Item): RowProps
-  /** As the key of the list: another one begins at its top. */
+  /** Identifies the list. When it changes, the table scrolls to the top. */
   readonly listKey: string
-  /** In place of a table without rows. */
+  /** Shown instead of a table that has no rows. */
   readonly empty: ComponentChildren
 }
 

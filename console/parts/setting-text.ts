@@ -1,5 +1,5 @@
 /**
- * Values of settings as people write them: 7 d, 1 GiB, no limit; and what is wrong with one.
+ * Formats setting values as people write them (7 d, 1 GiB, no limit), and validates typed ones.
  * Runs on: browsers. Touches: nothing.
  */
 import { type ConfigRow, expectationOf, isRatio } from '#core/base/config/config-row.js'
@@ -19,10 +19,10 @@ export function settingText(value: string, row: ConfigRow): string {
 
 const maxInt32 = 2_147_483_647
 
-/** For a table: 1 ms to 1 d. */
+/** Describes the accepted values for a table, such as "1 ms to 1 d". */
 export function acceptedText(row: ConfigRow): string {
   if (row.type !== 'integer') return expectationOf(row)
-  // The largest number of 32 bits is a byte less than 2 GiB, which nobody needs to know.
+  // The largest int32 is one byte short of 2 GiB, which is not worth showing.
   const [least, most] = [String(row.min), String(row.max === maxInt32 ? row.max + 1 : row.max)]
   if (row.max === Number.MAX_SAFE_INTEGER) {
     const example = row.unit === 'ms' ? 'such as 7 d' : row.unit === 'bytes' ? 'such as 1 GiB' : 'a number'
@@ -33,7 +33,7 @@ export function acceptedText(row: ConfigRow): string {
   return `${settingText(least, row)} to ${settingText(most, row)}`
 }
 
-/** What the broker takes for a text that somebody typed. */
+/** Converts typed text to a value that the broker accepts. */
 export function settingValue(text: string, row: ConfigRow): string {
   if (row.type !== 'integer' || text.trim() !== 'no limit') return text.trim()
   return String(row.min! < 0 ? -1 : row.max)
@@ -41,7 +41,7 @@ export function settingValue(text: string, row: ConfigRow): string {
 
 const examples = { ms: ['a time', '7 d or 12 h'], bytes: ['a size', '1 GiB or 64 KiB'] } as const
 
-/** What is wrong with a text that somebody typed; undefined: nothing that can be seen from here. */
+/** Returns what is wrong with typed text, or undefined if the console can detect no problem. */
 export function settingProblem(text: string, row: ConfigRow): string | undefined {
   const value = settingValue(text, row)
   if (row.type === 'choice' || row.type === 'boolean') {
@@ -63,7 +63,7 @@ export function settingProblem(text: string, row: ConfigRow): string | undefined
   return `${value} is too ${number < row.min! ? 'small' : 'large'}: it can be ${acceptedText(row)}`
 }
 
-/** What the broker is asked to set. Throws INVALID_CONFIG for the first one that can't be right. */
+/** Returns the values to send to the broker. Throws INVALID_CONFIG for the first invalid one. */
 export function settingValues(
   changes: ReadonlyMap<string, string>,
   rows: Readonly<Record<string, ConfigRow>>,

@@ -1,5 +1,5 @@
 /**
- * Tables, gauges, and lists that draw only the rows in sight.
+ * Tables, gauges, and lists that draw only the visible rows.
  * Runs on: browsers. Touches: nothing.
  */
 import { signal, useSignal } from '@preact/signals'
@@ -9,15 +9,15 @@ import { preferences } from '../preferences.js'
 import { percentText } from '../words.js'
 
 /**
- * Its head, and how it is set: `num` right, under its head; `grow` takes the spare width; `low` leaves on phones;
- * `words` may have several lines.
+ * A column's heading and style. `num` aligns right, under the heading; `grow` takes the spare width; `low` is hidden on
+ * phones; `words` may wrap.
  */
 export type Column = readonly [head: ComponentChildren, look?: string]
 
 interface TableProps {
   readonly label: string
   readonly columns: readonly Column[]
-  /** The cells of each row; the first one names it. */
+  /** The cells of each row. The first cell is the row's header. */
   readonly rows: readonly (readonly ComponentChildren[])[]
   readonly look?: string
 }
@@ -58,7 +58,7 @@ export function Table({ label, columns, rows, look = '' }: TableProps) {
   )
 }
 
-/** `isLoad`: being full is bad; amber from 75 %, red from 90 %, as in `streambus top`. */
+/** With `isLoad`, full is bad: the meter turns amber from 75 % and red from 90 %, as in `streambus top`. */
 export function Meter({ share, isLoad = false }: { share: number; isLoad?: boolean }) {
   const tone = !isLoad || share <= 0.75 ? '' : share > 0.9 ? 'bad' : 'warn'
   return (
@@ -85,7 +85,7 @@ globalThis.addEventListener?.('resize', () => {
 
 export const isPhone = () => windowWidth.value <= phoneWidth
 
-/** As `--row` in the styles. */
+/** Must match `--row` in the styles. */
 export function rowHeight(): number {
   if (isPhone()) return 44
   return preferences.rows.value === 'tight' ? 24 : 28
@@ -93,7 +93,7 @@ export function rowHeight(): number {
 
 const rowsBeyondSight = 6
 
-/** What a row does and shows as a whole. */
+/** Props that apply to a whole row. */
 export interface RowProps {
   readonly class?: string
   onClick?(): void
@@ -101,21 +101,21 @@ export interface RowProps {
 
 interface ListProps {
   readonly label: string
-  /** The class that has its columns. */
+  /** The CSS class that defines the columns. */
   readonly look: string
   /** Cells with `role="columnheader"`. */
   readonly head: ComponentChildren
   /** A remark on the whole list. */
   readonly above?: ComponentChildren
   readonly count: number
-  /** Stays with the row when others come before it, so that the focus does. */
+  /** Returns a key that stays the same when rows are inserted above, so that the row keeps the focus. */
   keyOf(index: number): string | number
-  /** Its cells, with `role="cell"`. */
+  /** Returns the row's cells, with `role="cell"`. */
   row(index: number): ComponentChildren
   rowProps?(index: number): RowProps
-  /** Another one begins at its top. */
+  /** When this changes, the list scrolls to the top. */
   readonly listKey?: string
-  /** The rows that are drawn. */
+  /** Reports the range of rows that are drawn. */
   onSight?(first: number, end: number): void
 }
 
@@ -145,7 +145,7 @@ export function List({ label, look, head, above, count, keyOf, row, rowProps, li
   const rows: ComponentChildren[] = []
   const keys = new Set<string | number>()
   for (let index = first; index < end; index++) {
-    // The same item may be in two parts that were answered at different times.
+    // The same item may appear in two parts that were fetched at different times.
     const itsKey = keyOf(index)
     const key = keys.has(itsKey) ? `${itsKey} ${index}` : itsKey
     keys.add(key)

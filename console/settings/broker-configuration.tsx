@@ -1,5 +1,5 @@
 /**
- * The broker's configuration: what it is, where it comes from, and changes that need no restart.
+ * The broker's configuration: each value and its source, and editing of those that need no restart.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'

@@ -1,5 +1,5 @@
 /**
- * Settings: of this browser, of the broker, and the list of keys.
+ * The Settings page: browser preferences, broker configuration and keyboard shortcuts.
  * Runs on: browsers. Touches: preferences, the broker's configuration.
  */
 import { address } from '../frame/address.js'

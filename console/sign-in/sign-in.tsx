@@ -1,5 +1,5 @@
 /**
- * What a page shows that the broker does not let in: a form for the token, or the reason.
+ * What the page shows when the broker doesn't accept it: a form for the token, or the reason.
  * Runs on: browsers. Touches: the session.
  */
 import { useSignal } from '@preact/signals'
@@ -12,7 +12,7 @@ import { errorTexts, Notice } from '../parts/notice.js'
 
 const createToken = 'streambus token create --name you --roles consume,produce --topics orders --add-to tokens.yaml'
 
-/** `error`: what the broker said of the last token. */
+/** `error` is why the broker rejected the last token. */
 export function SignIn({ error }: { error: StreamBusError | undefined }) {
   const input = useRef<HTMLInputElement>(null)
   const isBusy = useSignal(false)
@@ -68,7 +68,7 @@ export function Refused({ error }: { error: StreamBusError }) {
   )
 }
 
-/** For those who are in, and want to be somebody else. */
+/** A dialog that lets a signed-in user switch tokens. */
 export function OtherToken() {
   const input = useRef<HTMLInputElement>(null)
   return (

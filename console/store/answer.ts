@@ -1,5 +1,5 @@
 /**
- * What a part of a page asks the broker for, again and again: the newest answer, or why there is none.
+ * Polls the broker for a part of a page, and holds the newest answer or the error.
  * Runs on: browsers. Touches: the broker.
  */
 import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals'
@@ -12,9 +12,9 @@ import { PollDelay } from './poll-delay.js'
 export type Ask<Value> = (client: Client, signal: AbortSignal) => Promise<Value>
 
 export interface Answer<Value> {
-  /** The newest. It stays while later ones fail for a while. */
+  /** The newest value. It is kept while later requests fail. */
   readonly value: Value | undefined
-  /** Why the last one failed; undefined: it did not. */
+  /** Why the last request failed, or undefined if it succeeded. */
   readonly error: StreamBusError | undefined
   /** When the broker is asked again after an error. */
   readonly retryAtMs: number
@@ -22,7 +22,7 @@ export interface Answer<Value> {
 
 export interface Asked<Value> {
   readonly answer: ReadonlySignal<Answer<Value>>
-  /** Asks now. */
+  /** Sends the request again immediately. */
   again(): void
 }
 
@@ -31,8 +31,9 @@ const firstRetryMs = 1000
 const maxRetryMs = 30_000
 
 /**
- * Asks the broker now, when `key` changes, and every `everyMs` (0: once), but not while the tab is hidden. While the
- * page is paused, the answer stands still. With `isSearch`, the answer for the last key stays until there is a new one.
+ * Asks the broker immediately, when `key` changes, and every `everyMs` (0 for once), but not while the tab is hidden.
+ * The answer freezes while the page is paused. With `isSearch`, the previous key's answer stays until the new one
+ * arrives.
  */
 export function useAnswer<Value>(ask: Ask<Value>, key: string, everyMs = 0, isSearch = false): Asked<Value> {
   const answer = useSignal<Answer<Value>>(nothing)
@@ -41,7 +42,7 @@ export function useAnswer<Value>(ask: Ask<Value>, key: string, everyMs = 0, isSe
   const asked = useRef(current)
   useEffect(() => {
     if (current === undefined) return undefined
-    // What another principal saw is not for this one.
+    // Never show one principal's data to another.
     if (!isSearch || asked.current !== current) answer.value = nothing
     asked.current = current
     return run.start(current, ask, everyMs)
@@ -57,7 +58,7 @@ class Asking<Value> {
     this.answer = answer
   }
 
-  /** Returns what ends it. */
+  /** Returns a function that stops the polling. */
   start(current: Client, ask: Ask<Value>, everyMs: number): () => void {
     const leaving = new AbortController()
     void this.go(current, ask, everyMs, leaving.signal)
@@ -66,7 +67,7 @@ class Asking<Value> {
 
   private async go(current: Client, ask: Ask<Value>, everyMs: number, signal: AbortSignal): Promise<void> {
     let retryMs = firstRetryMs
-    // A pause holds back updates, but a new question gets its answer.
+    // A pause holds back updates, but not the first answer to a new query.
     let isAnswered = false
     while (!signal.aborted) {
       let waitMs = everyMs
@@ -82,7 +83,7 @@ class Asking<Value> {
           const error = StreamBusError.from(thrown)
           waitMs = retryMs
           retryMs = Math.min(2 * retryMs, maxRetryMs)
-          // A lost connection has a line of its own.
+          // A lost connection has its own alert.
           if (error.name !== 'NETWORK_EXCEPTION') {
             this.answer.value = { value: this.answer.peek().value, error, retryAtMs: Date.now() + waitMs }
           }

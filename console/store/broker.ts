@@ -1,5 +1,5 @@
 /**
- * What the console asks the broker, besides what every client can.
+ * The console's requests to the broker, beyond those that every client has.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ByteReader } from '#core/base/bytes/byte-reader.js'
@@ -52,7 +52,7 @@ import { fetchOffsets } from '#src/client/processing/group-calls.js'
 import { stopReasonOf } from '#src/client/processing/offset-metadata.js'
 import { hourMs, spanAt } from './span.js'
 
-/** What only reads is sent again after a lost connection. */
+/** Sends a request. Read-only requests are resent after a lost connection. */
 export function ask<Response>(
   client: Client,
   api: number,
@@ -72,13 +72,13 @@ export function describeConnection(
   return ask(client, Api.DescribeConnection, write, readDescribeConnectionResponse, signal)
 }
 
-/** Its client connects again by itself. */
+/** The connection's client reconnects automatically. */
 export function closeConnection(client: Client, connectionId: number): Promise<unknown> {
   const write = (writer: ByteWriter) => writeCloseConnectionRequest(writer, { connectionId })
   return ask(client, Api.CloseConnection, write, () => {})
 }
 
-/** Rejects when the broker refuses to attach us; ends with the signal. */
+/** Watches a connection's frames until the signal aborts. Rejects if the broker refuses to attach. */
 export async function watchFrames(
   client: Client,
   connectionId: number,
@@ -91,7 +91,7 @@ export async function watchFrames(
     return ask(client, Api.AttachConnection, write, () => {})
   }
   const user: ConnectionUser = {
-    // The broker has forgotten it with the connection before.
+    // The broker dropped the attachment along with the previous connection.
     ready: () => void attach(connectionId).catch(() => {}),
     lost: () => {},
     refused: () => {},
@@ -146,7 +146,7 @@ export interface GroupMember {
   readonly instanceId: string
   readonly clientName: string
   readonly address: string
-  /** Since its program last made progress; 0: it waits for records. */
+  /** The time since the member's program last made progress, or 0 if it is waiting for records. */
   readonly idleMs: number
   readonly heartbeatAgoMs: number
 }
@@ -183,7 +183,7 @@ export async function stoppedPartitions(
   })
 }
 
-/** Works while the group has no members. */
+/** Works only while the group has no members. */
 export async function resetGroup(client: Client, group: string, offsets: readonly OffsetToCommit[]): Promise<void> {
   const request = { group, memberId: '', memberEpoch: -1, offsets }
   const write = (writer: ByteWriter) => writeCommitOffsetsRequest(writer, request)
@@ -229,7 +229,10 @@ export interface TopicQuery {
   readonly limit: number
 }
 
-/** The points of the small lines cover the same time as the tape: one for each sample, and later for each minute. */
+/**
+ * The sparkline points cover the same time as the tape: one per sample at first, and one per minute once the span is
+ * longer.
+ */
 export async function listTopics(client: Client, query: TopicQuery, signal: AbortSignal): Promise<ListTopicsResponse> {
   const share = spanAt(Date.now()) / hourMs
   const request = { ...query, internal: false, points: share < 1 / 3 ? 180 : 60 }

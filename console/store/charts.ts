@@ -1,5 +1,5 @@
 /**
- * Paths of charts. All are 1000 wide and 100 high, and stretched over their element.
+ * Builds SVG paths for charts. All are 1000 wide and 100 high, and stretch to fill their element.
  * Runs on: browsers. Touches: nothing.
  */
 import type { Series } from './figures.js'
@@ -15,11 +15,13 @@ export interface Scale {
 }
 
 export interface Extent extends Scale {
-  /** When it was highest. */
+  /** The time of the highest value. */
   readonly highMs: number
 }
 
-/** Where a series is looked at: in the middle of each step, so that drawing, reading and the extent agree. */
+/**
+ * Yields the times at which to sample a series: the middle of each step, so that drawing, reading and the extent agree.
+ */
 function* moments({ fromMs, toMs }: TimeRange, stepMs: number): Generator<number> {
   for (let time = Math.floor(fromMs / stepMs) * stepMs + stepMs / 2; time < toMs; time += stepMs) {
     if (time >= fromMs) yield time
@@ -27,7 +29,7 @@ function* moments({ fromMs, toMs }: TimeRange, stepMs: number): Generator<number
   yield toMs
 }
 
-/** Undefined: nothing is known of that time. */
+/** Returns undefined if the series has no value in the range. */
 export function extentOf(series: Series, range: TimeRange, stepMs: number): Extent | undefined {
   let found: Extent | undefined
   for (const time of moments(range, stepMs)) {
@@ -48,7 +50,7 @@ export function linePath(series: Series, range: TimeRange, stepMs: number, scale
   let runX: string | undefined
   let lastX = ''
   const endRun = () => {
-    // A single point would not be seen.
+    // Widen a single point, which would be invisible.
     if (runX !== undefined) path += isArea ? `V100H${runX}Z` : runX === lastX ? 'h2' : ''
     runX = undefined
   }
@@ -67,14 +69,14 @@ export function linePath(series: Series, range: TimeRange, stepMs: number, scale
   return path
 }
 
-/** A burst may be so much higher than the usual, and still sets the scale. */
+/** A burst up to this multiple of the usual rate still sets the scale. */
 const maxTimesUsual = 2
-/** Of the time, rates are below the usual one. */
+/** The usual rate is the one that rates stay below for this share of the time. */
 const usualShare = 0.95
 
 /**
- * The highest values that bars of several series show on one scale. A burst that is far above all else, such as
- * somebody who reads everything again, would make the rest of the hour invisible: its bars are cut.
+ * Returns the highest value to show for each of several series that share a scale. The bars of an extreme burst, such
+ * as a full re-read, are cut off, because they would make the rest of the hour invisible.
  */
 export function barScale(series: readonly Series[], range: TimeRange, stepMs: number): number[] {
   const sorted = series.map((one) =>
@@ -91,14 +93,14 @@ export function barScale(series: readonly Series[], range: TimeRange, stepMs: nu
 export interface Bars {
   readonly stepMs: number
   readonly high: number
-  /** Where bars begin; `height` is negative for those that hang down. */
+  /** The baseline of the bars. `height` is negative for bars that hang down. */
   readonly base: number
   readonly height: number
 }
 
-/** What is small beside the rest is still there. */
+/** The minimum bar height, which keeps small values visible. */
 const minBar = 1.5
-/** Of a bar that is cut: where its lower part ends, and its tip begins. */
+/** Where the lower part of a cut-off bar ends, and where its tip begins. */
 const cut = [0.8, 0.88] as const
 
 /** A bar that is higher than the scale has a gap below its tip. */
@@ -123,7 +125,7 @@ export function barsPath(series: Series, { fromMs, toMs }: TimeRange, { stepMs, 
   return path
 }
 
-/** Equal parts of the last hour, as a series. */
+/** Turns points that divide the range into equal parts into a series. */
 export function seriesOf(points: readonly number[], { fromMs, toMs }: TimeRange): Series {
   const partMs = (toMs - fromMs) / points.length
   return (timeMs) => points[Math.min(points.length - 1, Math.floor((timeMs - fromMs) / partMs))] ?? Number.NaN
@@ -138,7 +140,10 @@ const roundSpansMs = [
   dayMs,
 ]
 
-/** The top of an axis: the next round value whose half is round too. `ms`: a span, which people read in m and h. */
+/**
+ * Returns the top of an axis: the next round value whose half is also round. With `ms`, it is round in minutes and
+ * hours.
+ */
 export function roundScale(high: number, unit: 'count' | 'ms' = 'count'): number {
   if (unit === 'ms') return roundSpansMs.find((ms) => ms >= high) ?? roundScale(high / dayMs) * dayMs
   if (!(high > 0)) return 1

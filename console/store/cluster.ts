@@ -1,5 +1,5 @@
 /**
- * The brokers of the cluster, asked for while somebody looks at any page: the header and the tape show them.
+ * Polls the cluster's brokers while any page is visible, because the header and the tape show them.
  * Runs on: browsers. Touches: the broker.
  */
 import { computed, effect, signal } from '@preact/signals'
@@ -12,12 +12,12 @@ import { getBrokerFigures } from './broker.js'
 
 const askMs = 1000
 
-/** Undefined: the broker is on its own, or has not answered yet. */
+/** Undefined if the broker is standalone or has not answered yet. */
 export const brokerFigures = signal<GetBrokerFiguresResponse | undefined>(undefined)
 /** Also undefined without the right to describe the cluster. */
 export const clusterDocument = signal<ClusterDocument | undefined>(undefined)
 
-/** Those whose figures the totals lack. */
+/** The brokers whose figures are missing from the totals. */
 export const missingBrokers = computed(() => brokerFigures.value?.brokers.filter(({ missing }) => missing !== '') ?? [])
 
 export const brokerCount = computed(() => {
@@ -38,7 +38,7 @@ export function addressOf({ host, port }: { readonly host: string; readonly port
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-/** The same page on another broker. */
+/** Returns the URL of the current page on another broker. */
 export function consoleOf(broker: { readonly host: string; readonly port: number }): string {
   return `${location.protocol}//${addressOf(broker)}${location.pathname}${location.search}`
 }
@@ -57,7 +57,7 @@ export function watchCluster(): void {
 
 async function askAgain(current: Client, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
-    // A lost connection has a line of its own, and the last answer stays.
+    // Keep the last answer on an error. A lost connection has its own alert.
     if (!document.hidden && !isStill.peek()) await ask(current, signal).catch(() => {})
     await new Promise((resolve) => setTimeout(resolve, askMs))
   }

@@ -4,23 +4,23 @@
  */
 import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 
-/** A figure over time; NaN: not known. */
+/** A figure over time. Returns NaN where it is unknown. */
 export type Series = (timeMs: number) => number
 
 export type Figure = Exclude<keyof HistorySample, 'timeMs' | 'spanMs' | 'shards'>
 
 export const slotMs = 20_000
-/** Two hours: a page that is paused goes on showing the hour before. */
+/** Keep two hours, because a paused page still shows the hour before the pause. */
 const slotCount = 361
 
-/** The slot that a sample covers most of. It ends about when the slot does, a little earlier or later. */
+/** Returns the slot that a sample mostly covers. A sample ends slightly before or after its slot does. */
 export function slotOf(endMs: number): number {
   return Math.round(endMs / slotMs) - 1
 }
 
 export class Figures {
   private readonly slots = new Map<number, HistorySample>()
-  /** The slot that has not ended, and how many readings it is made of. */
+  /** The slot in progress, and how many readings it has. */
   private newSlot = 0
   private newCount = 0
 
@@ -30,7 +30,7 @@ export class Figures {
     for (const old of this.slots.keys()) if (old <= slot - slotCount) this.slots.delete(old)
   }
 
-  /** The newest figures, until the broker has a whole sample of that time. */
+  /** Adds the newest figures, which stand in until the broker has a whole sample for that time. */
   addNow(now: HistorySample): void {
     const slot = Math.floor(now.timeMs / slotMs)
     const known = this.slots.get(slot)
@@ -48,7 +48,7 @@ export class Figures {
     return this.slots.get(Math.floor(timeMs / slotMs))
   }
 
-  /** The samples of a time, the oldest first. */
+  /** Returns the samples in a time range, oldest first. */
   between(fromMs: number, toMs: number): HistorySample[] {
     return [...this.slots.values()]
       .filter(({ timeMs }) => timeMs >= fromMs && timeMs <= toMs + slotMs)
@@ -64,7 +64,10 @@ export class Figures {
   }
 }
 
-/** What is drawn of a slot that has not ended: its mean rates, and its highest latencies, which would else vanish. */
+/**
+ * Merges a reading into the slot in progress. Rates are averaged, and latencies keep their maximum so that spikes stay
+ * visible.
+ */
 function merged(before: HistorySample, now: HistorySample, count: number): HistorySample {
   const mean = (old: number, value: number) => old + (value - old) / count
   return {

@@ -1,5 +1,5 @@
 /**
- * The broker's last hour and its newest figures, asked for once a second while somebody looks at the page.
+ * Polls the broker's last hour and its newest figures once a second while the page is visible.
  * Runs on: browsers. Touches: the broker.
  */
 import { computed, effect, signal } from '@preact/signals'
@@ -12,30 +12,30 @@ import { type Figure, Figures } from './figures.js'
 import { historyFromMs } from './span.js'
 
 const askMs = 1000
-/** After an answer that did not come. */
+/** The delay after a failed request. */
 const retryMs = 3000
-/** The clocks of broker and browser are taken as they were until they differ by so much more. */
+/** The skew between the broker's and the browser's clocks is updated only when it changes by more than this. */
 const maxDriftMs = 2000
 const maxEvents = 200
-/** Of so many questions, one asks for the whole hour. */
+/** One request in this many fetches the whole hour. */
 const wholeEvery = 60
 
-/** Times in it are of this browser's clock. */
+/** Its times are by this browser's clock. */
 export const figures = new Figures()
 const newest = signal<HistorySample | undefined>(undefined)
-/** The newest first. */
+/** Newest first. */
 export const events = signal<readonly HistoryEvent[]>([])
-/** False: these are figures of the topics that we may see. */
+/** False if the figures cover only the topics that the user may see. */
 export const isWholeBroker = signal(true)
 
-/** What the page shows: it stands still while it is paused. */
+/** The sample that the page shows. It freezes while the page is paused. */
 let shown: HistorySample | undefined
 export const newestShown = computed(() => {
   if (!isStill.value) shown = newest.value
   return shown
 })
 
-/** A figure at the moment that the page shows: now, or under the pointer. NaN: not known. */
+/** Returns a figure at the time that the page shows, which is now or under the pointer. NaN if it is unknown. */
 export function figureShown(figure: Figure): number {
   if (cursorMs.value > 0) return figures.at(figure, cursorMs.value)
   const value = newestShown.value?.[figure] ?? -1
@@ -43,12 +43,12 @@ export function figureShown(figure: Figure): number {
 }
 
 let skewMs: number | undefined
-/** The broker's time by this browser's clock. */
+/** Converts a broker time to this browser's clock. */
 export function timeHere(brokerMs: number): number {
   return brokerMs + (skewMs ?? 0)
 }
 
-/** By the broker's clock, of the last whole sample. */
+/** The time of the last whole sample, by the broker's clock. */
 let sinceMs = 0
 
 function take({ isWhole, now, samples, events: happened }: GetHistoryResponse): void {
@@ -67,7 +67,7 @@ function take({ isWhole, now, samples, events: happened }: GetHistoryResponse): 
   newest.value = here(now)
 }
 
-/** The same may come again: the broker is asked since the last sample. */
+/** Skips duplicates, which occur because each request starts at the last sample. */
 function addEvents(happened: readonly HistoryEvent[]): void {
   const known = new Set(events.peek().map(({ timeMs, text }) => `${timeMs} ${text}`))
   const added = happened.filter(({ timeMs, text }) => !known.has(`${timeMs} ${text}`))
@@ -101,10 +101,10 @@ async function askAgain(current: Client, signal: AbortSignal): Promise<void> {
     let waitMs = askMs
     if (!document.hidden) {
       try {
-        // A broker that has just started gets its past from another one, maybe after our first question.
+        // A broker that has just started gets its history from another one, possibly after the first request.
         take(await getHistory(current, round++ % wholeEvery === 0 ? 0 : sinceMs, signal))
       } catch {
-        // A lost connection has a line of its own.
+        // A lost connection has its own alert.
         waitMs = retryMs
       }
     }

@@ -1,12 +1,12 @@
 /**
- * The time between two questions to the broker. It ends early when somebody needs an answer, comes back to the tab, or
+ * The delay between two polls of the broker. It ends early when an answer is needed, or the user returns to the tab or
  * leaves the page.
  * Runs on: browsers. Touches: a timer.
  */
 export class PollDelay {
   private end = () => {}
 
-  /** Without a time: until `wake`. */
+  /** If `ms` is undefined, waits until `wake` is called. */
   take(ms: number | undefined, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const timer = ms === undefined ? undefined : setTimeout(() => this.end(), ms)

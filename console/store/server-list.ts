@@ -1,5 +1,5 @@
 /**
- * A long list that the broker sorts, searches and sends in pages, as far as somebody looks at it.
+ * A long list that the broker sorts, searches and sends in pages. Only the pages in view are fetched.
  * Runs on: browsers. Touches: the broker.
  */
 import { signal } from '@preact/signals'
@@ -10,7 +10,7 @@ import { client } from '../frame/session.js'
 import { PollDelay } from './poll-delay.js'
 
 export interface ListPart<Item> {
-  /** Of the whole list. */
+  /** The length of the whole list. */
   readonly total: number
   readonly items: readonly Item[]
 }
@@ -19,11 +19,11 @@ export type AskPart<Part> = (client: Client, skip: number, limit: number, signal
 
 export const partLength = 100
 const refreshMs = 2000
-/** Parts that nobody has looked at for long are asked for again when they come into sight. */
+/** Parts that have long been out of view are evicted, and fetched again when they come into view. */
 const maxParts = 20
 
 export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
-  /** The newest answer; undefined: there is none yet. */
+  /** The newest answer, or undefined before the first. */
   readonly newest = signal<Part | undefined>(undefined)
   readonly error = signal<StreamBusError | undefined>(undefined)
   private readonly ask: AskPart<Part>
@@ -35,19 +35,19 @@ export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
     this.ask = ask
   }
 
-  /** Undefined: it has not come yet. */
+  /** Returns undefined if the item has not arrived yet. */
   item(index: number): Item | undefined {
     return this.parts.get(Math.floor(index / partLength))?.[index % partLength]
   }
 
-  /** The rows that are drawn, from `first` to below `end`: these parts are kept up to date. */
+  /** Sets the range of drawn rows, from `first` to `end` (exclusive). Their parts are kept up to date. */
   look(first: number, end: number): void {
     const sight = { first: Math.floor(first / partLength), last: Math.floor(Math.max(first, end - 1) / partLength) }
     this.sight = sight
     if (!this.parts.has(sight.first) || !this.parts.has(sight.last)) this.pollDelay.wake()
   }
 
-  /** Until the signal ends it. */
+  /** Polls until the signal aborts. */
   async run(current: Client, signal: AbortSignal): Promise<void> {
     let refreshedMs = 0
     while (!signal.aborted) {
@@ -66,7 +66,7 @@ export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
 
   private partsInSight(): number[] {
     const { first, last } = this.sight
-    // While there are none, the first part still says so.
+    // Even an empty list fetches its first part, which reports that it is empty.
     return Array.from({ length: last - first + 1 }, (_, index) => first + index)
   }
 
@@ -91,8 +91,8 @@ export class ServerList<Item, Part extends ListPart<Item> = ListPart<Item>> {
 }
 
 /**
- * A new list for each key, such as the text that is searched for and the column that it is sorted by. The old one stays
- * until the new one has something to show.
+ * Creates a new list for each key, such as the search text and the sort column. The old list stays until the new one
+ * has something to show.
  */
 export function useServerList<Item, Part extends ListPart<Item>>(
   ask: AskPart<Part>,

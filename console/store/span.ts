@@ -7,7 +7,7 @@ import { signal } from '@preact/signals'
 export const hourMs = 3_600_000
 const minSpanMs = 300_000
 
-/** Where the history begins. Infinite: not known yet. */
+/** The start of the history, or Infinity while it is unknown. */
 export const historyFromMs = signal(Infinity)
 
 export function spanAt(nowMs: number): number {

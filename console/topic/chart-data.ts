@@ -1,5 +1,5 @@
 /**
- * Numbers of records over time, for a chart: all of them, or some of each part of the time where there are too many.
+ * Reads the numeric fields of records for a chart: all records, or a sample from each time slot if there are too many.
  * Runs on: browsers. Touches: the broker.
  */
 import type { Client } from '#src/client/exports.js'
@@ -10,24 +10,24 @@ import { startOffsetsOf } from './start-offsets.js'
 
 export interface Dot {
   readonly timeMs: number
-  /** By the name of the field. */
+  /** Keyed by field name. */
   readonly numbers: Readonly<Record<string, number>>
 }
 
-/** A chart of up to so many records has all of them, unless they are large. */
+/** A chart reads every record up to this count, unless they are large. */
 const maxWhole = 50_000
 const maxWholeBytes = 32 * 1024 * 1024
-/** Read at a time, so that the page can draw meanwhile. */
+/** Records are read this many at a time, so that the page can draw in between. */
 const partLength = 5000
-/** Of more records, some of each part of the time are read. */
+/** With more records than that, each time slot is sampled. */
 const slotCount = 60
 const slotRecords = 40
 const slotPartitions = 8
 const slotsAtOnce = 8
-/** Of those that came since the last time. */
+/** Limits for the records that arrived since the last read. */
 const minNew = 10
 const maxNew = 5000
-/** What is left of the dots when there are too many. */
+/** The share of the dots that is kept when there are too many. */
 const thinnedTo = 1 / 8
 
 type Take = (lines: readonly Line[]) => void
@@ -59,7 +59,7 @@ async function readAll(client: Client, spans: readonly Span[], signal: AbortSign
   }
 }
 
-/** About `count` records of the spans, each partition at another place, so that they are of different times. */
+/** Picks about `count` records from the spans, at a different position in each partition so that their times differ. */
 export function someOf(spans: readonly Span[], count: number, turn = 0): Span[] {
   const filled = spans.filter(isFilled)
   const used = Math.min(filled.length, slotPartitions)
@@ -73,7 +73,7 @@ export function someOf(spans: readonly Span[], count: number, turn = 0): Span[] 
   })
 }
 
-/** The spans cut at times, in order. */
+/** Splits the spans at the given times, in order. */
 async function slotsOf(client: Client, spans: readonly Span[], timesMs: readonly number[], signal: AbortSignal) {
   const slots: Span[][] = []
   let rest = spans
@@ -83,7 +83,7 @@ async function slotsOf(client: Client, spans: readonly Span[], timesMs: readonly
       some.map((timestampMs) => startOffsetsOf(client, spans, { kind: 'time', timestampMs }, signal)),
     )
     for (const cut of cuts) {
-      // Timestamps may run against the order of a partition.
+      // Timestamps within a partition may be out of order.
       const ends = rest.map((span) => Math.max(span.startOffset, cut.get(placeKey(span)) ?? span.endOffset))
       slots.push(rest.map((span, index) => ({ ...span, endOffset: ends[index]! })))
       rest = rest.map((span, index) => ({ ...span, startOffset: ends[index]! }))
@@ -92,7 +92,7 @@ async function slotsOf(client: Client, spans: readonly Span[], timesMs: readonly
   return [...slots, rest]
 }
 
-/** What one call of `more` found, and how much of it was read. */
+/** How many records one call of `more` found, and how many of them it read. */
 interface Share {
   readonly untilMs: number
   readonly records: number
@@ -115,7 +115,7 @@ export class ChartData {
     this.spanMs = spanMs
   }
 
-  /** How many records there are for each that was read; 1: all were. */
+  /** The number of records per record read, or 1 if all were read. */
   get recordsPerDot(): number {
     const sum = (of: (share: Share) => number) => this.shares.reduce((total, share) => total + of(share), 0)
     return (
@@ -155,7 +155,7 @@ export class ChartData {
     else await this.readSome(spans, isFirst ? startMs : this.readMs, untilMs, signal, take)
     this.ends = new Map(whole.map((span) => [placeKey(span), span.endOffset]))
     this.readMs = untilMs
-    // Offsets without a record are read, too.
+    // Offsets without a record count as read too.
     this.shares = [...this.shares, { untilMs, records, read: isWhole ? records : Math.min(read, records) }].filter(
       (share) => share.records > 0 && share.untilMs > startMs,
     )
@@ -163,7 +163,7 @@ export class ChartData {
     if (this.dots.length > maxWhole) this.thin()
   }
 
-  /** The same number of records for each part of the time, so that the chart has no holes where the topic has none. */
+  /** Reads the same number of records for each time slot, so that the chart has gaps only where the topic does. */
   private async readSome(spans: readonly Span[], fromMs: number, toMs: number, signal: AbortSignal, take: Take) {
     const slotMs = this.spanMs / slotCount
     const count = Math.min(slotCount, Math.max(1, Math.round((toMs - fromMs) / slotMs)))
@@ -192,7 +192,7 @@ export function fieldNames(dots: readonly Dot[]): string[] {
   return Array.from(counts.keys()).filter((name) => 10 * counts.get(name)! >= dots.length)
 }
 
-/** What a person means by "the number" of a record: one that goes up and down, not an id or a counter. */
+/** Guesses the field that the user wants to chart: one that goes up and down, not an id or a counter. */
 export function likelyField(dots: readonly Dot[], names: readonly string[]): string | undefined {
   return (
     names.find((name) => !isCounter(dots, name) && dots.some(({ numbers }) => !Number.isInteger(numbers[name] ?? 0))) ??
@@ -203,7 +203,7 @@ export function likelyField(dots: readonly Dot[], names: readonly string[]): str
 
 const timeParts = 8
 
-/** Whether it is higher in each part of the time than in the one before. */
+/** Whether the field's median rises from each time slot to the next. */
 function isCounter(dots: readonly Dot[], name: string): boolean {
   const ordered = dots.filter(({ numbers }) => name in numbers).sort((a, b) => a.timeMs - b.timeMs)
   const length = Math.ceil(ordered.length / timeParts)
@@ -220,7 +220,10 @@ export interface ChartScale {
   readonly high: number
 }
 
-/** Round ends for four equal steps. From 0, unless the values are far from it; a few very high ones don't count. */
+/**
+ * Returns round bounds for four equal steps. The scale starts at 0 unless the values are far from it, and ignores a few
+ * high outliers.
+ */
 export function scaleOf(sorted: readonly number[]): ChartScale {
   const at = (share: number) => sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0
   const top = at(0.96)

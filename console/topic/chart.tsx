@@ -1,5 +1,5 @@
 /**
- * A number of each record over time. Each record is a dot, so that a strange one is seen; the line is the median.
+ * Charts a numeric field over time. Each record is a dot, so that outliers stand out, and the line is the median.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
@@ -51,11 +51,11 @@ function axisText(value: number): string {
   return Number.isInteger(value) ? exactText(value) : String(Number(value.toPrecision(4)))
 }
 
-/** With more dots, those that would lie on others are left out. */
+/** Above this many dots, overlapping ones are omitted. */
 const maxDrawn = 6000
 const cells = { across: 300, up: 60 }
 
-/** Cells are places in time and value, so that the same dots stay while the chart moves. */
+/** Cells are fixed in time and value, so that the same dots remain while the chart scrolls. */
 function drawnOf(values: readonly Value[], { low, high }: ChartScale, spanMs: number): readonly Value[] {
   if (values.length <= maxDrawn) return values
   const taken = new Set<number>()
@@ -66,7 +66,7 @@ function drawnOf(values: readonly Value[], { low, high }: ChartScale, spanMs: nu
   })
 }
 
-/** The median of each part of the time, where there are enough dots; with a hole where there are none. */
+/** Draws the median of each time slot that has enough dots, with a gap where there are none. */
 function medianPath(values: readonly Value[], spanMs: number, placeOf: (one: Value) => string): string {
   const stepMs = spanMs / lineSteps
   const parts = new Map<number, number[]>()
@@ -142,10 +142,10 @@ function Plot({
   )
 }
 
-/** One of 1.5, one of 240. */
+/** Formats the N in "one of N", such as 1.5 or 240. */
 const rareText = (count: number) => (count < 10 ? digits(Math.max(1.1, count), 2) : exactText(count))
 
-/** Others need quotes in a filter, and a point may be a part of their name. */
+/** Other field names need quotes in a filter, and may contain a dot. */
 const plainField = /^[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*$/
 
 function useDots(topic: string, spanMs: number) {
@@ -196,13 +196,13 @@ export function Chart({ topic }: { topic: string }) {
   const asked = query.get('field')?.replace(/^value\./, '') ?? ''
   const known = useRef<readonly string[]>([])
   const names = useMemo(() => {
-    // Until the records of another time are there, the fields stay.
+    // Keep the fields until the records of the new time span arrive.
     if (dots === undefined) return known.current
     const common = fieldNames(dots)
     return !common.includes(asked) && dots.some(({ numbers }) => asked in numbers) ? [...common, asked] : common
   }, [dots, asked])
   known.current = names
-  // The one that was chosen by itself stays when others come.
+  // Keep the automatically chosen field when new fields appear.
   const likely = useRef<string | undefined>(undefined)
   if (names.length > 0 && !names.includes(likely.current ?? '')) likely.current = likelyField(dots ?? [], names)
   const field = names.includes(asked) ? asked : names.length > 0 ? likely.current : undefined

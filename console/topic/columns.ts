@@ -12,27 +12,27 @@ export interface Column {
   readonly isNumber: boolean
   /** In characters. */
   readonly width: number
-  /** Of its longest value, which it gets if there is room to spare. */
+  /** The width of its longest value, which the column gets if there is space to spare. */
   readonly fullWidth: number
-  /** Numbers get as many digits behind the point, so that they stand below each other. */
+  /** Numbers are padded to this many decimal places, so that they line up. */
   readonly places: number
 }
 
-/** More of a value is not looked at for a row. */
+/** A row inspects only this much of a value. */
 const rowBytes = 4096
 const maxCharacters = 28
-/** A list or an object needs this much, and takes more only where it displaces no column. */
+/** The width of an array or object. It gets more only if that displaces no column. */
 const nestedCharacters = 12
 const maxColumns = 12
-/** After so many records, the columns are known. */
+/** The columns are fixed after this many records. */
 const enoughRecords = 60
-/** Records without any of them, one after the other: the topic has changed. */
+/** After this many consecutive records without any of the columns, assume that the topic's format has changed. */
 const strangeRecords = 40
 const plainNumber = /^-?\d+(?:\.(\d{1,4}))?$/
 
 const known = new WeakMap<ShownRecord, ReadonlyMap<string, JsonField> | undefined>()
 
-/** The fields of a value by name; undefined: it is not a JSON object. */
+/** Returns a value's fields by name, or undefined if it is not a JSON object. */
 export function fieldsOf(record: ShownRecord): ReadonlyMap<string, JsonField> | undefined {
   if (known.has(record)) return known.get(record)
   const fields = readFields(record)
@@ -83,7 +83,7 @@ interface Seen {
 
 export class Columns {
   list: readonly Column[] = []
-  /** Of keys, in characters. */
+  /** The width of the key column, in characters. */
   keyWidth = 4
   private readonly fields = new Map<string, Seen>()
   private seenCount = 0
@@ -138,9 +138,9 @@ export class Columns {
   }
 }
 
-/** As many columns as there is room for, in characters; one in any case. Those that are cut off share what is left. */
+/** Returns as many columns as fit in `characters`, and at least one. Truncated columns share the remaining space. */
 export function columnsWithin(columns: readonly Column[], characters: number): readonly Column[] {
-  // Behind each column but the last.
+  // The gap after each column but the last.
   const gap = 3.25
   let left = characters + gap
   const fitting: Column[] = []

@@ -1,13 +1,16 @@
 /**
- * Adds a condition to what somebody has typed as a filter.
+ * Adds a condition to the filter that the user has typed.
  * Runs on: browsers. Touches: nothing.
  */
 
-/** What only expressions have. The broker decides what a text is; words are rarely like this. */
+/**
+ * Matches syntax that only expressions have. The broker decides what a filter is, but plain words rarely look like
+ * this.
+ */
 const expression = /==|!=|&&|\|\||[<>(]|(?<![\w.])(?:value|headers|key|text)\s*[.[]/
 const wordPattern = /(?<!\S)"([^"]+)"(?!\S)|\S+/g
 
-/** `alice` and a condition: both must be true, so the word becomes an expression, too. */
+/** Plain words such as `alice` become an expression too, because both they and the condition must hold. */
 export function withCondition(filter: string, condition: string): string {
   const text = filter.trim()
   if (text === '') return condition

@@ -1,5 +1,5 @@
 /**
- * The configuration of a topic: what each setting does, and a command that changes the same.
+ * A topic's configuration: what each setting does, and the command that makes the same change.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
@@ -18,7 +18,7 @@ import { TopicError } from './topic-error.js'
 
 const rows: Readonly<Record<string, ConfigRow>> = topicConfigRows
 
-/** 2 d as 2d, which needs no quotes in a command. */
+/** Turns "2 d" into "2d", which needs no quotes in a command. */
 const withoutSpace = (value: string) => value.replace(/^(\d+) ([A-Za-z]+)$/, '$1$2')
 
 export function TopicConfiguration({ topic }: { topic: string }) {

@@ -1,5 +1,5 @@
 /**
- * Deletes a topic, after it has said what goes with it.
+ * Deletes a topic, after showing what will be lost.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'

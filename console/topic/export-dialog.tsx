@@ -1,5 +1,5 @@
 /**
- * Saves all records that a list is of as a file, after it has said which, and how many.
+ * Saves all of a list's records to a file, after showing which ones and how many.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
@@ -18,7 +18,7 @@ interface ExportDialogProps {
   readonly topics: readonly string[]
   readonly filter: string
   readonly from: string
-  /** Prints all of them. */
+  /** The command that prints all the records. */
   readonly command: string
 }
 

@@ -42,28 +42,28 @@ async function jsonOf(client: Client, record: ShownRecord): Promise<string> {
   })
 }
 
-/** A file has the newest records up to one of these. */
+/** A file holds the newest records, up to either of these limits. */
 export const maxRecords = 100_000
 const maxCharacters = 128 * 1024 * 1024
-/** Of a topic; a filter leaves fewer. */
+/** How many records are read at a time. A filter leaves fewer. */
 const partLength = 1000
 
 export interface Saved {
   readonly records: number
-  /** The file would have been too large. */
+  /** True if records were left out because the file would have been too large. */
   readonly isCut: boolean
-  /** Those that can't be read, such as damaged ones. */
+  /** The number of records that can't be read, such as damaged ones. */
   readonly unreadable: number
 }
 
 interface ExportOptions {
-  /** Empty: all records. */
+  /** Empty for all records. */
   readonly filter: string
   readonly signal: AbortSignal
   progress(records: number): void
 }
 
-/** Saves the records of the spans as a file; the newest, if there are too many. */
+/** Saves the records of the spans to a file. If there are too many, it saves the newest. */
 export async function exportLines(
   client: Client,
   name: string,

@@ -1,5 +1,5 @@
 /**
- * What a key, a value or a header looks like: JSON, text, or bytes in hex. None of it can act on the page.
+ * Renders a key, value or header as JSON, text or hex. None of its content can affect the page.
  * Runs on: browsers. Touches: nothing.
  */
 import { visible, visibleInLine } from '#core/base/text/safe-text.js'
@@ -9,10 +9,10 @@ import type { Field } from './records.js'
 const maxLineCharacters = 400
 const maxHexBytes = 4096
 
-/** The text of a field; undefined: it is not UTF-8. */
+/** Returns a field's text, or undefined if it is not UTF-8. */
 export function textOf({ bytes, sizeBytes }: Field): string | undefined {
   try {
-    // A stream may end within a character, as a value that is cut does.
+    // Decode a truncated value as a stream, because it may end inside a character.
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: bytes.length < sizeBytes })
   } catch {
     return undefined
@@ -27,10 +27,10 @@ function hexOf(bytes: Uint8Array, separator: string): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(separator)
 }
 
-/** For one row; null: the record has none. */
+/** Renders a field for one row. `field` is null if the record has none. */
 export function lineOf(field: Field | null): Part[] {
   if (field === null) return [{ text: 'none', kind: 'name' }]
-  // Decoding all of a value for a line that shows its beginning would cost most of the time.
+  // Decode only the start that the line shows. Decoding the whole value would take most of the time.
   const start = { bytes: field.bytes.subarray(0, 4 * maxLineCharacters), sizeBytes: field.sizeBytes }
   const text = textOf(start)
   if (text === undefined) return [{ text: hexOf(start.bytes.subarray(0, 64), ' '), kind: 'name' }]
@@ -41,7 +41,7 @@ export function lineOf(field: Field | null): Part[] {
 
 const bytesPerLine = 8
 
-/** With the position and the characters of each line. */
+/** Returns a hex dump, with the position and the characters of each line. */
 export function hexLines(bytes: Uint8Array): string {
   const lines: string[] = []
   for (let at = 0; at < Math.min(maxHexBytes, bytes.length); at += bytesPerLine) {
@@ -53,7 +53,7 @@ export function hexLines(bytes: Uint8Array): string {
   return lines.join('\n')
 }
 
-/** For the pane: all that is kept. */
+/** Renders all the retained bytes of a field, for the pane. */
 export function pageOf(field: Field): { readonly look: 'JSON' | 'text' | 'hex'; readonly parts: Part[] } {
   const text = textOf(field)
   if (text === undefined) {

@@ -1,5 +1,5 @@
 /**
- * Headers as somebody types them.
+ * Parses the headers that the user types.
  * Runs on: browsers. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -18,7 +18,7 @@ export function headersOf(text: string): Header[] {
     })
 }
 
-/** What somebody has probably not meant: a header without a name, or a word without `=`. Throws USAGE. */
+/** Throws USAGE for a likely mistake: a header without a name, or a word without `=`. */
 export function checkHeaders(text: string): void {
   for (const part of text.split(/,\s*(?=[^=,]+=)/).map((one) => one.trim())) {
     if (part === '' || part.indexOf('=') > 0) continue

@@ -28,7 +28,10 @@ function looksLikeJson(text: string): boolean {
   return /^\s*[{[]/.test(text)
 }
 
-/** The parts of an object or a list; undefined: the text is neither. `isCut`: it may end anywhere. */
+/**
+ * Splits an object or array into parts, or returns undefined if the text is neither. With `isCut`, the text may end
+ * anywhere.
+ */
 export function partsOf(text: string, isCut = false): Part[] | undefined {
   if (!looksLikeJson(text) || (!isCut && isBrokenJson(text))) return undefined
   const parts: Part[] = []
@@ -94,14 +97,14 @@ export function summarized(parts: readonly Part[], maxCharacters: number): Part[
 export interface JsonField {
   readonly name: string
   readonly kind: 'string' | 'number' | 'word' | 'mark'
-  /** As it was written; a text without its quotes, a list or a deeper object in one line. */
+  /** The value as written. A string loses its quotes, and an array or deeper object becomes one line. */
   readonly text: string
 }
 
 const maxFields = 100
 export const maxFieldCharacters = 200
 
-/** The fields of an object, whose parts these are, and of the objects in it. */
+/** Returns the fields of the object that `parts` make up, and of the objects within it. */
 export function jsonFields(parts: readonly Part[]): JsonField[] {
   const fields: JsonField[] = []
   let outer = ''
@@ -134,7 +137,7 @@ export function jsonFields(parts: readonly Part[]): JsonField[] {
   return fields
 }
 
-/** Where the list or object ends that begins at `start`; at the last part if it was cut. */
+/** Returns the index at which the array or object at `start` ends, or the last index if it was truncated. */
 export function endOf(parts: readonly Part[], start: number): number {
   let depth = 0
   for (let index = start; index < parts.length; index++) {
@@ -146,7 +149,7 @@ export function endOf(parts: readonly Part[], start: number): number {
   return parts.length - 1
 }
 
-/** The first part of each entry of the list or object from `start` to `end`; of an object, its name. */
+/** Returns the index of the first part of each entry between `start` and `end`. In an object, that part is the name. */
 export function entriesOf(parts: readonly Part[], start: number, end: number): number[] {
   const entries: number[] = []
   let isNext = true

@@ -1,5 +1,5 @@
 /**
- * The table of a topic's keys, a page at a time. The page in sight is read again every second.
+ * The table of a topic's keys, a page at a time. The visible page is refreshed every second.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
@@ -48,7 +48,7 @@ function Rows({ rows, listKey }: { rows: readonly KeyRow[]; listKey: string }) {
   const heads = [...(rows[0]!.stream ? ['Stream', 'State'] : ['Key', 'Latest value']), 'Size', 'Written', 'Record']
   const search = (filter: string) => go(hrefOf(['topics', rows[0]!.record.topic, 'messages'], { filter }))
   const choose = (row?: KeyRow) => {
-    // A stream's last record says little. All of its records are under Messages.
+    // A stream's last record says little, so show all of its records under Messages.
     if (row?.stream) search(`key == ${JSON.stringify(new TextDecoder().decode(row.record.key?.bytes))}`)
     else chosenId.value = row?.id
   }

@@ -1,5 +1,5 @@
 /**
- * The records of one or several topics: the newest as they come, older ones by scrolling, others by a jump or a search.
+ * The records of one or more topics. New ones appear live, older ones on scrolling, and others by a jump or a search.
  * Runs on: browsers. Touches: the broker.
  */
 import { type Signal, useSignal } from '@preact/signals'
@@ -24,11 +24,11 @@ import { mayProduce } from './rights.js'
 import { TopicError } from './topic-error.js'
 import { Waiting } from './waiting.js'
 
-/** A search begins when nobody has typed for this long. */
+/** A search starts this long after the last keystroke. */
 const typingMs = 600
 const maxTopics = 8
 
-/** Searches no records, so that the broker starts its thread for filters while somebody types: that takes 0.1 s. */
+/** Runs an empty search, so that the broker starts its filter thread while the user types. That takes 0.1 s. */
 async function prepareSearch(topic: string): Promise<void> {
   try {
     const consumer = client.peek()!.consumer({ topic, partitions: [0], from: 'latest', untilEnd: true, filter: 'x' })
@@ -165,7 +165,7 @@ function commandOf(topics: readonly string[], filter: string, from: string, more
     const place = startPlaceOf(from, Date.now(), utc.peek())
     if (from !== '') options = consumeOptions(place)
   } catch {
-    // What is wrong with it, the page says.
+    // The page already reports an invalid `from`.
   }
   const filtered = filter === '' ? '' : ` --filter ${quoted(filter)}`
   const rest = `${options}${filtered}${more === '' ? '' : ` ${more}`}`
@@ -179,7 +179,10 @@ interface Wanted {
   readonly restart: number
 }
 
-/** What the list is of. Without a broker it stays as it is: there would be nothing to put in its place. */
+/**
+ * Returns the query that the list shows. It stays the same while the broker is offline, because nothing could replace
+ * the list.
+ */
 function useShown(wanted: Wanted): Wanted {
   const shown = useRef(wanted)
   if (offlineSinceMs.value === 0 || shown.current.names !== wanted.names) shown.current = wanted

@@ -5,7 +5,7 @@
 import type { PartitionDetail } from '#core/wire/protocol/codecs.generated.js'
 
 interface Found {
-  /** -1: no record is that new. */
+  /** -1 if no record is that new. */
   readonly offset: number
   readonly timestampMs: number
 }
@@ -17,7 +17,7 @@ export class PartitionHour {
   /** The first record at or after the start of each step. Later records can't change it, so it is looked up once. */
   private firsts = new Map<number, Found>()
 
-  /** Returns the records a second of each step. -1: unknown, because some of its records may have been trimmed. */
+  /** Returns the records per second of each step, or -1 if some of the step's records may have been trimmed. */
   async rates(
     { logStartOffset, highWatermark }: Pick<PartitionDetail, 'logStartOffset' | 'highWatermark'>,
     nowMs: number,

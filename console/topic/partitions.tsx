@@ -1,6 +1,6 @@
 /**
- * The partitions of a topic: their copies, what each holds, and how much is written to it. The broker sends only the
- * part of the list that is in sight.
+ * A topic's partitions, with their copies, contents and write rates. The broker sends only the visible part of the
+ * list.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentChildren } from 'preact'
@@ -27,7 +27,7 @@ import { PartitionHour } from './partition-hour.js'
 import { TopicError } from './topic-error.js'
 
 const hourRefreshMs = 10_000
-/** Rates are of this time. */
+/** The window over which rates are measured. */
 const rateMs = 10_000
 
 const columns: readonly (readonly [head: string, look?: string])[] = [
@@ -44,19 +44,19 @@ const columns: readonly (readonly [head: string, look?: string])[] = [
 ]
 
 interface PartitionRow extends PartitionSummary {
-  /** -1: not known yet. */
+  /** -1 if not known yet. */
   readonly writtenPerS: number
-  /** Of the partitions that came with it. */
+  /** The size of the largest partition in the same response. */
   readonly largestBytes: number
-  /** Of the whole topic. -1: not all partitions came with it. */
+  /** The size of the whole topic, or -1 if the response didn't include every partition. */
   readonly topicBytes: number
 }
 
-/** How much was written to each partition a second, from what was seen since the page was opened. */
+/** Derives each partition's write rate from samples taken since the page was opened. */
 class Rates {
   private readonly samples = new Map<number, { readonly timeMs: number; readonly end: number }[]>()
 
-  /** Returns the rate; -1: not known yet. */
+  /** Returns the rate, or -1 if it is not known yet. */
   add({ partitionId, highWatermark: end }: PartitionSummary): number {
     if (end < 0) return -1
     const timeMs = performance.now()
@@ -68,7 +68,7 @@ class Rates {
   }
 }
 
-/** Each row asks for itself, so only the rows in sight cost the broker anything. */
+/** Each row sends its own requests, so only the visible rows cost the broker anything. */
 function LastHour({ topic, detail }: { topic: string; detail: PartitionSummary }) {
   const hour = useRef(new PartitionHour())
   const newest = useRef(detail)

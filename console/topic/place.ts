@@ -16,7 +16,7 @@ const clock = /^([01]\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/
 const record = /^(\d{1,9}):(\d{1,15})$/
 const date = /^\d{4}-\d{2}-\d{2}(?:[T ]\d{2}:\d{2}(?::\d{2}(?:\.\d+)?)?)?Z?$/
 
-/** An empty text is the newest records. Throws USAGE. */
+/** Empty text means the newest records. Throws USAGE. */
 export function startPlaceOf(text: string, nowMs: number, isUtc: boolean): StartPlace {
   if (text === '' || text === 'latest') return { kind: 'latest' }
   if (text === 'earliest') return { kind: 'earliest' }
@@ -31,7 +31,7 @@ export function startPlaceOf(text: string, nowMs: number, isUtc: boolean): Start
   })
 }
 
-/** The last time that the clock showed it. */
+/** Returns the most recent occurrence of a time of day. */
 function timeOfDay(text: string, nowMs: number, isUtc: boolean): number {
   const [hours, minutes, seconds] = clock
     .exec(text)!
@@ -42,21 +42,21 @@ function timeOfDay(text: string, nowMs: number, isUtc: boolean): number {
   return today > nowMs ? today - dayMs : today
 }
 
-/** NaN: it is none. */
+/** Returns NaN if the text is not a date. */
 function dateOf(text: string, isUtc: boolean): number {
   if (!date.test(text)) return Number.NaN
   const whole = text.length === 10 ? `${text}T00:00` : text.replace(' ', 'T')
   return Date.parse(isUtc && !whole.endsWith('Z') ? `${whole}Z` : whole)
 }
 
-/** For `from`: as `startPlaceOf` reads it. */
+/** Formats a value for `from` that `startPlaceOf` can parse. */
 export function recordPlaceText(partition: number, offset: number): string {
   const text = `${partition}:${offset}`
-  // Another digit, so that it is not a time of day.
+  // Add a leading zero, so that it isn't parsed as a time of day.
   return clock.test(text) ? `${partition}:0${offset}` : text
 }
 
-/** The options of `consume` that begin there. */
+/** Returns the options that make `consume` start at `place`. */
 export function consumeOptions(place: StartPlace): string {
   if (place.kind === 'latest') return '--last 100'
   if (place.kind === 'earliest') return '--from earliest'

@@ -1,5 +1,5 @@
 /**
- * Writes a record: like the newest, like another one (`?like=3:81204`), or a new one.
+ * A form that writes a record, based on the newest one, on another (`?like=3:81204`), or from scratch.
  * Runs on: browsers. Touches: the broker.
  */
 import { useSignal } from '@preact/signals'
@@ -24,7 +24,7 @@ import { TopicError } from './topic-error.js'
 
 const maxPartitions = 1000
 const maxSent = 20
-/** A longer value is read from a file in the command. */
+/** For a longer value, the command reads from a file. */
 const maxCommandCharacters = 300
 
 interface Start {
@@ -37,7 +37,7 @@ async function startOf(current: Client, topic: string, like: string, signal: Abo
   const place = like === '' ? undefined : startPlaceOf(like, Date.now(), false)
   const spans = place?.kind === 'record' ? spansAt(whole, place.partition, place.offset) : whole
   const filled = spans.filter(({ startOffset, endOffset }) => startOffset < endOffset)
-  // Who may only write gets an empty form.
+  // A user who may only write gets an empty form.
   const read = filled.length === 0 ? undefined : await readSpans(current, filled, 1, 'newest', signal).catch(() => {})
   const found = read?.lines.find((line) => line.kind === 'record')
   return { partitionCount: whole.length, like: found }
@@ -49,7 +49,7 @@ function spansAt(whole: readonly Span[], partition: number, offset: number): Spa
     .map((span) => ({ ...span, startOffset: offset, endOffset: offset + 1 }))
 }
 
-/** JSON with line breaks, anything else as it is; empty for what is not text, or not all there. */
+/** Returns JSON indented and other text unchanged, or an empty string for a binary or truncated value. */
 function editableText(record: ShownRecord | undefined): string {
   const value = record?.value ?? null
   if (value === null || isCut(value)) return ''
@@ -74,12 +74,12 @@ function failedGroupOf(record: ShownRecord | undefined): string {
 function headersText(record: ShownRecord | undefined): string {
   const known = record?.headers.map(({ name, value }) => `${name}=${(value && textOf(value)) ?? ''}`)
   const group = failedGroupOf(record)
-  // Without this header, a copy of a dead letter is only one more letter.
+  // Without this header, a copy of a dead letter is just another dead letter.
   if (group !== '' && !record?.headers.some(({ name }) => name === againHeader)) known?.push(`${againHeader}=${group}`)
   return known === undefined || known.length === 0 ? 'source=console' : known.join(', ')
 }
 
-/** What is wrong with it as JSON; undefined: nothing. */
+/** Returns the JSON syntax error, or undefined if the value is valid. */
 function jsonProblem(value: string): string | undefined {
   try {
     JSON.parse(value)
@@ -113,7 +113,7 @@ function Form({ topic, start: { partitionCount, like } }: { topic: string; start
   const isBusy = useSignal(false)
   const producer = useRef<Producer | undefined>(undefined)
   useEffect(() => () => void producer.current?.close().catch(() => {}), [])
-  /** The text that somebody wants to send although it is not the JSON that it looks like. */
+  /** The value that the user was warned about, because it looks like JSON but is invalid. */
   const doubted = useSignal<string | undefined>(undefined)
   const wasJson = useMemo(() => jsonProblem(editableText(like)) === undefined, [like])
   const problem = jsonProblem(value.value)

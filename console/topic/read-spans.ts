@@ -1,5 +1,5 @@
 /**
- * Reads parts of partitions that end somewhere: older records, what was left out, what a search looks through.
+ * Reads bounded ranges of partitions: older records, skipped records, and the ranges that a search scans.
  * Runs on: browsers. Touches: the broker.
  */
 import type { Client, ConsumedBatch } from '#src/client/exports.js'
@@ -25,10 +25,10 @@ export interface ReadLines {
 const checkMs = 50
 const minBytes = 16 * 1024
 const maxBytes = 1024 * 1024
-/** Records are rarely larger; if they are, the broker is asked for more. */
+/** Records are rarely larger. If they are, the consumer asks the broker for more. */
 const recordBytes = 512
 
-/** What the broker may send of each partition in advance: what comes beyond the spans is read in vain. */
+/** Returns how much the broker may send ahead for each partition. Anything beyond the spans is wasted. */
 function creditOf(spans: readonly Span[], isFiltered: boolean): number {
   const share = Math.floor(maxBytes / spans.length)
   const wanted = isFiltered ? share : Math.min(share, Math.ceil(lengthOf(spans) / spans.length) * recordBytes)
@@ -38,9 +38,9 @@ function creditOf(spans: readonly Span[], isFiltered: boolean): number {
 interface ReadOptions {
   readonly filter?: string | undefined
   readonly signal: AbortSignal
-  /** A span is given up once it has more lines. */
+  /** Reading a span stops once it has more lines than this. */
   readonly maxLines?: number
-  /** How many offsets are behind us, from time to time. */
+  /** Called periodically with the number of offsets passed so far. */
   progress?(passed: number): void
 }
 
@@ -54,7 +54,7 @@ function byTopic(spans: readonly Span[]): Span[][] {
   return [...topics.values()]
 }
 
-/** Calls `take` for the batches that hold something of a span, in their order, until it returns false. */
+/** Calls `take` for each batch that overlaps a span, in order, until it returns false. */
 async function readTopic(
   client: Client,
   spans: readonly Span[],
@@ -68,7 +68,7 @@ async function readTopic(
     from: { offsets: Object.fromEntries(spans.map(({ partition, startOffset }) => [partition, startOffset])) },
     filter,
     untilEnd: true,
-    // Retention may have deleted the first ones since.
+    // Retention may have deleted the first records in the meantime.
     whenOutOfRange: 'earliest',
     creditBytes: creditOf(spans, filter !== undefined),
     signal,
@@ -77,7 +77,7 @@ async function readTopic(
     open.delete(partition)
     if (open.size === 0) void consumer.close()
     else if (filter === undefined) consumer.pause([partition])
-    // The broker would go on looking for what nobody wants.
+    // Otherwise the broker would keep searching for matches that aren't needed.
     else consumer.seek(partition, 'latest').catch(() => {})
   }
   const check = () => {
@@ -90,7 +90,7 @@ async function readTopic(
     })
     progress?.(lengthOf(spans) - lengthOf(left))
   }
-  // Of what was deleted, and of what doesn't match, no batch comes.
+  // Poll the position, because no batch arrives for deleted or non-matching records.
   const checking = setInterval(check, checkMs)
   try {
     for await (const batch of consumer) {
@@ -125,8 +125,8 @@ export async function readMatches(client: Client, spans: readonly Span[], option
 }
 
 /**
- * Up to `count` records from one side of the spans, in order: `newest` those before their ends, `oldest` those after
- * their starts. Fewer if the order of the next ones is not known yet.
+ * Reads up to `count` records, in order, from the ends (`newest`) or the starts (`oldest`) of the spans. Returns fewer
+ * if the order of the next ones is not known yet.
  */
 export async function readSpans(
   client: Client,
@@ -153,7 +153,7 @@ export async function readSpans(
   return { lines: merged(taken.map(({ line }) => line)), rest: restOf(spans, parts, timed, taken, isNewest) }
 }
 
-/** The offsets of a span whose distance from one of its sides is `from` or more, and less than `to`. */
+/** Returns the part of a span that is at least `from` and less than `to` offsets away from one of its ends. */
 function partOf(span: Span, from: number, to: number, isNewest: boolean): Span {
   const { startOffset, endOffset } = span
   return isNewest
@@ -162,8 +162,8 @@ function partOf(span: Span, from: number, to: number, isNewest: boolean): Span {
 }
 
 /**
- * About `count` records from one side of each span. Compaction can leave millions of offsets without one, so the
- * window grows while it finds too few, and shrinks once it has met too many.
+ * Reads about `count` records from one end of each span. Compaction can leave millions of offsets without a record, so
+ * the window grows while it finds too few, and shrinks once it has found too many.
  */
 async function readEdges(
   client: Client,
@@ -193,7 +193,7 @@ async function readEdges(
   return { lists, parts: edges.map(({ span, depth }) => partOf(span, 0, depth, isNewest)) }
 }
 
-/** Times that never run against the order of the partition, so that a limit of time cuts it in two. */
+/** Makes the times monotonic within the partition, so that a time limit splits it in two. */
 function timedLines(lines: readonly Line[], isNewest: boolean): TimedLine[] {
   const key = lines.length === 0 ? '' : placeKey(spansOf(lines[0]!)[0]!)
   const times = lines.map(({ timestampMs }) => timestampMs)
@@ -221,7 +221,7 @@ function restOf(
   const rest = spans.map((span, index): Span => {
     const key = placeKey(span)
     const part = parts[index]!
-    // Without a record, the part is done; with records that were not taken, all of it is left.
+    // A part without records is done. A part whose records were not taken remains in full.
     const isDone = !readCounts.has(key)
     if (isNewest) {
       const endOffset = edges.get(key) ?? (isDone ? part.startOffset : part.endOffset)

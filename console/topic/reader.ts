@@ -1,6 +1,6 @@
 /**
- * What a page of messages reads: the newest records as they come, older ones when somebody scrolls, or what a search
- * finds. Every record between the first line and the last is a line, or part of a gap that says so.
+ * Reads the records for the Messages page: the newest as they arrive, older ones on scrolling, or search results. Every
+ * record between the first line and the last is either a line or part of a marked gap.
  * Runs on: browsers. Touches: the broker.
  *
  *            searchOn, readOlder                             tick: what came meanwhile
@@ -20,44 +20,47 @@ import { maxWaitingRecords, Tail } from './tail.js'
 
 export interface ReaderOptions {
   readonly topics: readonly string[]
-  /** Empty: all records. */
+  /** Empty for all records. */
   readonly filter: string
-  /** Where the list begins, or how far back the search goes; empty: at the newest, or everything. */
+  /**
+   * Where the list starts, or how far back the search goes. If empty, the list starts at the newest records and a
+   * search covers everything.
+   */
   readonly from: string
   readonly isUtc: boolean
 }
 
 const pageLength = 200
-/** While the list follows. Somebody who scrolls back may have more. */
+/** The line limit while the list follows new records. Scrolling back allows more. */
 const maxFollowed = 2000
 const maxLines = 10_000
 const maxBytes = 48 * 1024 * 1024
-/** When more than this many came since the last time, the page shows some of them twice a second. */
+/** If more records than this arrived since the last update, the page shows a sample twice a second. */
 const manyRecords = 50
 const fastMs = 500
-/** The gap before them stays in sight. */
+/** Few enough that the gap before them stays visible. */
 const fastRecords = 10
-/** A reader that is further behind goes on with the newest. */
+/** A reader that falls further behind skips to the newest records. */
 const maxBehind = 50_000
 const retryMs = 2000
-/** Taking in batches leaves the browser time to draw after this long. */
+/** After processing batches for this long, yield so that the browser can draw. */
 const sliceMs = 8
 
 export class Reader {
   /** Counts changes of the lines. */
   readonly changes = signal(0)
-  /** The first lines are there, or there are none. */
+  /** True once the first lines have loaded, or there are none. */
   readonly isReady = signal(false)
-  /** Why nothing more comes. */
+  /** The error that stopped the reader. */
   readonly error = signal<StreamBusError | undefined>(undefined)
-  /** What is wrong with the place to begin; the newest records are shown instead. */
+  /** Set if the start position is invalid. The newest records are shown instead. */
   readonly misplaced = signal<StreamBusError | undefined>(undefined)
   readonly search = signal<SearchState | undefined>(undefined)
-  /** The last lines are the newest, and new ones come by themselves. */
+  /** True if the last lines are the newest, and new ones are appended automatically. */
   readonly isLive = signal(false)
-  /** Records that came since the list stands still. */
+  /** The number of records that have arrived since the list froze. */
   readonly waitingCount = signal(0)
-  /** Undefined: every record is shown. */
+  /** Undefined if every record is shown. */
   readonly sampled = signal<{ readonly shown: number; readonly perS: number } | undefined>(undefined)
   readonly columns = new Columns()
   /** The record that `from` names. */
@@ -71,7 +74,7 @@ export class Reader {
   private searching = new AbortController()
   private readonly pace = new SearchPace()
   private recordWindow = new RecordWindow([])
-  /** What older lines may come from. */
+  /** The spans from which older lines can be read. */
   private whole: readonly Span[] = []
   /** Where each partition begins for `from`. */
   private starts: ReadonlyMap<string, number> = new Map()
@@ -89,7 +92,7 @@ export class Reader {
     this.persist(() => this.open()).catch((error: unknown) => this.fail(error))
   }
 
-  /** Somebody wants to see the records from a place on, not the newest. */
+  /** Whether the user asked for the records from a given position, rather than the newest. */
   get isJump(): boolean {
     return !this.isFiltered && this.place.kind !== 'latest'
   }
@@ -114,7 +117,7 @@ export class Reader {
     this.isReady.value = true
   }
 
-  /** Tries again after what passes by itself, such as a lost connection. */
+  /** Retries after transient errors, such as a lost connection. */
   private async persist(action: () => Promise<void>): Promise<void> {
     while (!this.leaving.signal.aborted) {
       try {
@@ -139,7 +142,7 @@ export class Reader {
     if (this.place.kind !== 'latest') this.starts = starts
     const startOf = (span: Span) => starts.get(placeKey(span)) ?? span.startOffset
     if (isFiltered) {
-      // The search goes back from the newest records to that place.
+      // The search runs backwards from the newest records to the start position.
       const isAll = options.from === '' || this.misplaced.value !== undefined
       this.whole = isAll ? whole : whole.map((span) => ({ ...span, startOffset: startOf(span) }))
       this.recordWindow = new RecordWindow(whole.map((span) => ({ ...span, offset: span.endOffset })))
@@ -170,7 +173,7 @@ export class Reader {
     }
   }
 
-  /** All that the list is of, loaded or not: from its place on, up to the newest record now. */
+  /** Returns everything that the list covers, loaded or not, from its start position to the newest record. */
   async allSpans(signal: AbortSignal): Promise<Span[]> {
     const whole = await wholeTopics(this.client, this.options.topics, signal)
     const spans = whole.map((span): Span => {
@@ -185,7 +188,7 @@ export class Reader {
     return this.lines.find(isIt) as ShownRecord | undefined
   }
 
-  // The newest.
+  // Following the newest records.
 
   private goLive(): void {
     const { client, options, recordWindow } = this
@@ -218,7 +221,7 @@ export class Reader {
     }
   }
 
-  /** Some times a second. While somebody reads, the list stands still. */
+  /** Called several times a second. The list freezes while the user is reading. */
   tick(isReading: boolean): void {
     const { tail } = this
     const nowMs = performance.now()
@@ -237,7 +240,7 @@ export class Reader {
     if (isFast && sinceMs < fastMs) return
     const lines = tail.take(isFast ? fastRecords : maxWaitingRecords)
     const perS = (newCount * 1000) / sinceMs
-    // Batches come in bursts.
+    // Smooth the rate, because batches arrive in bursts.
     const steadyPerS = 0.8 * (this.sampled.value?.perS ?? perS) + 0.2 * perS
     this.sampled.value = isFast ? { shown: (fastRecords * 1000) / fastMs, perS: steadyPerS } : undefined
     this.drawnMs = nowMs
@@ -250,13 +253,13 @@ export class Reader {
     this.changed(lines)
   }
 
-  // By page.
+  // Paging.
 
   get hasOlder(): boolean {
     return this.recordWindow.before(this.whole).length > 0
   }
 
-  /** More lines before the first. */
+  /** Loads more lines before the first. */
   async readOlder(): Promise<void> {
     if (this.isFiltered) return
     await this.read(async (ended) => {
@@ -270,7 +273,7 @@ export class Reader {
     })
   }
 
-  /** More lines after the last, until these are the newest. */
+  /** Loads more lines after the last, and goes live once they are the newest. */
   async readNewer(): Promise<void> {
     if (this.isLive.value) return
     await this.read(async (ended) => {
@@ -288,7 +291,7 @@ export class Reader {
     })
   }
 
-  /** The list has lost its last lines, so the newest don't follow them. */
+  /** Stops following, because the list has dropped its last lines and the newest records would not be contiguous. */
   private leaveEnd(): void {
     this.following.abort()
     this.tail.clear()
@@ -296,7 +299,7 @@ export class Reader {
     this.waitingCount.value = 0
   }
 
-  /** Puts the first of the records that were left out in the place of their gap. */
+  /** Replaces the start of a gap with the records that were skipped. */
   async readGap(gap: Gap): Promise<void> {
     await this.read(async (ended) => {
       const { lines, rest } = await readSpans(this.client, gap.spans, pageLength, 'oldest', ended)
@@ -320,7 +323,7 @@ export class Reader {
 
   // Search.
 
-  /** There is more to look through, and room for what it finds. */
+  /** Whether there is more to scan, and space for more results. */
   canSearchOn(): boolean {
     return this.hasOlder && !this.recordWindow.isFull(maxLines, maxBytes)
   }
@@ -329,7 +332,7 @@ export class Reader {
     this.searching.abort()
   }
 
-  /** From the last place on, towards the first record. */
+  /** Resumes the search where it stopped, towards the first record. */
   async searchOn(): Promise<void> {
     if (this.search.value?.isRunning) return
     this.searching = new AbortController()

@@ -1,6 +1,6 @@
 /**
- * The records of a page of messages, drawn as far as they are in sight: the newest at the bottom, as paper leaves a
- * printer. It follows the newest only while nobody reads.
+ * The Messages page's list, with the newest record at the bottom. It draws only the visible rows, and follows new
+ * records only while the user isn't reading.
  * Runs on: browsers. Touches: the scroll position.
  */
 import { type Signal, useSignal } from '@preact/signals'
@@ -20,9 +20,9 @@ import { PartText } from './value-text.js'
 const drawMs = 250
 const rowsBeyondSight = 6
 const nearEndPx = 8
-/** Older records are asked for this long before the first is in sight. */
+/** Older records are fetched when the view is within this distance of the first. */
 const aheadPx = 1500
-/** Of the monospaced font of rows. */
+/** The character width of the rows' monospaced font. */
 const characterPx = 7.25
 const gapPx = 16
 
@@ -41,7 +41,7 @@ function keyOf(line: Line): string {
 
 const isToday = (timeMs: number) => isSameDay(timeMs, Date.now())
 
-/** 07:46:24.135; with its day if that is not today. */
+/** Formats a time like 07:46:24.135, with the date if it is not today. */
 function recordTime(timeMs: number): string {
   const time = timeText(timeMs, 'ms')
   return isToday(timeMs) ? time : `${dayText(timeMs).replace(/ \d{4}$/, '')} ${time}`.trim()
@@ -95,7 +95,7 @@ function Cells({ record, columns, hasTopics, isChosen }: RowProps) {
   )
 }
 
-/** `read`: undefined if it can't be read from here. */
+/** `read` is undefined if the gap can't be read from here. */
 function GapCell({ gap, read }: { gap: Gap; read: (() => Promise<void>) | undefined }) {
   const { count, error } = gap
   return (
@@ -119,7 +119,7 @@ interface RecordListProps {
   readonly reader: Reader
   readonly hasTopics: boolean
   readonly chosen: Signal<ShownRecord | undefined>
-  /** Somebody has scrolled up, or is within the rows by keyboard. */
+  /** True if the user has scrolled up, or has the keyboard focus in the rows. */
   readonly isAway: Signal<boolean>
   /** Counts requests to show the newest. */
   readonly toEnd: Signal<number>
@@ -128,7 +128,7 @@ interface RecordListProps {
 export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordListProps) {
   const body = useRef<HTMLDivElement>(null)
   const sight = useSignal({ top: 0, height: 800, width: 1400 })
-  // The line that the list begins with has number 0.
+  // The line that the list initially starts with has number 0.
   const firstNumber = useRef(0)
   const isAtEnd = useRef(!reader.isJump)
   const height = rowHeight()
@@ -136,7 +136,7 @@ export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordL
   void reader.changes.value
 
   const look = () => {
-    // Events of a list that a new search has just replaced.
+    // Ignore events from a list that a new search has just replaced.
     if (body.current === null) return
     const { scrollTop, clientHeight, clientWidth, scrollHeight } = body.current
     isAtEnd.current = scrollHeight - scrollTop - clientHeight < nearEndPx
@@ -155,7 +155,7 @@ export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordL
     const element = body.current!
     const added = firstNumber.current - reader.firstNumber
     firstNumber.current = reader.firstNumber
-    // What is read stays where it is.
+    // Keep the rows that the user is reading in place.
     if (isAtEnd.current && chosen.peek() === undefined && reader.isLive.peek()) element.scrollTop = element.scrollHeight
     else if (added !== 0) element.scrollTop += added * height
     look()
@@ -200,7 +200,7 @@ export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordL
   const columns = isPhone() ? [] : columnsWithin(reader.columns.list, left / characterPx)
   const fields = columns.map((column, index) => {
     if (index < columns.length - 1) return `${column.width + 1}ch`
-    // The last one takes the rest; a number stays beside its neighbour.
+    // The last column takes the remaining width, but a number stays beside its neighbour.
     return column.isNumber ? `${column.width + 1}ch minmax(0, 1fr)` : 'minmax(0, 1fr)'
   })
   const fixed = widths.fixed.map((one) => `${Math.ceil(one)}px`)
@@ -264,7 +264,7 @@ export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordL
                 onFocusIn={() => {
                   if (!isKeyboard()) return
                   isAway.value = true
-                  // By the arrow keys from record to record.
+                  // The arrow keys move the open pane from record to record.
                   if (chosen.peek() !== undefined) chosen.value = line
                 }}
               >
@@ -278,7 +278,7 @@ export function RecordList({ reader, hasTopics, chosen, isAway, toEnd }: RecordL
   )
 }
 
-/** Of the columns before the fields, in px. */
+/** Returns the widths of the columns before the fields, in px. */
 function widthsOf({ columns }: Reader, shown: readonly Line[], hasTopics: boolean): { readonly fixed: number[] } {
   const records = shown.filter((line) => line.kind === 'record')
   const time = records.some(({ timestampMs }) => !isToday(timestampMs)) ? 140 : 92
