@@ -15,14 +15,14 @@ export interface FaultSpan {
   readonly text: string
   readonly startMs: number
   endMs: number
-  /** Absent: the run stopped first. */
+  /** Absent if the run stopped before the cluster was healthy again. */
   healthyMs?: number
   longestWaitMs?: number
 }
 
 export interface Moment {
   readonly timeMs: number
-  /** Of the records that were due then; NaN: none was acknowledged. */
+  /** The latency of the records that were due in this interval, or NaN if none was acknowledged. */
   readonly medianMs: number
   readonly slowestMs: number
   readonly acknowledgedPerSecond: number
@@ -35,7 +35,7 @@ export interface Check {
   readonly verdict: 'held' | 'missed' | 'not measured'
 }
 
-/** NaN and undefined: not measured. */
+/** NaN and undefined mean that the figure was not measured. */
 export interface Measurements {
   beforeP99Ms: number
   afterP99Ms: number
@@ -49,7 +49,7 @@ export interface ChaosReport {
   readonly release: string
   readonly servers: readonly string[]
   readonly isHeld: boolean
-  /** Why it ended early. */
+  /** The reason why the run ended early, if it did. */
   readonly stopped: string | undefined
   readonly acknowledged: number
   readonly checks: readonly Check[]
@@ -59,7 +59,7 @@ export interface ChaosReport {
 
 export type Latencies = Pick<Workload, 'latenciesMs' | 'dueMs'>
 
-/** Of the acknowledged records that were due in that time. NaN: there is none. */
+/** Returns a latency percentile of the acknowledged records that were due in the interval, or NaN if there are none. */
 export function percentileMs(load: Latencies, share: number, fromMs = 0, toMs = Number.POSITIVE_INFINITY): number {
   const [first, end] = [fromMs, toMs].map((ms) => Math.ceil(ms / load.dueMs(1)))
   const sorted = Float64Array.from(load.latenciesMs.slice(first, end).filter(Number.isFinite) as number[]).sort()

@@ -1,5 +1,5 @@
 /**
- * Whether a cluster can take a fault: every broker must report that all is well.
+ * Checks whether a cluster is ready for a fault: every broker must report that the cluster is healthy.
  * Runs on: the command line. Touches: the connections to the brokers.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -33,7 +33,7 @@ async function firstProblemAt(brokerConnection: BrokerConnection): Promise<strin
   return brokerConnection.isConnected ? brokerConnection.document().then(firstProblemIn, () => silent) : silent
 }
 
-/** Waits until the cluster is healthy. Returns what is still wrong when the time is over. */
+/** Waits until the cluster is healthy. On timeout, returns the problem that remains. */
 export async function waitUntilHealthy(
   brokerConnections: readonly BrokerConnection[],
   timeoutMs: number,

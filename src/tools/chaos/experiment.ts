@@ -27,10 +27,10 @@ export interface ExperimentOptions {
 
 const watchIntervalMs = 50
 const warmUpMs = 500
-/** By then a broker that ends with its fault has ended. */
+/** A broker that exits because of its fault has exited within this time. */
 const exitMs = 250
 const windDownMs = 10_000
-/** The histories are in memory. */
+/** A limit is needed because the histories are kept in memory. */
 const maxRecords = 3_000_000
 
 export class Experiment {
@@ -44,7 +44,7 @@ export class Experiment {
     damage: undefined,
     faults: [],
   }
-  /** Brokers that have a fault, or recover from it. */
+  /** Brokers that have a fault or are recovering from one. */
   private hit: readonly number[] = []
 
   private constructor(testbed: Testbed, workload: Workload, options: ExperimentOptions) {
@@ -66,7 +66,7 @@ export class Experiment {
     return Object.values({ ...this.measured.damage }).some((count) => count > 0)
   }
 
-  /** Ends the faults, and injects no more. The first reason counts. */
+  /** Ends the faults and injects no more. Only the first reason is kept. */
   stop(reason: string): void {
     if (!this.stopping.signal.aborted) this.say(`stopping: ${reason}`)
     this.stopping.abort(reason)
@@ -104,7 +104,7 @@ export class Experiment {
       return this.stop('the cluster misses the objective without any fault; if it is always this slow, use --p99')
     for (const step of steps) {
       await this.playStep(step)
-      // Leaderships return to the broker meanwhile.
+      // Leadership returns to the broker during this pause.
       await this.pass(steadyMs / 2)
     }
     this.measured.afterP99Ms = await this.measureSteadyState()
@@ -118,7 +118,7 @@ export class Experiment {
     return p99Ms
   }
 
-  /** Waits for the records that are due by now: the slowest come last. */
+  /** Waits for all records that are already due, because the slowest are acknowledged last. */
   private async percentileSince(fromMs: number, share: number): Promise<number> {
     const { nowMs } = this.workload
     while (this.workload.answeredUntilMs < nowMs) await this.pass(10)
@@ -154,7 +154,7 @@ export class Experiment {
     throw new Error(`${preciseSpanText(recoveryMs)} after the fault, ${problem}${remedy}`)
   }
 
-  /** The automatic stop. */
+  /** Stops the run automatically if something goes wrong. */
   private watch(): void {
     const { nowMs, answeredUntilMs, firstFailure, latenciesMs } = this.workload
     const { longestWaitMs } = this.options.scenario
@@ -172,7 +172,7 @@ export class Experiment {
 
   private async windDown(): Promise<void> {
     const { testbed, workload, measured } = this
-    // A broker that doesn't answer ends its fault by itself.
+    // An unreachable broker ends its fault on its own.
     const healed = await Promise.allSettled(this.hit.map((id) => testbed.brokerConnection(id).heal()))
     const last = measured.faults.at(-1)
     if (last !== undefined && healed.every(({ status }) => status === 'fulfilled')) {

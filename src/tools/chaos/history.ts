@@ -1,11 +1,11 @@
 /**
- * What clients asked of one partition and what they got, with times in microseconds. tools/porcupine judges it.
+ * The history of one partition's requests and responses, with times in microseconds. tools/porcupine checks it.
  * Runs on: the command line. Touches: the files that it exports.
  */
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Without `return` and `offset`, its outcome is unknown. */
+/** If `return` and `offset` are absent, the outcome is unknown. */
 export interface Append {
   readonly op: 'append'
   readonly id: number
@@ -26,20 +26,20 @@ export type Operation =
   | (Read & { readonly op: 'latest' })
   | (Read & { readonly op: 'fetch'; readonly ids: readonly number[] })
 
-/** Stands for a damaged record, or for an offset without a record. */
+/** Represents a damaged record, or an offset without a record. */
 export const noRecord = -1
 
-/** Numbers of records. All must be 0. */
+/** Record counts, all of which must be 0. */
 export interface Damage {
-  /** Acknowledged, but not at that offset in the end. */
+  /** Acknowledged, but not at that offset in the final log. */
   lost: number
   duplicated: number
   reordered: number
-  /** Damaged, or read with other content than the log has in the end. */
+  /** Damaged, or read with content that differs from the final log. */
   differing: number
 }
 
-/** `logs`: the ids that each partition holds in the end, by offset. */
+/** `logs` holds each partition's final record ids, by offset. */
 export function damageOf(histories: readonly (readonly Operation[])[], logs: readonly (readonly number[])[]): Damage {
   const damage = { lost: 0, duplicated: 0, reordered: 0, differing: 0 }
   for (const [partition, log] of logs.entries()) {

@@ -1,5 +1,5 @@
 /**
- * A chaos report as one page without scripts: each fault lies on the time axis of latency and throughput.
+ * Renders a chaos report as one page without scripts, with each fault marked on the latency and throughput plots.
  * Runs on: the command line. Touches: nothing.
  */
 import { type Band, type Point, plot } from '../plot/line-plot.js'

@@ -84,13 +84,13 @@ export function scenarioOf(file: ConfigFile, name: string): Scenario {
   return { ...scenarioDefaults, name, description: '', ...valid, steps }
 }
 
-/** Returns undefined if the step is no map, or if one of its keys or values is wrong. */
+/** Returns undefined if the step is not a map, or if one of its keys or values is wrong. */
 function stepOf(check: FieldCheck, problems: ConfigProblem[], path: Path, given: unknown): Step | undefined {
   const problemCount = problems.length
   const values = check.map(path, given)
   const { fault: kind, on, peer, durationMs = 0, amountMs = 0 } = values ? check.fields(path, values, stepFields) : {}
   if (problems.length > problemCount) return undefined
-  // The fields have checked each of these.
+  // `stepFields` has validated each of these.
   const step = { kind, on, peer, durationMs, amountMs } as Step
   const hasSparePeer = peer !== undefined && faultTable[step.kind].direction === undefined
   const problem = hasSparePeer ? `${step.kind} takes no peer` : faultProblem(step)

@@ -11,7 +11,7 @@ export type Target = (typeof roles)[number] | number
 
 export interface Step extends Fault {
   readonly on: Target
-  /** For faults of the network: the other end. Absent: all other brokers. */
+  /** For network faults: the other end of the link. Defaults to all other brokers. */
   readonly peer?: Target | undefined
 }
 
@@ -22,11 +22,11 @@ export interface Load {
 }
 
 export interface Objective {
-  /** Before the first fault, and after the last. */
+  /** The P99 limit before the first fault and after the last. */
   readonly p99Ms: number
-  /** For any one acknowledgement. The run stops as soon as a record has waited longer. */
+  /** The limit for any single acknowledgement. The run stops as soon as a record has waited longer. */
   readonly longestWaitMs: number
-  /** From the end of a fault until all copies are in sync. */
+  /** The time allowed from the end of a fault until all copies are in sync. */
   readonly recoveryMs: number
   /** How long the steady state is measured. */
   readonly steadyMs: number

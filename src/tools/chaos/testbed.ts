@@ -1,5 +1,5 @@
 /**
- * What a chaos run needs of a cluster: a connection to each broker, and a topic of its own.
+ * What a chaos run needs from a cluster: a connection to each broker, and its own topic.
  * Runs on: the command line. Touches: those connections, that topic.
  */
 import { randomBytes } from 'node:crypto'
@@ -23,7 +23,7 @@ export class Testbed {
     this.client = client
   }
 
-  /** Throws unless the cluster is healthy and takes faults from this client. */
+  /** Throws unless the cluster is healthy and accepts faults from this client. */
   static async open(options: ConnectOptions): Promise<Testbed> {
     const testbed = new Testbed(await connect({ ...options, clientName: 'streambus chaos' }))
     try {
@@ -49,7 +49,7 @@ export class Testbed {
       this.brokerConnections.push(await BrokerConnection.open(brokerId, server, options))
     }
     throwIfUnhealthy(await waitUntilHealthy(this.brokerConnections, healthTimeoutMs))
-    // This fails without the setting or the right, before any harm is done.
+    // If the setting or the permission is missing, this fails before any harm is done.
     await Promise.all(this.brokerConnections.map((brokerConnection) => brokerConnection.heal()))
   }
 
@@ -62,7 +62,7 @@ export class Testbed {
     return (await admin.listTopics({ names: [name] }))[0]!
   }
 
-  /** Returns whether it is gone. */
+  /** Returns whether the topic is gone. */
   deleteTopic(): Promise<boolean> {
     const deleting = this.client.admin().deleteTopic(this.topicName, { signal: AbortSignal.timeout(healthTimeoutMs) })
     return deleting.then(

@@ -1,6 +1,6 @@
 /**
- * The load of a chaos run: numbered records at a fixed rate with acks=all, and readers at every broker. All of it goes
- * into the histories.
+ * The load of a chaos run: numbered records at a fixed rate with acks=all, and readers on every broker. Every operation
+ * is recorded in the histories.
  * Runs on: the command line. Touches: the run's topic.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -22,7 +22,7 @@ const deliveryTimeoutMs = 900_000
 export class Workload {
   /** By partition. */
   readonly histories: Operation[][]
-  /** By id: from when the record was due until its acknowledgement. Undefined: it waits. NaN: it failed. */
+  /** The time from due to acknowledged, by record id. Undefined while the record is pending, and NaN if it failed. */
   readonly latenciesMs: (number | undefined)[] = []
   acknowledged = 0
   firstFailure: string | undefined
@@ -50,7 +50,7 @@ export class Workload {
     ])
   }
 
-  /** Since the start. */
+  /** The time since the load started. */
   get nowMs(): number {
     return performance.now() - this.startMs
   }
@@ -79,7 +79,7 @@ export class Workload {
     await Promise.all(this.readers)
   }
 
-  /** After `stop`: reads every partition from every broker, and compares it with the history. */
+  /** Reads every partition from every broker and compares it with the history. Call it after `stop`. */
   async verify(): Promise<Damage> {
     const logs: number[][] = []
     for (const { partition } of this.topic.partitions) {

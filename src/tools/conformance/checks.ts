@@ -1,7 +1,7 @@
 /**
- * The script, as rows: in each check the client gets tasks while something happens that it must cope with.
+ * The conformance script, as rows. Each check gives the client tasks while something happens that it must cope with.
  * Runs on: main. Touches: the stage.
- * After `play`, the stage waits for the results and judges them. The checks run in this order, simple ones first.
+ * After `play`, the stage waits for the results and verifies them. The checks run in this order, simple ones first.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -10,13 +10,13 @@ import { type Stage, Unexpected } from './stage.js'
 
 export interface Check {
   readonly id: string
-  /** What a client does that passes. */
+  /** What a passing client does. */
   readonly about: string
   /** The section of docs/reference/writing-a-client.md that explains it. */
   readonly page: string
   /** What is expected besides correct results. */
   readonly expected?: string
-  /** Done before a client connects. */
+  /** Runs before a client connects. */
   prepare?(stage: Stage): void
   /** Throws Unexpected. */
   play(stage: Stage): void | Promise<void>
@@ -24,12 +24,14 @@ export interface Check {
 
 const largeValueBytes = 100_000
 const retryCount = 3
-/** Three pauses of 50, 100 and 200 ms, halved at random, are longer than this. */
+/** Three pauses of 50, 100 and 200 ms take longer than this, even if jitter halves them. */
 const shortestRetryMs = 100
-/** Whoever sends again what need not be sent does so within this time. */
+/** A client that retries needlessly does so within this time. */
 const retryMs = 200
 const restartMs = 500
-/** With pauses that double, so many attempts take longer than this, even if the first is made at once. */
+/**
+ * With doubling pauses, `reconnects` attempts take longer than `shortestReconnectsMs`, even if the first is immediate.
+ */
 const reconnects = 4
 const shortestReconnectsMs = 250
 

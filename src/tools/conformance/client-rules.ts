@@ -1,5 +1,5 @@
 /**
- * Rules that a client keeps all the time, whatever the broker does, and the first break of each.
+ * Rules that a client must always follow, whatever the broker does, and the first violation of each.
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -42,7 +42,7 @@ export const clientRules = {
 
 export type RuleName = keyof typeof clientRules
 
-/** The first break of each rule, in words. */
+/** A description of the first violation of each rule. */
 export type Breaks = Map<RuleName, string>
 
 const decompress = decompressWith(nodePlatform)
@@ -53,7 +53,7 @@ export interface SentRecord {
   readonly headers: readonly (readonly [name: string, value: Uint8Array | null])[]
 }
 
-/** The records of a batch that a client has sent, as copies. Throws what the broker would answer. */
+/** Returns copies of the records in a client's batch. Throws the error that the real broker would return. */
 export function recordsOf(sent: Uint8Array): SentRecord[] {
   const bytes = new Uint8Array(sent)
   const batch = new RecordBatchView(bytes)

@@ -1,5 +1,5 @@
 /**
- * A partition in memory, with the rules for producers that the real broker has.
+ * An in-memory partition that applies the real broker's rules for producers.
  * Runs on: main. Touches: nothing.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -28,7 +28,9 @@ export class MemoryPartition {
     this.partitionId = partitionId
   }
 
-  /** The offset of a batch that its producer has sent before; undefined: it is new. Throws if a batch is missing. */
+  /**
+   * Returns the offset of a duplicate batch, or undefined if the batch is new. Throws if an earlier batch is missing.
+   */
   offsetOf({ producerId, producerEpoch, baseSequence, recordCount }: RecordBatchView): number | undefined {
     const verdict = this.producers.check(producerId, producerEpoch, baseSequence, recordCount)
     if (verdict.kind === 'error') {
@@ -50,7 +52,9 @@ export class MemoryPartition {
     return baseOffset
   }
 
-  /** The batches from the one with `offset` on: the first whatever its size, then as many as `maxBytes` allows. */
+  /**
+   * Reads from the batch that contains `offset`: the first batch whatever its size, then as many as `maxBytes` allows.
+   */
   read(offset: number, maxBytes: number): { readonly bytes: Uint8Array; readonly nextOffset: number } {
     const found: Uint8Array[] = []
     let sizeBytes = 0
@@ -65,7 +69,7 @@ export class MemoryPartition {
     return { bytes: Buffer.concat(found), nextOffset }
   }
 
-  /** As ListOffsets has it, for the times that stand for a place. */
+  /** Resolves the special timestamps of ListOffsets: -2 for earliest and -1 for latest. */
   offsetFor(timestampMs: number): number {
     if (timestampMs === -2) return this.logStartOffset
     return timestampMs === -1 ? this.endOffset : -1

@@ -19,7 +19,7 @@ export interface Verdict {
 
 export interface ConformanceReport {
   readonly isPassed: boolean
-  /** As it called itself in Hello. */
+  /** The name that the client sent in Hello. */
   readonly clientName: string
   readonly checks: readonly Verdict[]
 }
@@ -31,7 +31,10 @@ export interface ConformanceOptions {
   /** How long to wait for its first connection. */
   readonly firstWaitMs?: number
   readonly idleTimeoutMs?: number
-  /** Only the checks with these ids, the first, which sees that the client works, and the last, which ends it. */
+  /**
+   * Run only the checks with these ids, plus the first, which confirms that the client works, and the last, which stops
+   * it.
+   */
   readonly only?: readonly string[]
   onListening?(port: number): void
   onVerdict?(verdict: Verdict): void
@@ -56,7 +59,7 @@ export async function runConformance(options: ConformanceOptions): Promise<Confo
     options.onListening?.(broker.port)
     let isThere = await stage.until(() => broker.hasClient, firstWaitMs)
     for (const check of chosen) {
-      // A client that has ended does not come back: the rest need not wait for it.
+      // A client that has exited doesn't come back, so the remaining checks need not wait for it.
       isThere &&= await stage.until(() => broker.hasClient)
       add(isThere ? await play(check, stage) : { id: check.id, about: check.about, status: 'not run' })
     }

@@ -1,6 +1,6 @@
 /**
- * A broker in memory that does what a script says: it refuses, loses, answers late or twice, and notes which rules a
- * client breaks. It has two topics: `tasks`, which the script fills, and `results`, which the client fills.
+ * An in-memory broker that follows a script: it refuses or loses requests, responds late or twice, and records which
+ * rules a client breaks. The script fills its topic `tasks`, and the client fills its topic `results`.
  * Runs on: main. Touches: a port.
  */
 import type { AddressInfo } from 'node:net'
@@ -40,7 +40,7 @@ export type ProduceOutcome =
 export interface Attempt {
   readonly batch: RecordBatchView
   readonly partition: MemoryPartition
-  /** The log has it already. */
+  /** Whether the log already has this batch. */
   readonly isStored: boolean
 }
 
@@ -59,7 +59,7 @@ const maxCreditBytes = 64 * 1024
 const maxFrameBytes = 1024 * 1024
 const maxBatchesInFlight = 5
 const lateMs = 200
-/** Also how often idle connections are looked for. */
+/** Also the interval between checks for idle connections. */
 const tickMs = 50
 
 interface WaitingFetch {
@@ -72,17 +72,17 @@ interface WaitingFetch {
 
 export class ScriptedBroker implements ConnectionOwner {
   readonly breaks: Breaks = new Map()
-  /** Every record that the client has stored, in the order in which it came. */
+  /** Every record that the client has stored, in arrival order. */
   readonly results: Result[] = []
   readonly tasks: readonly MemoryPartition[]
   frameStyle: FrameStyle = 'merged'
   outcomeOf: (attempt: Attempt) => ProduceOutcome = () => 'answer'
-  /** Turns new connections away. */
+  /** While true, new connections are rejected. */
   isStarting = false
-  /** When each connection was opened, those that were turned away included. */
+  /** When each connection was opened, including rejected ones. */
   readonly connectTimesMs: number[] = []
   clientName = ''
-  /** Called after everything that may have changed something. */
+  /** Called after every event that may have changed the broker's state. */
   onChange: () => void = () => undefined
   private resultParts: readonly MemoryPartition[]
   private readonly known = new Map<number, MemoryPartition>()
@@ -134,7 +134,7 @@ export class ScriptedBroker implements ConnectionOwner {
     return this.openCount > 0
   }
 
-  /** Why no more tasks are sent, if credit is the reason. */
+  /** Explains why no more tasks are sent, if the reason is a lack of credit. */
   get starvation(): string | undefined {
     for (const { subscriptions } of this.connections) {
       for (const { creditBytes, nextOffset, partition } of subscriptions.values()) {
@@ -170,7 +170,7 @@ export class ScriptedBroker implements ConnectionOwner {
     this.serveAll()
   }
 
-  /** Deletes the topic for results and creates it again: its partitions have new ids. */
+  /** Deletes and recreates the topic `results`, which gives its partitions new ids. */
   recreateResults(): void {
     this.resultParts = this.newPartitions('results', resultPartitions)
     this.topicVersion++
@@ -180,7 +180,7 @@ export class ScriptedBroker implements ConnectionOwner {
     for (const connection of this.connections) connection.drop()
   }
 
-  /** Ends all connections as a broker does that is restarted. */
+  /** Closes all connections the way a restarting broker does. */
   shutDown(): void {
     for (const one of this.connections) one.fail('SHUTTING_DOWN', 'the broker is shutting down', 4503)
   }
@@ -253,7 +253,7 @@ export class ScriptedBroker implements ConnectionOwner {
     }
   }
 
-  /** Returns the answer; undefined: there is none, or it is on its way. */
+  /** Returns the response's writer, or undefined if there is no response or it is sent separately. */
   private handle(connection: ScriptedConnection, header: MessageHeader, body: ByteReader): WriteBody | undefined {
     const read = <Request>(codec: { read: (reader: ByteReader) => Request }): Request => {
       const request = codec.read(body)
@@ -466,7 +466,7 @@ export class ScriptedBroker implements ConnectionOwner {
     throw new StreamBusError('INVALID_CREDIT', what)
   }
 
-  /** Sends what there is to all who have credit or wait for it. */
+  /** Sends the available records to waiting fetches and to subscriptions that have credit. */
   private serveAll(): void {
     this.serveFetches()
     for (const connection of this.connections) {

@@ -1,5 +1,5 @@
 /**
- * One connection of the scripted broker: frames, the handshake, and answers that may be late, twice or cut in pieces.
+ * One connection of the scripted broker: frames, the handshake, and responses that may be late, repeated or fragmented.
  * Runs on: main. Touches: its socket.
  */
 import type { WebSocket } from 'ws'
@@ -20,12 +20,12 @@ export interface Subscription {
 
 export type WriteBody = (body: ByteWriter) => void
 
-/** How frames leave: all are allowed, and clients must not see a difference. */
+/** How messages are put into frames. All styles are valid, and a client must treat them alike. */
 export type FrameStyle = 'merged' | 'single' | 'fragments' | 'with strangers'
 
 export interface ConnectionOwner {
   readonly frameStyle: FrameStyle
-  /** One message after the handshake. Returns nothing: it answers through the connection. */
+  /** Handles one message after the handshake, and responds through the connection. */
   onRequest(connection: ScriptedConnection, header: MessageHeader, body: ByteReader): void
   onFrame(connection: ScriptedConnection): void
   onClose(connection: ScriptedConnection): void
@@ -39,7 +39,7 @@ export class ScriptedConnection {
   isReady = false
   isGreeted = false
   lastReceivedMs = performance.now()
-  /** Batches without an answer, by correlation id. */
+  /** Unacknowledged batches, by correlation id. */
   readonly unanswered = new Map<number, { readonly partitionId: number; readonly sizeBytes: number }>()
   private readonly socket: WebSocket
   private readonly owner: ConnectionOwner
@@ -109,7 +109,7 @@ export class ScriptedConnection {
     if (this.owner.frameStyle !== 'merged') this.flush()
   }
 
-  /** Sends what was answered since the last time. */
+  /** Sends the responses written since the last flush. */
   flush(): void {
     for (const id of this.answeredIds) {
       this.openIds.delete(id)
@@ -136,7 +136,7 @@ export class ScriptedConnection {
 
   // ---- ends
 
-  /** Says why, and closes. */
+  /** Sends the reason, and closes the connection. */
   fail(name: ErrorName, what: string, closeCode: number): void {
     this.flush()
     if (!this.isOpen) return
@@ -147,7 +147,7 @@ export class ScriptedConnection {
     this.socket.close(closeCode, name)
   }
 
-  /** Ends as a broken network does: what was not sent is lost. */
+  /** Simulates a network failure: unsent data is lost. */
   drop(): void {
     this.out.reset()
     this.socket.terminate()

@@ -1,5 +1,5 @@
 /**
- * What a check works with: it gives tasks, decides what happens to results, and waits for them.
+ * The interface that checks use to give tasks, decide what happens to results, and wait for them.
  * Runs on: main. Touches: the scripted broker.
  */
 import { gzipSync } from 'node:zlib'
@@ -10,7 +10,7 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { type ProduceOutcome, resultPartitions, type ScriptedBroker, taskPartitions } from './scripted-broker.js'
 import { isDone, newTask, resultProblem, type Task } from './tasks.js'
 
-/** What came in place of what was expected. */
+/** Describes what arrived instead of what was expected. */
 export class Unexpected extends Error {}
 
 export interface StageOptions {
@@ -22,7 +22,7 @@ export interface StageOptions {
 export class Stage {
   readonly broker: ScriptedBroker
   readonly options: StageOptions
-  /** Those that are judged: of the check that runs. */
+  /** The current check's tasks, whose results are verified. */
   private tasks: Task[] = []
   private readonly earlier: Task[] = []
   private deleted: Task[] = []
@@ -37,7 +37,7 @@ export class Stage {
 
   // ---- tasks
 
-  /** Short tasks with `keyCount` keys, one batch for each partition. */
+  /** Publishes short tasks with `keyCount` keys, in one batch per partition. */
   give(count: number, keyCount = count): void {
     const task = (index: number): Task => this.task(`key ${index % keyCount}`, encodeUtf8(`work ${index}`))
     this.publish(Array.from({ length: count }, (_, index) => task(index)))
@@ -49,7 +49,7 @@ export class Stage {
     return task
   }
 
-  /** Deliveries of all partitions come in one frame. */
+  /** The deliveries for all partitions are sent in one frame. */
   publish(tasks: readonly Task[], isPacked = false): void {
     const batches: [partition: number, batch: Uint8Array][] = []
     for (let partition = 0; partition < taskPartitions; partition++) {
@@ -67,20 +67,20 @@ export class Stage {
     this.broker.tasks[partitionForKey(deleted.key!, taskPartitions)]!.logStartOffset = 1
   }
 
-  /** The last task: the client ends when it gets it. */
+  /** Publishes the last task, which makes the client exit. */
   giveStop(): void {
     this.broker.addTasks([[0, batchOf([newTask(this.taskCount++, 'stop', null)], false)]])
   }
 
   // ---- what happens to results
 
-  /** The first `count` batches of results have this fate. */
+  /** Applies `outcome` to the first `count` batches of results. */
   first(count: number, outcome: ProduceOutcome): void {
     let left = count
     this.broker.outcomeOf = () => (left-- > 0 ? outcome : 'answer')
   }
 
-  /** Refuses the first batch `count` times, and with it what follows in its partition. */
+  /** Refuses the first batch `count` times, along with the batches that follow it in its partition. */
   refuse(count: number, error: ErrorName): { readonly firstAtMs: number } {
     const refusals = { firstAtMs: 0 }
     let left = count
@@ -109,14 +109,14 @@ export class Stage {
 
   private deletedProblem(): string | undefined {
     const isThere = this.deleted.some((task) => isDone([task], this.broker.results))
-    // Once is enough.
+    // Report this only once.
     if (isThere) this.deleted = []
     return isThere ? 'a result for a record before the start offset' : undefined
   }
 
   /**
-   * Ends a check. What the client sends again comes before new results, so after one more for each partition nothing
-   * of this check is under way.
+   * Ends a check. Retries arrive before new results, so once one more result has arrived for each partition, nothing
+   * from this check is in flight.
    */
   async end(): Promise<void> {
     await this.settle()
@@ -125,14 +125,14 @@ export class Stage {
     await this.settle()
   }
 
-  /** The next check begins with nothing. What has failed once is not judged again at the end. */
+  /** Resets the stage for the next check. The tasks of a failed check are not verified again at the end. */
   clear(isPassed: boolean): void {
     this.reset()
     if (isPassed) this.earlier.push(...this.tasks)
     this.tasks = []
   }
 
-  /** After a failed check: on a new connection the client has another chance, and the next check finds it at work. */
+  /** After a failed check, makes the client reconnect and waits until it is working again. */
   async recover(): Promise<void> {
     this.clear(false)
     this.broker.dropAll()
@@ -148,14 +148,14 @@ export class Stage {
     this.broker.outcomeOf = () => 'answer'
   }
 
-  /** All tasks are judged once more. */
+  /** Marks the tasks of all passed checks to be verified once more. */
   recallAll(): void {
     this.tasks = [...this.earlier]
   }
 
   // ---- waiting
 
-  /** Whether the condition became true in time. Looks again whenever the broker has done something. */
+  /** Resolves with whether the condition became true in time. It is evaluated after each broker event. */
   until(condition: () => boolean, timeoutMs = this.options.timeoutMs): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isMet: boolean): void => {
@@ -171,13 +171,13 @@ export class Stage {
     })
   }
 
-  /** Lets time pass in which the client must do the right thing by itself. */
+  /** Waits while the client is expected to act correctly on its own. */
   async pass(durationMs: number): Promise<void> {
     await this.until(() => false, durationMs)
   }
 }
 
-/** A key for each pair of a partition of tasks and one of results. */
+/** One key for each pair of a `tasks` partition and a `results` partition. */
 const probeKeys = findProbeKeys()
 
 function findProbeKeys(): string[] {

@@ -1,6 +1,6 @@
 /**
- * Tasks for the client, and what their results must look like: the same record, once, in the partition of its key, and
- * in order with others of that key.
+ * Tasks for the client, and the rules for their results: the same record, exactly once, in its key's partition, and in
+ * order with the other records of that key.
  * Runs on: main. Touches: nothing.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -9,7 +9,7 @@ import type { SentRecord } from './client-rules.js'
 import { type Result, resultPartitions } from './scripted-broker.js'
 
 export interface Task extends SentRecord {
-  /** Also in the header `task`, which tells results apart. */
+  /** Also stored in the header `task`, which identifies the result. */
   readonly number: number
 }
 
@@ -24,7 +24,7 @@ function numberOf({ headers }: SentRecord): number {
   return value === undefined || value === null ? -1 : Number(Buffer.from(value).toString())
 }
 
-/** What is wrong with the results of these tasks; undefined: nothing. Missing results count only if `isFinal`. */
+/** Describes what is wrong with the results of these tasks, or returns undefined if nothing is. */
 export function resultProblem(tasks: readonly Task[], results: readonly Result[]): string | undefined {
   const found = new Map<number, Result[]>(tasks.map(({ number }) => [number, []]))
   for (const result of results) found.get(numberOf(result))?.push(result)

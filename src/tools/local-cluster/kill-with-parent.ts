@@ -1,10 +1,13 @@
 /**
- * Makes sure that a child process ends with this one, even if this one is killed or the child is frozen.
+ * Ensures that a child process exits with this one, even if this one is killed or the child is frozen.
  * Runs on: main. Touches: a shell that waits on a pipe.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 
-/** The system closes the pipe when this process ends. A line releases the shell, before the pid can be used again. */
+/**
+ * The pipe closes when this process exits, and the shell then kills the child. If the child exits first, a line
+ * releases the shell before the pid can be reused.
+ */
 export function killWithParent(child: ChildProcess): void {
   if (child.pid === undefined) return
   const guard = spawn('/bin/sh', ['-c', `read line || kill -9 ${child.pid}`], {

@@ -14,13 +14,13 @@ import { killWithParent } from './kill-with-parent.js'
 export interface BrokerOverrides {
   readonly config?: Partial<BrokerConfig>
   readonly env?: Readonly<Record<string, string>>
-  /** All arguments of Node.js, to run another script. */
+  /** The full Node.js argument list, for running another script. */
   readonly args?: (configFile: string) => readonly string[]
 }
 
 export type BrokerEvent = { readonly broker: LocalBroker } & (
   | { readonly kind: 'ready' }
-  /** It ended, and not by `stop`. */
+  /** The process exited without a call to `stop`. */
   | { readonly kind: 'died'; readonly how: string }
   /** It can't start, and stays down. */
   | { readonly kind: 'failed'; readonly error: StreamBusError }
@@ -36,7 +36,7 @@ export interface LocalBrokerOptions {
 
 const pollMs = 50
 const stopTimeoutMs = 40_000
-/** A broker that ends by itself so often in a row, never having been ready for `steadyMs`, stays down. */
+/** A broker stays down after exiting on its own this many times in a row without having been ready for `steadyMs`. */
 const maxFailedRuns = 3
 const steadyMs = 10_000
 const rotateLogBytes = 8 << 20
@@ -75,13 +75,13 @@ export class LocalBroker {
     return this.child?.pid
   }
 
-  /** `ready`: this process has reported so once. */
+  /** `ready` means that the current process has reported ready at least once. */
   get state(): 'down' | 'starting' | 'ready' | 'failed' {
     if (this.child === undefined) return this.failure === undefined ? 'down' : 'failed'
     return this.readyAtMs === undefined ? 'starting' : 'ready'
   }
 
-  /** Resolves when it is ready, which takes a majority: start several at once. */
+  /** Resolves when the broker is ready. That needs a majority, so start several at once. */
   async start(timeoutMs?: number): Promise<void> {
     this.failedRuns = 0
     if (this.child === undefined) this.launch()
@@ -98,7 +98,7 @@ export class LocalBroker {
     }
   }
 
-  /** As `kill -9` does. Resolves when the process is gone. */
+  /** Sends SIGKILL. Resolves when the process is gone. */
   kill(): Promise<void> {
     this.child?.kill('SIGKILL')
     return this.gone
@@ -123,7 +123,7 @@ export class LocalBroker {
     clearTimeout(timer)
   }
 
-  /** The end of what its latest process has logged. */
+  /** Returns the last lines that the broker's latest process logged. */
   logTail(lines = 8): string {
     if (sizeOf(this.logFile) === 0) return ''
     const text = readFileSync(this.logFile).subarray(this.logStartPosition).toString()
@@ -135,7 +135,7 @@ export class LocalBroker {
     const configFile = this.writeConfig()
     const log = this.openLog()
     const args = this.overrides.args?.(configFile) ?? [...this.options.program, 'broker', '--config', configFile]
-    // A process group of its own: Ctrl-C is for the parent, which decides when its brokers stop.
+    // Use a separate process group, so that Ctrl-C reaches only the parent, which decides when its brokers stop.
     const child = spawn(process.execPath, args, {
       stdio: ['ignore', 'ignore', log],
       detached: process.platform !== 'win32',

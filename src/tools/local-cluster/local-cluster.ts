@@ -11,7 +11,7 @@ import { TemporaryFolder } from '#src/broker/process/temporary-folder.js'
 import { type BrokerEvent, type BrokerOverrides, LocalBroker } from './local-broker.js'
 
 export interface LocalClusterOptions {
-  /** The arguments of Node.js before `broker --config FILE`. */
+  /** The Node.js arguments that precede `broker --config FILE`. */
   readonly program: readonly string[]
   /** Default: a temporary one, which `close` deletes. */
   readonly folder?: string
@@ -19,10 +19,13 @@ export interface LocalClusterOptions {
   readonly size?: number
   /** See `portsOf`. Default: free ports. */
   readonly firstPort?: number
-  /** `kafkaPort` is that of the first broker: the others count up by 10. With 0, each keeps a free one. */
+  /**
+   * `kafkaPort` applies to the first broker, and the others count up by 10. If it is 0, each broker picks a free port
+   * and keeps it.
+   */
   readonly config?: Partial<BrokerConfig>
   readonly overrides?: (brokerId: number) => BrokerOverrides
-  /** Restart a broker that died after this time, and later if it keeps failing. Default: leave it down. */
+  /** Restart a dead broker after this delay, backing off if it keeps failing. Default: leave it down. */
   readonly restartAfterMs?: number
   readonly onEvent?: (event: BrokerEvent) => void
 }
@@ -63,7 +66,7 @@ export class LocalCluster {
     return cluster
   }
 
-  /** Resolves when all brokers are ready. If one fails, no process is left. */
+  /** Resolves when all brokers are ready. If one fails, all processes are stopped. */
   static async start(options: LocalClusterOptions): Promise<LocalCluster> {
     const cluster = await LocalCluster.create(options)
     try {
@@ -79,7 +82,7 @@ export class LocalCluster {
     return this.brokers.map(({ server }) => server)
   }
 
-  /** One more broker, which is not started yet. */
+  /** Adds a broker without starting it. */
   async add(): Promise<LocalBroker> {
     const { program, config, overrides, restartAfterMs, onEvent = () => undefined } = this.options
     const { clusterPeers, clusterSecret } = this

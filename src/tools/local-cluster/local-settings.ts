@@ -7,13 +7,13 @@ import { join } from 'node:path'
 import type { BrokerConfig, BrokerConfigKey } from '#core/base/config/broker-config.js'
 import { configKeys, type LoadedConfig } from '#src/broker/config/config-layers.js'
 
-/** The ids, addresses and secret of its brokers. */
+/** The ids, addresses and secret of the brokers, which the cluster chooses itself. */
 const decidedByCluster = /^(brokerId|host|peerPort|cluster(Peers|Secret)|advertised|kafka(Advertised|External))/
 
 export interface LocalSettings {
-  /** Only what somebody has set. */
+  /** Only the settings that were set explicitly. */
   readonly config: Partial<BrokerConfig>
-  /** One for each setting that isn't used. */
+  /** One warning for each ignored setting. */
   readonly warnings: readonly string[]
 }
 

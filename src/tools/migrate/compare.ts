@@ -1,5 +1,5 @@
 /**
- * Compares a stretch of a partition with its copy, record by record, and takes a checksum of each.
+ * Compares a range of a partition with its copy, record by record, and computes a checksum of each side.
  * Runs on: main. Touches: both clusters, reading.
  *
  * | A record is on one side only      | Verdict                                                              |
@@ -16,17 +16,17 @@ import type { OffsetMap } from './offset-map.js'
 import type { Records } from './records.js'
 
 export interface Comparison {
-  /** Of the records that both sides have. */
+  /** The number of records that both sides have. */
   readonly recordCount: number
   readonly sourceChecksum: Buffer
   readonly targetChecksum: Buffer
   /** Records that one side has compacted away. */
   readonly compactedCount: number
-  /** The first; the comparison ends there. */
+  /** The first difference. The comparison stops there. */
   readonly difference: string | undefined
   /** The first record that the copy lacks, although compaction can't have removed it. */
   readonly missing: string | undefined
-  /** The first record that only the copy has, and that nothing in this stretch replaces. */
+  /** The first record that only the copy has, and that nothing in this range replaces. */
   readonly unexplained: string | undefined
   /** How many keys have such a record, and the first few offsets. */
   readonly unexplainedKeys: { readonly count: number; readonly offsets: readonly number[] }
@@ -37,17 +37,19 @@ export interface Sides {
   readonly target: LogReader
   readonly map: OffsetMap
   readonly isCompacted: boolean
-  /** Records behind this stretch, which may have replaced some that the copy lacks. Read only if it lacks any. */
+  /**
+   * The records after this range, which may have replaced some that the copy lacks. They are read only if it lacks any.
+   */
   readonly later?: LogReader | undefined
   /** The target can't have removed a tombstone yet. */
   readonly keepsTombstones?: boolean
   readonly names: readonly [source: string, target: string]
 }
 
-/** SHA-256 of each record's time, key, value and headers. It depends neither on batches nor on offsets. */
+/** SHA-256 over each record's timestamp, key, value and headers. It is independent of batches and offsets. */
 class Checksum {
   private readonly hash = createHash('sha256')
-  /** A call of the hash costs more than copying a small record. */
+  /** Records are buffered because a call to the hash costs more than copying a small record. */
   private readonly buffer = Buffer.allocUnsafe(64 << 10)
   private sizeBytes = 0
 
@@ -93,7 +95,7 @@ class OpenKeys {
     return this.offsets.size === 0
   }
 
-  /** `onlyWhere`: undefined if both sides have the record. */
+  /** `onlyWhere` is undefined if both sides have the record. */
   note(record: Records, onlyWhere?: Lone): void {
     if (onlyWhere === undefined && this.offsets.size === 0) return
     const { key, isTombstone } = record.keyAndKind()

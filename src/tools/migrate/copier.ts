@@ -1,5 +1,6 @@
 /**
- * Moves the records. Each broker of the source has a lane, which fetches the next chunk while the last one is written.
+ * Copies the records. Each source broker has a lane, which fetches the next chunk while the previous one is being
+ * written.
  * Runs on: main. Touches: both clusters, and the partitions' copies.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -26,20 +27,20 @@ const checkMs = 50
 const partitionsPerFetch = 4096
 /** Small enough that the target works on one request while the next arrives. */
 const usualRequestBytes = 1 << 20
-/** What a batch adds to a request besides itself, if its topic has the longest name. */
+/** The overhead of one batch in a request, assuming the longest topic name. */
 const entryBytes = 270
 
 const isOpen = (cursor: Cursor): boolean => cursor.copy.cursor === cursor
 
 export class Copier {
-  /** What one of its tasks has thrown. Whoever runs the copier throws it again. */
+  /** An unexpected error from one of the copier's tasks. The copier's owner rethrows it. */
   bug: Error | undefined
   private readonly route: Route
   private readonly ledger: Ledger
   private readonly throttle: Throttle
   private readonly report: (event: string) => void
   private copies: ReadonlySet<PartitionCopy> = new Set()
-  /** By the source's broker. Those that got records last come last. */
+  /** By source broker. The cursors that received records most recently come last. */
   private readonly lanes = new Map<number, Set<Cursor>>()
   private readonly tasks = new Set<Promise<void>>()
   private readonly opening = new Set<PartitionCopy>()
@@ -56,7 +57,7 @@ export class Copier {
     this.report = report
   }
 
-  /** From now on, these and no others. */
+  /** Replaces the set of partitions to copy. */
   assign(copies: readonly PartitionCopy[]): void {
     const before = this.copies
     this.copies = new Set(copies)
@@ -64,7 +65,7 @@ export class Copier {
     this.openDue()
   }
 
-  /** Resolves when nothing is being written any more. */
+  /** Resolves when no writes are in flight. */
   async stop(): Promise<void> {
     clearInterval(this.timer)
     this.ending.abort()
@@ -88,10 +89,11 @@ export class Copier {
 
   private async open(due: readonly PartitionCopy[]): Promise<void> {
     const { source, target } = this.route
-    // A failure of this shows in the requests below, for the partitions that it concerns.
+    // If this fails, the requests below report the failure for the affected partitions.
     if (due.some(({ lastFailure }) => lastFailure !== undefined))
       await Promise.allSettled([source.refreshElsewhere(), target.refreshElsewhere()])
-    // In this order, so that neither the source's end nor the ledger is older than what another process has copied.
+    // Read the target first, so that neither the source's end nor the ledger is older than what another process has
+    // copied.
     const targets = await boundsOf(target, due)
     const [sources, unread] = await Promise.all([boundsOf(source, due), this.ledger.catchUp().catch(expected)])
     await inParallel([...due.entries()], 16, async ([index, copy]) => {
@@ -139,7 +141,7 @@ export class Copier {
       },
     )
     await throttle.pay(sizeBytes, this.ending.signal)
-    // While producers trickle, a fetch for every record would cost the source more than the records do.
+    // When producers only trickle, one fetch per record would cost the source more than the records do.
     if (sizeBytes < throttle.fetchBytes / 64) await pause(10)
     return cursors.flatMap((cursor, index) => {
       if (!isOpen(cursor)) return []
@@ -167,7 +169,8 @@ export class Copier {
     )
     if (this.route.keepsOffsets) await this.send(writes.flat(), channel)
     else {
-      // Kafka takes any sequence from a producer that it has forgotten. So no batch may overtake one that failed.
+      // Kafka accepts any sequence from a producer whose state it has dropped, so no batch may overtake one that
+      // failed.
       for (
         let left = writes.map((some) => some.reverse());
         left.length > 0;

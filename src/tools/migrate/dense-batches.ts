@@ -1,9 +1,9 @@
 /**
- * Batches for Kafka, which numbers the records itself. Every gap becomes a step of the partition's offset map.
+ * Builds batches for Kafka, which assigns offsets itself. Every gap becomes a step in the partition's offset map.
  * Runs on: main. Touches: the fetched bytes, in place.
  *
- * A batch's sequence is the offset at which it has to land, and all runs use one producer id. So Kafka refuses a batch
- * that a killed run has sent before.
+ * A batch's sequence is the offset at which it must land, and all runs use one producer id. Kafka therefore refuses a
+ * batch that a killed run has already sent.
  */
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { Committed } from './kafka/fetch.js'
@@ -17,10 +17,10 @@ export interface DenseTarget {
   addStep(targetOffset: number, sourceOffset: number): void
 }
 
-/** Kafka takes one batch of a partition at a time, so smaller ones are joined. */
+/** Kafka takes one batch per partition at a time, so batches smaller than this are merged. */
 const minBatchBytes = 128 << 10
 const maxBatchBytes = 512 << 10
-/** More than a record takes besides its body. */
+/** An upper bound on a record's size without its body. */
 const recordHeadBytes = 32
 
 export function denseBatches(
@@ -31,7 +31,7 @@ export function denseBatches(
 ): Outgoing[] {
   const out: Outgoing[] = []
   const packer = new Packer()
-  // Compression can also make bytes grow.
+  // Leave headroom, because compression can also make data larger.
   const budgetBytes = Math.min(maxBatchBytes, target.maxMessageBytes / 2)
   let endOffset = targetEnd
   let codec = 0
@@ -43,7 +43,7 @@ export function denseBatches(
   const flush = (): void => {
     if (packer.count > 0) send(packer.take(codec))
   }
-  /** False: an earlier run found this offset compacted away, on another of the source's brokers. */
+  /** Returns false if an earlier run found this offset compacted away on another source broker. */
   const place = (sourceOffset: number): boolean => {
     const expectedOffset = target.sourceOf(endOffset + packer.count)
     if (sourceOffset > expectedOffset) target.addStep(endOffset + packer.count, sourceOffset)

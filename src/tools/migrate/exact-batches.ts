@@ -2,7 +2,7 @@
  * Batches for StreamBus: every record keeps its offset. Most batches stay as they are, without being unpacked.
  * Runs on: main. Touches: the fetched bytes, in place.
  *
- * A log has no holes between its batches. So a gap joins the batch before it, or becomes a batch without records.
+ * A log has no holes between its batches, so a gap either extends the previous batch or becomes an empty batch.
  */
 import { writeInt64 } from '#core/base/bytes/int64.js'
 import { migrationLimits } from '#core/base/config/migration-limits.js'
@@ -15,7 +15,9 @@ import { hasAppendTime, type Outgoing, Packer, Records, seal } from './records.j
 
 const stamp = { leaderEpoch: copyMark, producerId: -1, baseSequence: -1 }
 
-/** Covers all offsets from `targetEnd` to `nextOffset`. Records below `fromOffset`, which is not less, are left out. */
+/**
+ * Covers all offsets from `targetEnd` to `nextOffset`. Skips records below `fromOffset`, which is at least `targetEnd`.
+ */
 export function exactBatches(committed: Committed, fromOffset: number, targetEnd: number): Outgoing[] {
   const { batches, nextOffset, lastTimestamp = 0 } = committed
   const out: RecordBatchView[] = []
@@ -44,14 +46,14 @@ export function exactBatches(committed: Committed, fromOffset: number, targetEnd
   })
 }
 
-/** Without a time, a gap could expire before its neighbours, and a group that waits there would be out of range. */
+/** Without a timestamp, a gap could expire before its neighbours, and a group waiting there would be out of range. */
 function dated(gap: RecordBatchView, timestamp: number): RecordBatchView {
   writeInt64(gap.view, BatchLayout.baseTimestampAt, timestamp)
   correctMaxTimestamp(gap.bytes, gap.view, 0, timestamp)
   return gap
 }
 
-/** Each record gets the time that consumers saw as its own. Undefined: none is left. */
+/** Gives each record the timestamp that consumers saw. Returns undefined if no record is left. */
 function repacked(batch: RecordBatchView, fromOffset: number, packer: Packer): RecordBatchView | undefined {
   const baseOffset = Math.max(batch.baseOffset, fromOffset)
   const records = new Records(batch)

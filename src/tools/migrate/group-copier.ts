@@ -1,10 +1,11 @@
 /**
- * Makes the committed offsets on the target follow those on the source.
+ * Keeps the committed offsets on the target in step with those on the source.
  * Runs on: main. Touches: the groups of both clusters.
  *
- * An offset is never set beyond what is copied: a consumer would find it out of range, and skip or read everything.
- * It is set back only if it is still the one that this process wrote, so a group that has moved is never rewound.
- * The ledger notes where a group was once no further than on the source. If it is further without that, it has skipped.
+ * An offset is never set beyond what has been copied, because a consumer would find it out of range and skip or reread
+ * everything. An offset is moved back only if it is still the one that this process wrote, so a group that has moved is
+ * never rewound. The ledger records each partition in which a group was once no further on the target than on the
+ * source. A group that is ahead without such a record has skipped records.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { expected, failure } from './failure.js'
@@ -19,12 +20,12 @@ export interface GroupProgress {
   readonly name: string
   readonly isActiveOnSource: boolean
   /**
-   * `waiting`: some records that it has read are not copied yet. `moved`: it runs on the target, or is further there.
-   * `early`: it runs on the target without having reached its offsets on the source.
-   * `skipped`: it is further on the target, but never had its offsets there.
+   * `waiting`: some records that the group has read are not copied yet. `moved`: it runs on the target, or is further
+   * ahead there. `early`: it runs on the target without having reached its source offsets. `skipped`: it is ahead on
+   * the target, but its offsets never arrived there.
    */
   readonly state: 'copied' | 'waiting' | 'moved' | 'early' | 'skipped'
-  /** It changes when the group commits on the source. */
+  /** Changes whenever the group commits on the source. */
   readonly offsetSum: number
   readonly problem?: StreamBusError
 }
@@ -38,7 +39,7 @@ export class GroupCopier {
   private readonly ledger: Ledger
   private readonly source: Groups
   private readonly target: Groups
-  /** By group, and then by partition. */
+  /** The offsets that this process wrote, by group and then by partition. */
   private written = new Map<string, Map<string, number>>()
 
   constructor(route: Route, ledger: Ledger) {
@@ -48,7 +49,7 @@ export class GroupCopier {
     this.target = new Groups(route.target)
   }
 
-  /** `copies`: by `placeText`. Returns the groups that have an offset for any of them. */
+  /** `copies` is keyed by `placeText`. Returns the groups that have an offset for any of them. */
   async sync(copies: Copies): Promise<GroupProgress[]> {
     const [listed, onTarget] = await Promise.all([this.source.list(), this.target.list()])
     const active = new Set(onTarget.filter(({ isActive }) => isActive).map(({ name }) => name))
@@ -114,7 +115,10 @@ export class GroupCopier {
     return [{ ...progress, state: isWaiting ? 'waiting' : isAhead ? 'moved' : 'copied' }]
   }
 
-  /** `strays`: its offsets on the target. The source is read again: another process may have copied newer ones. */
+  /**
+   * `strays` holds the group's offsets on the target. Reads the source again, because another process may have copied
+   * newer offsets.
+   */
   private async skipOf(
     name: string,
     strays: ReadonlyMap<string, number>,

@@ -1,8 +1,8 @@
 /**
- * What a migration remembers, as JSON records in a topic of the target. So it can continue on any machine.
+ * A migration's durable state, kept as JSON records in a topic on the target so that any machine can resume it.
  * Runs on: main. Touches: that topic.
  *
- * How far a partition is copied is not in here: the end of the target's log says that, and can't be out of date.
+ * The ledger doesn't record how far a partition is copied. The end of the target's log shows that, and can't be stale.
  */
 import { migrationLimits } from '#core/base/config/migration-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -25,7 +25,7 @@ export interface TopicNote {
   readonly sourceCluster: string
   readonly sourceId: string
   readonly targetId: string
-  /** For writing to Kafka; otherwise -1. */
+  /** The producer id for writing to Kafka, or -1 for other targets. */
   readonly producerId: number
   readonly settings: Settings
   /** From --config. */
@@ -34,9 +34,9 @@ export interface TopicNote {
 
 type Line = { readonly key: string } & (
   | ({ readonly kind: 'topic' } & TopicNote)
-  /** Pairs of an offset of the target and one of the source. */
+  /** Pairs of a target offset and a source offset. */
   | { readonly kind: 'steps'; readonly partition: number; readonly offsets: readonly number[] }
-  /** The group has had its offsets for these partitions on the target. */
+  /** The group's offsets for these partitions have arrived on the target. */
   | { readonly kind: 'arrived'; readonly group: string; readonly partitions: readonly number[] }
   | { readonly kind: 'finished'; readonly endOffsets: readonly number[] }
 )
@@ -44,9 +44,9 @@ type Line = { readonly key: string } & (
 export interface Entry {
   readonly key: string
   note: TopicNote
-  /** By the clock of the machine that ran the command. */
+  /** When the copy began, by the clock of the machine that ran the command. */
   readonly begunMs: number
-  /** Once it is finished: the source's offset up to which each partition was copied. */
+  /** Set when the copy is finished: the source offset up to which each partition was copied. */
   endOffsets: readonly number[] | undefined
   finishedMs?: number
   readonly maps: Map<number, OffsetMap>
@@ -85,7 +85,7 @@ export class Ledger {
   private topicId: string | undefined
   private readOffset = 0
   private stepCount = 0
-  /** Steps that are in a map, and not yet stored. They stay here if storing them fails. */
+  /** Steps that are in a map but not yet stored. They stay here if storing them fails. */
   private readonly unsaved: { key: string; kind: 'steps'; partition: number; offsets: number[] }[] = []
   private savingCount = 0
   private readonly arrivals = new Set<string>()
@@ -94,7 +94,7 @@ export class Ledger {
     this.cluster = cluster
   }
 
-  /** Reads what other processes have written, too. The cluster's topics must have been refreshed. */
+  /** Reads new records, including those that other processes wrote. Refresh the cluster's topics first. */
   catchUp(): Promise<void> {
     return this.reads.run(async () => {
       const { cluster } = this
@@ -129,7 +129,7 @@ export class Ledger {
       const line = JSON.parse(Buffer.from(value!).toString()) as Line
       if (isLine(line)) return line
     } catch {
-      // It is reported below, like JSON of another shape.
+      // Invalid JSON is reported below, like JSON of the wrong shape.
     }
     throw this.lost(`has a record at offset ${offset} that this release didn't write`)
   }
@@ -173,7 +173,7 @@ export class Ledger {
     else this.unsaved.push({ key: entry.key, kind: 'steps', partition, offsets: [targetOffset, sourceOffset] })
   }
 
-  /** Resolves when every step that was added before is stored. */
+  /** Resolves when every step added before this call is stored. */
   saveSteps(): Promise<void> {
     return this.writes.run(async () => {
       this.savingCount = this.unsaved.length

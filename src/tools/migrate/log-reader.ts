@@ -14,7 +14,7 @@ import type { Throttle } from './throttle.js'
 
 export type Log = Pick<Position, 'topic' | 'partition' | 'topicId' | 'isCompacted' | 'hasCompactedEnd'>
 
-/** For a long read: it has a connection of its own, keeps to a rate, and waits through changes of leaders. */
+/** Options for a long read, which has its own connection, is throttled, and retries across leader changes. */
 export interface LongRead {
   readonly channel: string
   readonly throttle: Throttle
@@ -24,7 +24,7 @@ const shortFetchBytes = 64 << 10
 const maxIdleFetches = 5
 
 export class LogReader {
-  /** The records below it are deleted, as far as this reader has noticed. */
+  /** The log start offset, as far as this reader has noticed. */
   startOffset = 0
   /** The current record, after `step` or `advance`; undefined at the end. */
   record: Records | undefined
@@ -32,7 +32,7 @@ export class LogReader {
   private readonly position: Position
   private readonly endOffset: number
   private readonly long: LongRead | undefined
-  /** The next one is last. */
+  /** In reverse order, so the next batch is last. */
   private batches: RecordBatchView[] = []
   private fromOffset = 0
   private idleCount = 0
@@ -51,7 +51,7 @@ export class LogReader {
     return this.batches.pop()
   }
 
-  /** Moves to the next record without waiting. False: call `advance`. */
+  /** Moves to the next record without waiting. If it returns false, call `advance`. */
   step(): boolean {
     for (;;) {
       while (this.record?.next() === true) {

@@ -1,6 +1,6 @@
 /**
- * A migration that runs. The copier moves records all the time; each `look` brings topics, settings, log starts and
- * groups up to date, and says where things stand.
+ * A running migration. The copier moves records continuously. Each `look` brings topics, settings, log start offsets
+ * and groups up to date, and reports progress.
  * Runs on: main. Touches: both clusters.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -21,21 +21,21 @@ import { changeTopics } from './topic-changes.js'
 import { type BegunPlan, isBegun, Planner, type TopicPlan } from './topic-plans.js'
 
 export interface MigrationOptions {
-  /** False: only topics whose copy has begun. */
+  /** If false, only topics whose copy has already begun are copied. */
   readonly beginsTopics: boolean
-  /** True for a run that won't finish: offsets without records at the end of a log are left to the one that does. */
+  /** Set for a run that won't finish the migration. Gaps at the end of a log are left to the run that does. */
   readonly holdsLastGaps?: boolean
   readonly bytesPerSecond?: number | undefined
-  /** For how long nobody may have used the source before it counts as ready. */
+  /** How long the source must be unused before the migration counts as ready. */
   readonly idleMs: number
   readonly report: (event: string) => void
 }
 
-/** Creating a topic, noting it in the ledger and copying it each take a round. */
+/** Creating a topic, recording it in the ledger and copying it each take one round. */
 const maxRounds = 3
 
 export class Migration {
-  /** As of the last look. */
+  /** The plans as of the last `look`. */
   plans: readonly TopicPlan[] = []
   private readonly route: Route
   private readonly options: MigrationOptions
@@ -46,7 +46,7 @@ export class Migration {
   /** By the key of the topic's entry. */
   private copies = new Map<string, PartitionCopy[]>()
   private before: Copies = new Map()
-  /** If one is deleted later, it stays deleted. */
+  /** Finished topics. One that is deleted later is not copied again. */
   private readonly finished = new Set<string>()
   private readonly notes = new Set<string>()
   private readonly brokers = new Map<KafkaCluster, ReadonlySet<number>>()
@@ -63,7 +63,7 @@ export class Migration {
     this.groups = new GroupCopier(route, this.planner.ledger)
   }
 
-  /** Rejects only for a bug: what goes wrong with the clusters is among the problems. */
+  /** Rejects only because of a bug. Failures of the clusters are reported in `problems`. */
   async look(): Promise<Progress> {
     if (this.copier.bug !== undefined) throw this.copier.bug
     try {
@@ -174,7 +174,7 @@ export class Migration {
     )
   }
 
-  /** The target's own retention waits, so this is what frees its disk. Nothing is ever deleted on Kafka. */
+  /** The target's own retention is suspended, so this is what frees its disk. Nothing is ever deleted on Kafka. */
   private async followLogStarts(copies: Copies): Promise<Finding[]> {
     const due = [...copies.values()].flatMap(({ copy, source }) => {
       if (source !== undefined) copy.sourceStartOffset = source.startOffset
@@ -214,7 +214,8 @@ export class Migration {
           const earlier = this.before.get(key)?.source
           topic.isWritten ||= source.endOffset !== (earlier ?? source).endOffset
           topic.isLevel &&= copy.copiedOffset >= (earlier ?? source).endOffset
-          // The end was read after the stable offset, so it may be further without any transaction.
+          // Compare with the previous end offset. The current one was read after the stable offset, so it may be higher
+          // without any transaction.
           topic.hasOpenTransaction ||= source.stableOffset < (earlier?.endOffset ?? 0)
         }
         return topic
@@ -241,7 +242,10 @@ export class Migration {
     return isComplete && !isInUse && nowMs - this.usedMs >= this.options.idleMs ? 'ready' : 'caught-up'
   }
 
-  /** Ends the copy, and opens its topics to producers. Returns them, with those that an earlier run has finished. */
+  /**
+   * Ends the copy and opens its topics to producers. Returns these topics, including those that an earlier run
+   * finished.
+   */
   async finish(): Promise<BegunPlan[]> {
     const { route } = this
     const { target } = route

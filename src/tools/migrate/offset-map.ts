@@ -2,11 +2,11 @@
  * Translates between the offsets of a partition and those of its copy, which has no gaps. Without steps they are equal.
  * Runs on: main. Touches: nothing.
  *
- * A step says: from this offset of the copy on, the source's offsets are at least this far ahead. So steps can be added
- * in any order and any number of times, by a process that was killed or by two at once.
+ * A step states that from this offset of the copy on, the source's offsets are at least this far ahead. Steps can
+ * therefore be added in any order and repeatedly, by a process that was killed or by two at once.
  */
 export class OffsetMap {
-  /** Both ascend. */
+  /** Both arrays are in ascending order. */
   private readonly targets = [0]
   private readonly shifts = [0]
 
@@ -26,12 +26,14 @@ export class OffsetMap {
     shifts.splice(first, end - first, shift)
   }
 
-  /** Of the record at this offset of the copy. For the copy's end, it is where to go on. */
+  /**
+   * Returns the source offset of the record at this offset of the copy. For the copy's end, that is where to resume.
+   */
   sourceOf(targetOffset: number): number {
     return targetOffset + this.shifts[this.stepAt(targetOffset)]!
   }
 
-  /** Of the first record of the copy that had this offset or a later one. */
+  /** Returns the offset of the first record in the copy whose source offset is at least `sourceOffset`. */
   targetOf(sourceOffset: number): number {
     const { targets, shifts } = this
     const step = this.lastStep((index) => targets[index]! + shifts[index]! <= sourceOffset)
@@ -45,7 +47,7 @@ export class OffsetMap {
       : this.lastStep((index) => targets[index]! <= targetOffset)
   }
 
-  /** The last for which it is true, or else the first. */
+  /** Returns the last step for which `isReached` is true, or else the first step. */
   private lastStep(isReached: (index: number) => boolean): number {
     let [low, high] = [0, this.targets.length - 1]
     while (low < high) {

@@ -1,9 +1,9 @@
 /**
- * The copy of one partition: how far it has come, and what holds it up.
+ * The copy of one partition: its progress, and what is blocking it.
  * Runs on: main. Touches: both clusters, reading, when it is opened.
  *
- * Any failure closes it. Opening it again believes nothing from before: it goes on where the target's log ends, after
- * checking that the last records there are the source's. A restart, a new leader and a lost answer are all that case.
+ * Any failure closes the copy. Reopening trusts no earlier state: it resumes at the end of the target's log, after
+ * checking that the last records there match the source. This covers restarts, leader changes and lost responses alike.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { compare, type Comparison } from './compare.js'
@@ -21,7 +21,7 @@ import { matchesAny, type Route } from './route.js'
 import { tombstoneMsOf } from './settings.js'
 import type { BegunPlan } from './topic-plans.js'
 
-/** Lasts from an opening to the next failure. It is ahead of what is written by the chunk under way. */
+/** Valid from an `open` until the next failure. It is ahead of what has been written by the chunk in flight. */
 export interface Cursor extends Position {
   readonly copy: PartitionCopy
   readonly leaderId: number
@@ -32,7 +32,7 @@ export interface Chunk {
   readonly cursor: Cursor
   readonly batches: readonly Outgoing[]
   readonly targetEnd: number
-  /** The source is read up to here. */
+  /** The offset up to which the source has been read. */
   readonly nextOffset: number
 }
 
@@ -51,13 +51,13 @@ export class PartitionCopy implements Place {
   readonly map: OffsetMap
   plan: BegunPlan
   cursor: Cursor | undefined
-  /** All of the source below this offset is on the target; -1 until it is first opened. */
+  /** Everything in the source below this offset is on the target; -1 until the copy is first opened. */
   copiedOffset = -1
-  /** Offsets without records wait for the next batch, except in the run that finishes. See `exactChunk`. */
+  /** If set, a gap at the end waits for the next batch. It is unset in the run that finishes. See `exactChunk`. */
   holdsLastGap = false
-  /** The source's log start, as far as it is known. */
+  /** The source's last known log start offset. */
   sourceStartOffset = 0
-  /** The target's log start, as far as it is known. */
+  /** The target's last known log start offset. */
   startOffset = 0
   lastFailure: CopyFailure | undefined
   retryMs = 0
@@ -74,7 +74,10 @@ export class PartitionCopy implements Place {
     this.map = mapOf(plan.entry, partition)
   }
 
-  /** All records below this offset are on the target. Its log ends at `copiedOffset`, which may be a gap earlier. */
+  /**
+   * All records below this offset are on the target. The target's log ends at `copiedOffset`, which may be lower by a
+   * gap.
+   */
   get coveredOffset(): number {
     return Math.max(this.copiedOffset, this.heldOffset)
   }
@@ -112,7 +115,7 @@ export class PartitionCopy implements Place {
     this.cursor = { ...this.sourceLog, ...start, leaderId, leaderEpoch, copy: this }
   }
 
-  /** Both offsets are the source's. What either side has deleted is left out. */
+  /** Both offsets are source offsets. Records that either side has deleted are skipped. */
   compare(fromOffset: number, endOffset: number, source: Bounds, target: Bounds, long?: LongRead): Promise<Comparison> {
     const { route, map, plan } = this
     const isCompacted = plan.isCompacted || plan.settings['cleanup.policy']?.includes('compact') === true
@@ -165,8 +168,9 @@ export class PartitionCopy implements Place {
   }
 
   /**
-   * A fetch without committed records would become a batch without records, and some clients crash at two of those in a
-   * row. So a gap waits, and grows, until records follow it. Only what the source has deleted is written at once.
+   * A fetch without committed records would become an empty batch, and some clients crash on two of those in a row. So
+   * a gap is held back, and grows, until records follow it. Only offsets that the source has deleted are written at
+   * once.
    */
   private exactChunk({ offset, targetEnd }: Cursor, committed: Committed): Outgoing[] {
     const waits = committed.batches.length === 0 && (this.holdsLastGap || committed.isAtEnd !== true)
@@ -175,19 +179,22 @@ export class PartitionCopy implements Place {
     return nextOffset > targetEnd ? exactBatches({ ...committed, nextOffset }, nextOffset, targetEnd) : []
   }
 
-  /** All batches of the chunk are on the target. */
+  /** Called when all batches of the chunk are on the target. */
   completed({ targetEnd, nextOffset }: Chunk): void {
     this.reached(targetEnd)
     if (this.route.keepsOffsets) this.heldOffset = nextOffset
   }
 
-  /** The target's log ends here now. */
+  /** Records the new end of the target's log. */
   reached(targetEnd: number): void {
     this.copiedOffset = this.map.sourceOf(targetEnd)
     this.lastFailure = undefined
   }
 
-  /** Another process may have written there first, which is no trouble. If so, the next try is at a later offset. */
+  /**
+   * Another process may have written to that offset first, which is harmless. In that case the next attempt is at a
+   * later offset.
+   */
   refused(targetOffset: number, error: StreamBusError): void {
     const isTaken = error.name === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error.name === 'DUPLICATE_SEQUENCE_NUMBER'
     if (!isTaken || targetOffset <= this.overtakenOffset) return this.fail(error)
@@ -200,7 +207,7 @@ export class PartitionCopy implements Place {
     const { sinceMs = nowMs, count = 0 } = this.lastFailure ?? {}
     this.cursor = undefined
     this.lastFailure = { error, sinceMs, count: count + 1 }
-    // On a grid, so that partitions with the same trouble share their requests.
+    // Round retry times to a grid, so that partitions with the same problem share their requests.
     const stepMs = Math.min(longestRetryMs, firstRetryMs * 2 ** count)
     this.retryMs = Math.ceil(nowMs / stepMs) * stepMs
   }

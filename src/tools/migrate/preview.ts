@@ -1,5 +1,6 @@
 /**
- * What a migration would do, what has no counterpart on the target, and what stands in its way. It changes nothing.
+ * Previews a migration without changing anything: what it would do, what has no counterpart on the target, and what
+ * blocks it.
  * Runs on: main. Touches: both clusters, reading.
  */
 import { nearestOf } from '#core/base/errors/nearest.js'
@@ -18,12 +19,12 @@ import { leftRecordWarnings, offsetRetentionWarnings, sourceWarnings } from './w
 
 export interface TopicPreview {
   readonly topic: string
-  /** `returning`: the target has the topic's records up to an earlier move. */
+  /** `returning` means that the target already has the topic's records up to an earlier move. */
   readonly state: TopicPlan['state'] | 'returning'
   readonly partitions?: number
   readonly sourceCopies?: number
   readonly targetCopies?: number | undefined
-  /** Gaps included. */
+  /** The number of offsets, including gaps. */
   readonly offsets?: number
   readonly sizeBytes?: number | undefined
   readonly settings?: Readonly<Record<string, string>>
@@ -39,7 +40,10 @@ export interface Preview {
   readonly hasBegun: boolean
 }
 
-/** Plans, after checking that every pattern finds a topic: a typo must not look like a migration that is done. */
+/**
+ * Returns the plans after checking that every pattern matches a topic, so that a typo doesn't look like a finished
+ * migration.
+ */
 export async function checkedPlans(route: Route, planner: Planner): Promise<TopicPlan[]> {
   const plans = await route.target.withRetries(() => planner.plans())
   const names = [...planner.sourceNames, ...plans.map(({ name }) => name)]

@@ -1,5 +1,5 @@
 /**
- * Requests about topics and their settings, and what a plan wants to know of a cluster.
+ * Requests about topics and their settings, and the cluster information that a plan needs.
  * Runs on: main. Touches: a cluster's connections.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -20,7 +20,7 @@ export interface DescribedSetting {
 export interface NewTopic {
   readonly name: string
   readonly partitions: number
-  /** -1: the cluster's default. */
+  /** -1 for the cluster's default. */
   readonly copies: number
   readonly settings: Settings
 }
@@ -54,7 +54,7 @@ export async function describeSettings(
   return all
 }
 
-/** Of any one broker. Undefined: it has no such setting. */
+/** Reads the setting from an arbitrary broker. Returns undefined if that broker has no such setting. */
 export async function brokerSettingOf(cluster: KafkaCluster, key: string): Promise<Outcome<string | undefined>> {
   const [brokerId = -1] = cluster.brokers.keys()
   const resources = [{ resourceType: brokerResource, resourceName: String(brokerId), configurationKeys: [key] }]
@@ -67,7 +67,7 @@ export async function brokerSettingOf(cluster: KafkaCluster, key: string): Promi
   }
 }
 
-/** Whether this broker knows of a setting that one of the topics has of its own. */
+/** Whether this broker reports the setting `key` for any of the topics. */
 export async function hasSetting(cluster: KafkaCluster, brokerId: number, names: readonly string[], key: string) {
   for (const some of slicesOf(names, topicsPerRequest)) {
     const resources = some.map((resourceName) => ({
@@ -81,7 +81,7 @@ export async function hasSetting(cluster: KafkaCluster, brokerId: number, names:
   return false
 }
 
-/** Returns the number of copies of each. */
+/** Returns each topic's replication factor. */
 export async function createTopics(
   cluster: KafkaCluster,
   wanted: readonly NewTopic[],
@@ -99,7 +99,7 @@ export async function createTopics(
     const response = await cluster.ask(cluster.controllerId, 'CreateTopics', { topics, timeoutMs, validateOnly })
     for (const { name } of some) all.set(name, retriableFailure(`${cluster.name} left out the topic`))
     for (const { name, errorCode, errorMessage, replicationFactor } of response.topics) {
-      // Without the name, topics with the same problem share a line.
+      // Strip the topic's name, so that topics with the same problem share a line.
       const message = errorMessage?.replace(`topic ${name}: `, '')
       all.set(name, errorCode === 0 ? replicationFactor : refusal(cluster.name, 'to create it', errorCode, message))
     }
@@ -117,7 +117,7 @@ export async function addPartitions(cluster: KafkaCluster, name: string, count: 
   throw refusal(cluster.name, 'to add partitions', result?.errorCode ?? -1, result?.errorMessage)
 }
 
-/** Null gives a setting its default. */
+/** A null value resets the setting to its default. */
 export async function alterSettings(
   cluster: KafkaCluster,
   topic: string,
@@ -136,13 +136,13 @@ export async function alterSettings(
 }
 
 export interface Disks {
-  /** Of the largest copy of each partition, by `placeText`. */
+  /** The size of each partition's largest replica, keyed by `placeText`. */
   readonly sizes: ReadonlyMap<string, number>
-  /** Of all brokers together; undefined: they don't say. */
+  /** The total over all brokers, or undefined if they don't report it. */
   readonly freeBytes: number | undefined
 }
 
-/** Undefined: the user may not ask, or a broker is away. */
+/** Returns undefined if the user lacks permission or a broker is unreachable. */
 export async function disksOf(cluster: KafkaCluster): Promise<Disks | undefined> {
   const asked = Array.from(cluster.brokers.keys(), (id) => cluster.ask(id, 'DescribeLogDirs', { topics: null }))
   const answers = await Promise.all(asked).catch((error: unknown) => void expected(error))

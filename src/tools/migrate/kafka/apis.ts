@@ -8,7 +8,7 @@ import { KafkaReader, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import { PartsWriter } from '#core/wire/kafka/parts-writer.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 
-/** Each with the lowest and the highest version that our requests are right for. */
+/** Each API with the lowest and the highest version for which our requests are valid. */
 export const apis = {
   ApiVersions: [kafka.apiVersionsMessage, 0, 0],
   SaslHandshake: [kafka.saslHandshakeMessage, 1, 1],
@@ -39,8 +39,8 @@ export type RequestOf<Name extends ApiName> = Partial<ReturnType<Codecs[`default
 export type ResponseOf<Name extends ApiName> = ReturnType<Codecs[`default${Name}Response`]>
 
 /**
- * From version 13 on, Fetch names topics by id alone. A cluster with an old inter-broker protocol offers it without
- * ids.
+ * From version 13, Fetch identifies topics only by id. A cluster on an old inter-broker protocol offers that version
+ * but has no topic ids.
  */
 export function highestVersionOf<Name extends ApiName>(name: Name, fields: RequestOf<Name>): number {
   const lacksId = name === 'Fetch' && (fields as RequestOf<'Fetch'>).topics?.some(({ topicId }) => topicId === zeroUuid)

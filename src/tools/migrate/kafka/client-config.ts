@@ -1,5 +1,6 @@
 /**
- * Reads TLS and SASL settings from the properties file of a Java client or of librdkafka. No message shows a secret.
+ * Reads TLS and SASL settings from the properties file of a Java client or of librdkafka. Error messages never include
+ * a secret.
  * Runs on: main. Touches: that file, and the certificates that it names.
  */
 import { readFileSync } from 'node:fs'
@@ -74,12 +75,12 @@ function tlsOf(path: string, properties: Properties): ConnectionOptions {
     const name = properties.get(key)
     if (name === undefined) return undefined
     const bytes = read(`${path}: ${key}`, name)
-    // Key stores are binary. PEM is text, which has zeros between its letters in UTF-16.
+    // Key stores are binary and PEM is text. In UTF-16, PEM has zero bytes between its letters.
     return bytes.toString('latin1').replaceAll('\0', '').includes('-----BEGIN')
       ? Buffer.from(textOf(bytes, name))
       : bytes
   }
-  // Java lets line breaks in PEM be spaces.
+  // Java allows spaces instead of line breaks in PEM.
   const inline = (key: string) => properties.get(key)?.replace(/\s*(-----[A-Z ]+-----)\s*/g, '\n$1\n')
   const ca = file('ssl.truststore.location') ?? file('ssl.ca.location') ?? inline('ssl.truststore.certificates')
   if (ca !== undefined && !ca.includes('-----BEGIN')) {

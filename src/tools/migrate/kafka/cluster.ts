@@ -41,7 +41,7 @@ export class KafkaCluster {
   controllerId = -1
   brokers: ReadonlyMap<number, HostAndPort> = new Map()
   topics: ReadonlyMap<string, TopicView> = new Map()
-  /** The one that answered last is first. */
+  /** The brokers to ask for metadata, starting with the one that responded last. */
   private informants: HostAndPort[]
   private readonly bootstrap: readonly HostAndPort[]
   private readonly access: Access
@@ -49,7 +49,7 @@ export class KafkaCluster {
   private refreshing: Promise<void> | undefined
   private isClosed = false
 
-  /** `clusterId`: if it is given, brokers of other clusters are passed over. */
+  /** If `clusterId` is given, brokers of other clusters are skipped. */
   constructor(bootstrap: readonly HostAndPort[], access: Access, clusterId = '') {
     this.name = access.name
     this.bootstrap = bootstrap
@@ -62,7 +62,7 @@ export class KafkaCluster {
     return Array.from(this.brokers.values(), addressText).join()
   }
 
-  /** Of the broker that answered the last refresh; -1 before the first. */
+  /** Returns the newest version that the broker of the last refresh supports, or -1 before the first refresh. */
   newestVersionOf(name: ApiName): number {
     return this.connections.get(keyOf(this.informants[0]!, 'control'))?.newestVersionOf(name) ?? -1
   }
@@ -73,13 +73,13 @@ export class KafkaCluster {
     return this.refreshing
   }
 
-  /** After a failure: the broker that was asked so far may be cut off from the others. */
+  /** Refreshes from another broker. Use it after a failure, because the current one may be cut off from the others. */
   refreshElsewhere(): Promise<void> {
     if (this.refreshing === undefined) this.informants.push(this.informants.shift()!)
     return this.refresh()
   }
 
-  /** Repeats `work` through a change of leaders. */
+  /** Retries `work` across leader changes. */
   withRetries<Result>(work: () => Promise<Result>): Promise<Result> {
     return withRetries(work, () => this.refreshElsewhere())
   }

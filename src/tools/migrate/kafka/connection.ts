@@ -1,5 +1,6 @@
 /**
- * One connection to a broker that speaks Kafka's protocol. Requests may overlap; responses come in their order.
+ * One connection to a broker that speaks Kafka's protocol. Requests may be pipelined, and responses arrive in request
+ * order.
  * Runs on: main. Touches: its socket.
  */
 import { connect, isIP, type Socket } from 'node:net'
@@ -21,11 +22,11 @@ import {
 import { logIn, type SaslOptions } from './sasl.js'
 
 export interface Access {
-  /** What messages call the cluster. */
+  /** The cluster's name in messages. */
   readonly name: string
   readonly tls?: ConnectionOptions | undefined
   readonly sasl?: SaslOptions | undefined
-  /** What to check when a broker ends a new connection without a word. */
+  /** What the user should check if a broker closes a new connection without responding. */
   readonly securityHint: string
 }
 
@@ -36,7 +37,7 @@ interface Pending {
 }
 
 const connectMs = 10_000
-/** Longer than the timeout that requests name. */
+/** Longer than the timeout that requests carry. */
 const silenceMs = 40_000
 const clientAddress = 'Use the address in the bootstrap.servers of your clients.'
 const otherPort = "This may also be another kind of port, such as the one for StreamBus's own clients."
@@ -45,13 +46,13 @@ const untrusted = /CERT|SELF_SIGNED|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER/
 export class KafkaConnection {
   readonly ready: Promise<void>
   private readonly access: Access
-  /** For messages. */
+  /** Describes the broker in messages. */
   private readonly peer: string
   private readonly socket: Socket
   private readonly pending: Pending[] = []
   private readonly versions = new Map<number, readonly [number, number]>()
   private readonly head = Buffer.alloc(4)
-  /** What is being received: `head`, or the frame that it announced. */
+  /** The buffer being filled: `head`, or the frame whose size it announced. */
   private incoming: Buffer = this.head
   private receivedBytes = 0
   private nextId = 1
@@ -65,7 +66,7 @@ export class KafkaConnection {
     this.peer = `${access.name} at ${addressText(address)}`
     const { host, port } = address
     const name = isIP(host) === 0 ? { servername: host } : {}
-    // The system reads straight into the frame, which saves a copy and most of the calls.
+    // The socket reads straight into the frame, which saves a copy and most of the calls.
     const buffer = () => this.incoming.subarray(this.receivedBytes)
     const place = { host, port, onread: { buffer, callback: (sizeBytes: number) => this.receive(sizeBytes) } }
     this.socket = access.tls === undefined ? connect(place) : connectTls({ ...place, ...name, ...access.tls })
@@ -92,12 +93,12 @@ export class KafkaConnection {
     this.socket.setTimeout(silenceMs)
   }
 
-  /** The broker's newest version of a request; -1: none. Await `ready` first. */
+  /** Returns the broker's newest version of a request, or -1 if it has none. Await `ready` first. */
   newestVersionOf(name: ApiName): number {
     return this.versions.get(apis[name][0].key)?.[1] ?? -1
   }
 
-  /** In the newest version that both sides know. Await `ready` first. */
+  /** Sends a request in the newest version that both sides support. Await `ready` first. */
   async ask<Name extends ApiName>(name: Name, fields: RequestOf<Name>): Promise<ResponseOf<Name>> {
     const [{ key }, low] = apis[name]
     const high = highestVersionOf(name, fields)
@@ -128,7 +129,7 @@ export class KafkaConnection {
     }
   }
 
-  /** Returns whether to read on. */
+  /** Returns whether to keep reading. */
   private receive(sizeBytes: number): boolean {
     this.receivedBytes += sizeBytes
     if (this.receivedBytes < this.incoming.length) return true
@@ -188,7 +189,7 @@ export class KafkaConnection {
     for (const { reject } of this.pending.splice(0)) reject(this.error)
   }
 
-  /** It answers what it was asked, until its timeout ends it. It doesn't keep the process alive. */
+  /** Lets pending requests complete until the timeout closes the connection, without keeping the process alive. */
   retire(): void {
     this.socket.unref()
   }

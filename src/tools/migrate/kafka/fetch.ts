@@ -20,27 +20,27 @@ import type { KafkaCluster, Place } from './cluster.js'
 import { placeText } from './partitions.js'
 import { refusal } from './refusal.js'
 
-/** Where a reader of one partition is. Its owner moves `offset`. */
+/** A reader's position in one partition. The owner advances `offset`. */
 export interface Position extends Place {
   readonly topicId: string
   /** The user has said that compaction may have removed the last batches. */
   readonly hasCompactedEnd?: boolean
   readonly isCompacted: boolean
-  /** With an epoch, Kafka refuses the fetch once the leader has changed. -1: any. */
+  /** With an epoch, Kafka refuses the fetch once the leader has changed. -1 accepts any leader. */
   readonly leaderEpoch: number
   offset: number
-  /** Written here: the stable offsets of the last fetches, while they bring nothing although they should. */
+  /** The stable offsets of consecutive fetches that returned nothing although they should have. This file writes it. */
   readonly emptyEnds: number[]
 }
 
 export interface Committed {
-  /** Whole and checked. The first may begin before the offset that was asked for. */
+  /** Complete, validated batches. The first may begin before the requested offset. */
   readonly batches: readonly RecordBatchView[]
   /** Nothing else below this offset is committed. */
   readonly nextOffset: number
-  /** Of the last batch below `nextOffset`, even if it was left out. */
+  /** The timestamp of the last batch below `nextOffset`, even if that batch was left out. */
   readonly lastTimestamp?: number
-  /** The source had nothing stable behind `nextOffset`. */
+  /** The source had no stable records from `nextOffset` on. */
   readonly isAtEnd?: boolean
 }
 
@@ -54,7 +54,7 @@ const readCommitted = 1
 const abortMarker = 0
 const emptyFetches = 3
 
-/** The leader fills its answer in the order of `positions`, as far as they are of one topic. */
+/** Within each topic, the leader fills its response in the order of `positions`. */
 export async function fetchCommitted(
   cluster: KafkaCluster,
   leaderId: number,
@@ -101,8 +101,8 @@ export async function fetchCommitted(
 }
 
 /**
- * Compaction may have removed the last batches of a log, and then no fetch brings anything. Tiered storage answers the
- * same for as long as it is slow, and no request tells the two apart. So only the user can allow the step to the end.
+ * If compaction has removed the last batches of a log, every fetch returns nothing. Slow tiered storage responds the
+ * same way, and no request distinguishes the two. So only the user can allow skipping to the end.
  */
 function acrossEmptyEnd(
   cluster: KafkaCluster,
@@ -144,7 +144,7 @@ export function committedIn(answer: kafka.FetchResponsePartitionData, offset: nu
   return { batches, nextOffset, lastTimestamp, isAtEnd: nextOffset >= answer.lastStableOffset }
 }
 
-/** Kafka cuts the last one off where its answer is full. */
+/** Yields only complete batches, because Kafka truncates the last one when its response is full. */
 function* wholeBatches(bytes: Uint8Array, offset: number, clusterName: string): Generator<RecordBatchView> {
   let nextOffset = offset
   for (let at = 0; bytes.length - at > BatchLayout.magicAt; ) {
@@ -171,7 +171,7 @@ function problemOf(batch: RecordBatchView): BatchProblem | 'ok' {
   return batchCrcMatches(batch.bytes, batch.view, batch.position, batch.sizeBytes) ? 'ok' : 'crc'
 }
 
-/** The key of a marker is a version and a type, of two bytes each. Compaction may have removed it. */
+/** A marker's key is a version and a type, two bytes each. Compaction may have removed the marker. */
 function isAbort(batch: RecordBatchView): boolean {
   const marker = new RecordReader().over(batch)
   return marker.next() && marker.key?.[2] === 0 && marker.key[3] === abortMarker

@@ -10,7 +10,7 @@ import { refusal } from './refusal.js'
 
 export interface ListedGroup {
   readonly name: string
-  /** It has members. */
+  /** Whether the group has members. */
   readonly isActive: boolean
   readonly isShareGroup: boolean
 }
@@ -30,7 +30,7 @@ export class Groups {
     this.cluster = cluster
   }
 
-  /** Each broker lists those that it coordinates. */
+  /** Asks every broker, because each lists only the groups that it coordinates. */
   async list(): Promise<ListedGroup[]> {
     this.coordinators.clear()
     const { name, topics, brokers } = this.cluster
@@ -66,7 +66,7 @@ export class Groups {
     return nodeId
   }
 
-  /** Offsets that an open transaction is about to replace count as they are now. */
+  /** Returns the current offsets, even those that an open transaction is about to replace. */
   async offsetsOf(groupId: string): Promise<GroupOffset[]> {
     const { cluster } = this
     const { errorCode, topics } = await cluster.ask(await this.coordinatorOf(groupId), 'OffsetFetch', {
@@ -85,7 +85,10 @@ export class Groups {
       .filter(({ offset }) => offset >= 0)
   }
 
-  /** The cluster refuses this while the group has members. Leader epochs mean nothing there, so none is given. */
+  /**
+   * The cluster refuses this while the group has members. No leader epoch is sent, because it would be meaningless on
+   * that cluster.
+   */
   async commit(groupId: string, offsets: readonly GroupOffset[]): Promise<void> {
     const { cluster } = this
     for (const some of slicesOf(offsets, offsetsPerRequest)) {

@@ -11,7 +11,7 @@ import { refusal } from './refusal.js'
 
 export interface Bounds {
   readonly startOffset: number
-  /** Before the first record of the oldest open transaction. */
+  /** The offset at which the oldest open transaction begins. */
   readonly stableOffset: number
   readonly endOffset: number
 }
@@ -30,7 +30,10 @@ export function placeText({ topic, partition }: Place): string {
   return `${topic}-${partition}`
 }
 
-/** Sends each leader its places, by topic. The outcomes are in the order of `places`, which may repeat. */
+/**
+ * Sends each leader its places, grouped by topic. The outcomes are in the order of `places`, which may contain
+ * duplicates.
+ */
 async function askLeaders<Item extends Place, Value>(
   cluster: KafkaCluster,
   places: readonly Item[],
@@ -87,7 +90,7 @@ function listOffsets(cluster: KafkaCluster, places: readonly Place[], timestamp:
   })
 }
 
-/** The three are read in this order on one connection, so they ascend. */
+/** The three offsets are read in this order on one connection, so they ascend. */
 export async function boundsOf(cluster: KafkaCluster, places: readonly Place[]): Promise<Outcome<Bounds>[]> {
   const [starts, stables, ends] = await Promise.all([
     listOffsets(cluster, places, earliest, 0),
@@ -102,12 +105,12 @@ export async function boundsOf(cluster: KafkaCluster, places: readonly Place[]):
   })
 }
 
-/** Waits through changes of leaders, and throws if any partition stays unknown. */
+/** Retries across leader changes, and throws if any partition's bounds remain unknown. */
 export function allBoundsOf(cluster: KafkaCluster, places: readonly Place[]): Promise<Bounds[]> {
   return cluster.withRetries(async () => (await boundsOf(cluster, places)).map(orThrow))
 }
 
-/** Returns the new log starts. */
+/** Returns the new log start offsets. */
 export function deleteRecords(cluster: KafkaCluster, places: readonly (Place & { readonly offset: number })[]) {
   return askLeaders<(typeof places)[number], number>(cluster, places, async (leaderId, asked) => {
     const topics = asked.map(([name, items]) => ({
@@ -124,7 +127,7 @@ export function deleteRecords(cluster: KafkaCluster, places: readonly (Place & {
   })
 }
 
-/** Returns the offset of each batch. Only StreamBus takes several batches for one partition. */
+/** Returns the offset of each batch. Only StreamBus accepts several batches for one partition. */
 export function produce(cluster: KafkaCluster, writes: readonly Write[], channel: string): Promise<Outcome<number>[]> {
   return askLeaders<Write, number>(cluster, writes, async (leaderId, asked) => {
     const topicData = asked.map(([name, items]) => ({

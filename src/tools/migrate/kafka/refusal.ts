@@ -23,7 +23,10 @@ const otherNames: Readonly<Record<number, string>> = {
   103: 'INCONSISTENT_TOPIC_ID',
 }
 
-/** Beyond the retriable rows of the error table. The copy looks at both logs again after each of them. */
+/**
+ * Codes that are retriable here in addition to those of the error table. After each of them, the copy rechecks both
+ * logs.
+ */
 const passingCodes = new Set([1, 5, 9, 14, 20, 25, 27, 36, 45, 46, 72, 74, 75, 78, 88, 103])
 
 const rights = 'Give the user the rights that docs/kafka/migration.md lists.'

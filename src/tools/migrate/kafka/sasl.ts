@@ -18,10 +18,10 @@ export interface SaslOptions {
 
 type Exchange = (message: string) => Promise<string>
 
-/** Fewer would make the proof cheap to crack for a false broker; more would keep us busy. */
+/** Fewer iterations would let a fake broker crack the proof cheaply, and more would tie up this process. */
 const [minIterations, maxIterations] = [4096, 1_000_000]
 
-/** Returns for how many milliseconds the login is good; 0: for ever. */
+/** Returns the session's lifetime in milliseconds, or 0 if it doesn't expire. */
 export async function logIn(connection: KafkaConnection, clusterName: string, sasl: SaslOptions): Promise<number> {
   const { mechanism, username, password } = sasl
   const { errorCode, mechanisms } = await connection.ask('SaslHandshake', { mechanism })
@@ -45,7 +45,7 @@ export async function logIn(connection: KafkaConnection, clusterName: string, sa
   return lifetimeMs
 }
 
-/** False: the broker's part was wrong. */
+/** Returns false if the broker's challenge or signature was invalid. */
 async function scram(exchange: Exchange, { hash, keyBytes }: ScramMechanism, sasl: SaslOptions): Promise<boolean> {
   const own = randomBytes(18).toString('hex')
   const first = `n=${sasl.username.replaceAll('=', '=3D').replaceAll(',', '=2C')},r=${own}`
