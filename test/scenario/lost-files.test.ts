@@ -109,6 +109,23 @@ describe('files that are lost', () => {
     }
   })
 
+  it('a damaged recovery point is refused with its own remedy, which works', async () => {
+    await start()
+    await client.admin().createTopic({ name: 't', partitions: 1 })
+    await produce(50)
+    await end('stop')
+    const path = join(dataFolder, 'journals/shard-0.recovery-point')
+    const bytes = readFileSync(path)
+    bytes[bytes.length - 1]! ^= 1
+    writeFileSync(path, bytes)
+    expect(await refusalOf(start()))
+      .to.contain(`${path} is damaged`)
+      .and.contain('Remove the file')
+    unlinkSync(path)
+    await start()
+    expect(await readAll()).to.equal(50)
+  })
+
   it('a segment changed, cut or removed under the broker fails its readers alone, and is logged', async () => {
     await start()
     await client.admin().createTopic({ name: 't', partitions: 1, configs: { 'segment.bytes': '65536' } })

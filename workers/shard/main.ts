@@ -42,6 +42,6 @@ try {
   await run(new ShardThread(settings, await loadDisk(settings), port, { pin: pinThread, trimMemory }, replication))
   port.say({ kind: 'stopped' })
 } catch (error) {
-  const { code, message } = StreamBusError.from(error)
-  port.say({ kind: 'fatal', code, message: `${message}${error instanceof Error ? `\n${error.stack}` : ''}` })
+  const { code, message, remedy } = StreamBusError.from(error)
+  port.say({ kind: 'fatal', code, remedy, message: `${message}${error instanceof Error ? `\n${error.stack}` : ''}` })
 }

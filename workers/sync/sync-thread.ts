@@ -56,8 +56,8 @@ export class SyncThread {
       const report = recoverDataFolder(this.disk, { ...this.settings, clusterId }, image, crc32cOf, syncMany)
       this.port.say({ kind: 'recovered', report })
     } catch (error) {
-      const { code, message } = StreamBusError.from(error)
-      this.port.say({ kind: 'fatal', code, message })
+      const { code, message, remedy } = StreamBusError.from(error)
+      this.port.say({ kind: 'fatal', code, remedy, message })
     }
   }
 }

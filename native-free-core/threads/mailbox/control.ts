@@ -141,7 +141,7 @@ export type FromShard =
   /** Writes are refused from now on: the disk failed. */
   | { readonly kind: 'offline'; readonly code: number; readonly message: string; readonly remedy: string }
   | { readonly kind: 'log'; readonly level: 'debug' | 'info' | 'warn' | 'error'; readonly message: string }
-  | { readonly kind: 'fatal'; readonly code: number; readonly message: string }
+  | { readonly kind: 'fatal'; readonly code: number; readonly message: string; readonly remedy: string }
 
 export interface SyncSettings extends WorkerSettings {
   readonly kind: 'sync'
@@ -160,7 +160,7 @@ export type ToSync =
 export type FromSync =
   | { readonly kind: 'recovered'; readonly report: RecoveryReport }
   | { readonly kind: 'log'; readonly level: 'warn'; readonly message: string }
-  | { readonly kind: 'fatal'; readonly code: number; readonly message: string }
+  | { readonly kind: 'fatal'; readonly code: number; readonly message: string; readonly remedy: string }
 
 /** What a start found in the journals and did with it. */
 export interface RecoveryReport {
