@@ -8,7 +8,9 @@ import type { BrokerOptions } from '#src/broker/start-broker.js'
 import { loadProduct } from '../support/cached-product.js'
 
 function fail(error: unknown): void {
-  console.error(error instanceof Error ? `${error.message}\n${'remedy' in error ? error.remedy : ''}\n${error.stack}` : error)
+  console.error(
+    error instanceof Error ? `${error.message}\n${'remedy' in error ? error.remedy : ''}\n${error.stack}` : error,
+  )
   process.exit(70)
 }
 

@@ -216,10 +216,10 @@ class SimWorker extends EventEmitter {
     try {
       sleepMs = steps.step()
     } catch (error) {
-      const { code, message } = StreamBusError.from(error)
+      const { code, message, remedy } = StreamBusError.from(error)
       // Not its stack: how much of it there is differs from run to run.
       this.world.say(name, `died: ${message}`)
-      this.tell('message', { kind: 'fatal', code, message })
+      this.tell('message', { kind: 'fatal', code, remedy, message })
     }
     if (sleepMs < 0) this.exit()
     return sleepMs

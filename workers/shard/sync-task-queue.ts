@@ -10,7 +10,7 @@ import type { SyncPort } from './sync-port.js'
 
 /**
  * The pause between two syncs while the journal has space. Syncing 64 files back to back makes one commit in a hundred
- * take 4 ms. With 2 ms between them, commits are unaffected (measured: 0.30 ms, the same as without any sync).
+ * take 4 ms. With 2 ms or more between them, commits take as long as without any sync.
  */
 const syncPauseMs = 3
 /**

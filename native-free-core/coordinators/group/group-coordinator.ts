@@ -1,6 +1,6 @@
 /**
  * The coordinator of consumer groups: turns requests into records, replies and events.
- * Runs on: shard workers, tests. Touches: nothing outside. coordinator/machine.ts has the contract with its host.
+ * Runs on: shard workers, tests. Touches: nothing outside. common/machine.ts has the contract with its host.
  *
  * Requests are checked before they change anything, so one that throws a StreamBusError leaves no trace. Long work (new
  * targets of large groups, deletions) is done in pieces, and continues with each `tick`.

@@ -1,7 +1,7 @@
 /**
  * The coordinator of transactions: gives out epochs, notes which partitions a transaction writes to, and decides its
  * outcome. Front ends write the markers for it.
- * Runs on: shard workers, tests. Touches: nothing outside. coordinator/machine.ts has the contract with its host.
+ * Runs on: shard workers, tests. Touches: nothing outside. common/machine.ts has the contract with its host.
  *
  * Pending markers are handed out as a reply, so no marker is written before the decision is agreed. Their completion is
  * stored only later. After a crash they are sent again, and partitions ignore those that they already have.

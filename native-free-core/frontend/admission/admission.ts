@@ -41,8 +41,8 @@ export class Admission {
    * the topic, group or transactional id.
    */
   admit(caller: AdmittedCaller, message: ApiName, name?: string): void {
-    this.rights.require(caller, rowOf(message), name)
-    this.capacity.require(caller, message)
+    this.rights.enforce(caller, rowOf(message), name)
+    this.capacity.enforce(caller, message)
   }
 
   /** Like `admit`, for a request that names a partition by its id. */
@@ -51,19 +51,19 @@ export class Admission {
     if (message === 'DeleteRecords') {
       this.requireWritable({ kind: 'deleteRecords', topic: place.topic, principal: caller.principal })
     }
-    this.capacity.require(caller, message)
+    this.capacity.enforce(caller, message)
     return place
   }
 
   /** Like `admit`, for a change to a topic's metadata. */
   admitTopicChange(caller: AdmittedCaller, message: ApiName, topic: string): void {
-    this.rights.require(caller, rowOf(message), topic)
+    this.rights.enforce(caller, rowOf(message), topic)
     // Unlike SHUTTING_DOWN, this promises that nothing was done: the client may ask the next broker.
     if (this.context.isStopping() && this.context.cluster.leaders !== undefined) {
       throw new StreamBusError('NOT_CONTROLLER', 'this broker is shutting down')
     }
     this.capacity.requireRunning()
-    this.capacity.require(caller, message)
+    this.capacity.enforce(caller, message)
   }
 
   /** Like `admit`, for a stream. Returns the stream's topic if it exists. */

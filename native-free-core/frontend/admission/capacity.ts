@@ -61,7 +61,7 @@ export class Capacity {
   }
 
   /** Throws THROTTLING_QUOTA_EXCEEDED or SHUTTING_DOWN. A message that neither list names gets both checks. */
-  require(caller: AdmittedCaller, message: ApiName): void {
+  enforce(caller: AdmittedCaller, message: ApiName): void {
     if (alwaysServed.has(message)) return
     const refusal = this.requestRefusal(caller)
     if (refusal !== undefined) throw refusal

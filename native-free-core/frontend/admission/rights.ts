@@ -36,7 +36,7 @@ export class Rights {
   }
 
   /** Throws TOPIC_, GROUP_, TRANSACTIONAL_ID_ or CLUSTER_AUTHORIZATION_FAILED. */
-  require(requester: Requester, row: MessageRow, name?: string): void {
+  enforce(requester: Requester, row: MessageRow, name?: string): void {
     if (!this.allows(requester, row, name)) throw this.logRefusal(requester, row, name ?? '')
   }
 

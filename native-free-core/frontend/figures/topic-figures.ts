@@ -184,7 +184,7 @@ export class TopicFigures implements PartitionEnds {
     return topic === undefined ? 0 : this.of(topic.topicId).writtenPerS / topic.partitions.length
   }
 
-  /** Resolves when the figures are not older than a second. */
+  /** Resolves when the figures are fresh. They stay so for a second, or up to `maxFreshMs` after a slow refresh. */
   refresh(): Promise<void> {
     if (this.underWay !== undefined) return this.underWay
     if (this.options.nowMs() < this.staleMs) return Promise.resolve()

@@ -193,7 +193,7 @@ function requireRight(call: Call, { right }: Route): void {
   const row = rowOf(right)
   if (call.principal.ticket !== undefined && row.operation === 'none')
     throw refusal(call.principal, rowOf('ClusterStatus'), '')
-  call.services.admission.rights.require(call, row, call.params[row.resource])
+  call.services.admission.rights.enforce(call, row, call.params[row.resource])
 }
 
 function refuseMethod(call: Call, allow: string): void {

@@ -39,10 +39,10 @@ export const listPartitions: Operation<codecs.ListPartitionsRequest, codecs.List
   read: codecs.readListPartitionsRequest,
   write: codecs.writeListPartitionsResponse,
   async run(services, caller, { name, skip, limit }) {
-    services.admission.rights.require(caller, rowOf('ListPartitions'), name)
+    services.admission.rights.enforce(caller, rowOf('ListPartitions'), name)
     const topic = services.topicNamed(caller, name)
     checkLimit(limit)
-    services.admission.capacity.require(caller, 'ListPartitions')
+    services.admission.capacity.enforce(caller, 'ListPartitions')
     const items = topic.partitions.slice(skip, skip + limit).map(async (one): Promise<codecs.PartitionSummary> => {
       const { partition, partitionId } = one
       const { leader, copies } = copiesOf(services.context.cluster, topic, one)

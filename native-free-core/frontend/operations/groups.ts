@@ -132,7 +132,7 @@ const { DeleteOffsets, DescribeGroup, DeleteGroup } = codecs.codecs
  */
 export const joinGroup = ofMember(
   ofOneGroup('JoinGroup', JoinGroup.request, (services, caller, { topics }) => {
-    for (const topic of topics) services.admission.rights.require(caller, rowOf('Subscribe'), topic)
+    for (const topic of topics) services.admission.rights.enforce(caller, rowOf('Subscribe'), topic)
     return undefined
   }),
 )

@@ -64,7 +64,7 @@ export const getTopicHistory: Operation<codecs.GetTopicHistoryRequest, codecs.Ge
   write: codecs.writeGetTopicHistoryResponse,
   async run(services, caller, { name, sinceMs }) {
     const topic = services.topicNamed(caller, name)
-    services.admission.capacity.require(caller, 'GetTopicHistory')
+    services.admission.capacity.enforce(caller, 'GetTopicHistory')
     await services.context.figures.recall()
     return services.context.figures.history.topicSince(topic.name, sinceMs)
   },

@@ -35,7 +35,7 @@ export const metadata: Operation<codecs.MetadataRequest, codecs.MetadataResponse
     const mayDescribe = (name: string): boolean => authorize(caller.principal, row.operation, row.resource, name)
     // Topics that the principal may not see are omitted from "all", and refused when requested by name.
     const names = new Set(request.names)
-    if (!request.all) for (const name of names) services.admission.rights.require(caller, row, name)
+    if (!request.all) for (const name of names) services.admission.rights.enforce(caller, row, name)
     const topics = request.all
       ? image.topics.filter((one) => one.isInternal !== true && mayDescribe(one.name))
       : Array.from(names).flatMap((name) => image.topicByName(name) ?? [])

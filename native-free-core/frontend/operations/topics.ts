@@ -103,7 +103,7 @@ export const describeTopic: Operation<codecs.DescribeTopicRequest, codecs.Descri
     const found = services.topicNamed(caller, request.name)
     const { name, topicId, configs: changed } = found
     const partitions = partitionInfosOf(services.context.cluster, found)
-    services.admission.capacity.require(caller, 'DescribeTopic')
+    services.admission.capacity.enforce(caller, 'DescribeTopic')
     const details = partitions.map(async ({ partition, partitionId, leader }): Promise<codecs.PartitionDetail> => {
       const shard = services.context.router.shardNumberOf(partitionId)
       const state = await services.questions.describe(partitionId)

@@ -94,7 +94,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
 
   /** Authorizes first, so that the error doesn't reveal whether the topic exists. */
   topicNamed(caller: Requester, name: string): TopicImage {
-    this.admission.rights.require(caller, rowOf('DescribeTopic'), name)
+    this.admission.rights.enforce(caller, rowOf('DescribeTopic'), name)
     const topic = this.context.cluster.image().topicByName(name)
     if (topic !== undefined) return topic
     throw new StreamBusError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic "${name.slice(0, 300)}"`)

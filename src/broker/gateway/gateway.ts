@@ -278,7 +278,7 @@ export class Gateway {
       originPolicy: this.originPolicy,
       authenticator: this.authenticator,
       failures: this.failures,
-      requireStatusRight: (requester) => this.services.admission.rights.require(requester, rowOf('ClusterStatus')),
+      requireStatusRight: (requester) => this.services.admission.rights.enforce(requester, rowOf('ClusterStatus')),
       notReady: () => this.health.notReady(),
       notServing: () => this.health.notServing(),
       damagedSegments: () => this.health.damagedSegments,

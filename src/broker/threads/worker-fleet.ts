@@ -218,7 +218,8 @@ export class WorkerFleet {
       this.workerEnded(worker, new StreamBusError('UNKNOWN_SERVER_ERROR', message))
     })
     worker.on('message', (message: FromShard | FromSync) => {
-      if (message.kind === 'fatal') this.options.onFatal(StreamBusError.fromCode(message.code, message.message, message.remedy))
+      if (message.kind === 'fatal')
+        this.options.onFatal(StreamBusError.fromCode(message.code, message.message, message.remedy))
       else if (message.kind === 'log') this.options.onLog(message.level, message.message)
     })
     return worker
@@ -330,7 +331,8 @@ export class WorkerFleet {
     return new Promise((resolve, reject) => {
       const onMessage = (message: Of): void => {
         if (message.kind === kind) finish(() => resolve(message as Extract<Of, { kind: Kind }>))
-        else if (message.kind === 'fatal') finish(() => reject(StreamBusError.fromCode(message.code, message.message, message.remedy)))
+        else if (message.kind === 'fatal')
+          finish(() => reject(StreamBusError.fromCode(message.code, message.message, message.remedy)))
       }
       const onExit = (): void => finish(() => reject(this.causesOfDeath.get(worker)))
       const finish = (settle: () => void): void => {

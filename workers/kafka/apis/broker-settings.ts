@@ -102,7 +102,7 @@ export function brokerSettings(thread: KafkaThread): DescribedSetting[] {
 
 /** All groups have the same settings, whether they exist or not. */
 export function groupSettings({ broker, caller }: ListenerCall, groupId: string): DescribedSetting[] {
-  broker.services.admission.rights.require(caller, rowOf('DescribeGroup'), groupId)
+  broker.services.admission.rights.enforce(caller, rowOf('DescribeGroup'), groupId)
   const value = String(fixedLimits.consumerSessionMs)
   return [{ name: 'consumer.session.timeout.ms', value, isDefault: true, type: 'int', documentation: '' }]
 }

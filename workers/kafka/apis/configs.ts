@@ -107,7 +107,7 @@ async function alter<Asked extends Resource & { configs: { name: string }[] }>(
   const alterOne = async (asked: Asked): Promise<void> => {
     if (asked.resourceType === ResourceType.broker) return checkBrokerEdits(call, asked.configs)
     const topic = topicOf(call, asked)
-    admission.rights.require(call.caller, rowOf('AlterTopicConfig'), topic.name)
+    admission.rights.enforce(call.caller, rowOf('AlterTopicConfig'), topic.name)
     if (distinct(asked.configs, ({ name }) => name).length < asked.configs.length) {
       throw new StreamBusError('INVALID_REQUEST', `the request names a setting of ${topic.name} twice; name each once`)
     }

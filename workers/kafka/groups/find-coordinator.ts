@@ -24,7 +24,7 @@ export const findCoordinator: KafkaApi<messages.FindCoordinatorRequest, messages
       if (!isGroup && keyType !== keyTypes.transaction) {
         throw new StreamBusError('INVALID_REQUEST', `the key type is ${keyType}; use 0 or 1`)
       }
-      broker.services.admission.rights.require(caller, rowOf(isGroup ? 'DescribeGroup' : 'ListTransactions'), key)
+      broker.services.admission.rights.enforce(caller, rowOf(isGroup ? 'DescribeGroup' : 'ListTransactions'), key)
       const topic = await (stateTopic ??= broker.services[isGroup ? 'groups' : 'transactions'].stateTopic())
       const partition = topic.partitions[groupPartitionOf(key, topic.partitions.length)]!
       const node = broker.leaderOf({ topic, partition }, caller)

@@ -109,7 +109,7 @@ export const describeTransactions = listenerApi(kafka.describeTransactionsMessag
 
 async function describe({ broker: { services }, caller }: ListenerCall, id: string): Promise<TransactionDescription> {
   const { transactions } = services
-  services.admission.rights.require(caller, row, id)
+  services.admission.rights.enforce(caller, row, id)
   checkTransactionalId(id)
   const { topic } = transactions
   const asked = { id, producerId: -1, visible: Grant.all, onlyUnfinished: false }

@@ -94,7 +94,7 @@ export const addOffsetsToTxn = listenerApi(kafka.addOffsetsToTxnMessage, {
     const { services } = call.broker
     try {
       admit(call, transactionalId)
-      services.admission.rights.require(call.caller, rowOf('CommitInTransaction'), groupId)
+      services.admission.rights.enforce(call.caller, rowOf('CommitInTransaction'), groupId)
       await services.transactions.joinGroup(call.caller, { producerId, epoch }, groupId, true)
       return { throttleTimeMs, errorCode: 0 }
     } catch (error) {
@@ -113,7 +113,7 @@ export const txnOffsetCommit = listenerApi(kafka.txnOffsetCommitMessage, {
     let doneCount = 0
     try {
       admit(call, request.transactionalId)
-      broker.services.admission.rights.require(caller, rowOf('CommitInTransaction'), group)
+      broker.services.admission.rights.enforce(caller, rowOf('CommitInTransaction'), group)
       checkGroupName(group)
       const { partitionId, serial } = await transactions.joinGroup(caller, { producerId, epoch }, group, version >= 5)
       for (const slice of slices) {

@@ -3,7 +3,7 @@
  * beside this one: log-writer, open-log, retention, truncation, batch-finder, open-files.
  * Runs on: the shard that owns the partition; recovery; jobs. Touches: the files of the partition's folder.
  * `takeSyncWork` lists what must reach the medium, the sync thread syncs it, and the caller reports it with `synced`.
- * The only sync done here is of the first segment's name, when that must be durable before the second (`roll`).
+ * Syncs that can't wait for that are done here, such as that of the first segment's name in `roll`.
  *
  *   logStartOffset                                  durablePoint        endOffset
  *        |  sealed  |   sealed    |      sealed    |   active   | written |

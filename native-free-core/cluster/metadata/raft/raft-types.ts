@@ -119,7 +119,7 @@ export interface RaftStatus {
   readonly progress: readonly RaftProgress[]
 }
 
-/** The settings that a node starts with. A limit in bytes that is 0 or undefined means no limit. */
+/** The settings that a node starts with. A limit of 0 bytes means no limit. `RaftWriter.config` has the defaults. */
 export interface RaftConfig {
   /** Not 0. */
   readonly id: number

@@ -167,7 +167,7 @@ async function cursorOf(call: Call, after: string): Promise<string> {
 async function setOffsets(call: Call): Promise<void> {
   const body = await readJson<{ topic: string; to: string; partition?: string }>(call, reset)
   const topic = call.services.topicNamed(call, body.topic)
-  call.services.admission.rights.require(call, rowOf('Subscribe'), topic.name)
+  call.services.admission.rights.enforce(call, rowOf('Subscribe'), topic.name)
   const start = readStart(call, topic, 'to', body.to)
   // Offsets for some partitions say nothing about the others.
   const isMeant = (partition: number): boolean =>

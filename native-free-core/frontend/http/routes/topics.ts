@@ -62,7 +62,7 @@ export const topicRoutes: readonly Route[] = [
     method: 'GET',
     path: '/v1/topics',
     summary: 'List topics',
-    description: 'In a cluster, sizes and rates are those of the copies on the broker that answers.',
+    description: 'In a cluster, sizes and rates cover all brokers, and count each record once.',
     right: 'ListTopics',
     query: {
       q: text('Search the names.', { maxLength: 249 }),
