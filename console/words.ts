@@ -5,26 +5,26 @@
 import { signal } from '@preact/signals'
 import { countText as exactText, scaledSize, spanText as twoUnitsText } from '#core/base/text/quantities.js'
 
-/** Whether times are in UTC, or of this computer's clock. */
+/** Whether times are shown in UTC rather than local time. */
 export const utc = signal(false)
 
-/** Narrow, and no line breaks there. */
+/** A narrow no-break space. */
 export const thin = '\u202f'
-/** For what is not known, or not there. */
+/** The placeholder for an unknown or absent value. */
 export const none = '–'
 
 /** Every digit: 12,418. */
 export { exactText }
 
-/** 12,418; from a million on 3.1 M and 37 bn. */
+/** Formats 12,418 exactly, and counts from a million up as 3.1 M or 37 bn. */
 export function countText(count: number): string {
   if (count >= 1e9) return `${digits(count / 1e9, 2)}${thin}bn`
   return count >= 1e6 ? `${digits(count / 1e6, 2)}${thin}M` : exactText(count)
 }
 
-/** At most so many digits, and at most two of them behind the point. */
+/** Formats with at most `most` digits, of which at most two are decimals. */
 export function digits(value: number, most = 3): string {
-  // Rounded first: 9.97 is 10, not 10.0.
+  // Round first, so that 9.97 becomes 10, not 10.0.
   const rounded = Number(value.toPrecision(most))
   const before = rounded >= 1 ? Math.floor(Math.log10(rounded)) + 1 : 1
   return value.toFixed(Math.max(0, Math.min(2, most - before)))
@@ -49,7 +49,7 @@ export function latencyText(ms: number): string {
   return ms >= 0 ? `${ms >= 1000 ? exactText(ms) : digits(ms)}${thin}ms` : none
 }
 
-/** Of a part from 0 to 1. */
+/** Formats a share from 0 to 1. */
 export function percentText(share: number): string {
   if (!(share >= 0)) return none
   if (share < 0.0005) return share === 0 ? `0${thin}%` : `<0.1${thin}%`
@@ -70,7 +70,7 @@ export function roughSpanText(ms: number): string {
 
 const two = (value: number) => String(value).padStart(2, '0')
 
-/** 07:23, 07:23:34 or 07:23:34.120, of this computer's clock or in UTC. */
+/** Formats 07:23, 07:23:34 or 07:23:34.120, in local time or UTC. */
 export function timeText(timeMs: number, until: 'm' | 's' | 'ms' = 's'): string {
   const date = new Date(timeMs)
   if (Number.isNaN(date.getTime())) return 'no time'
@@ -82,7 +82,7 @@ export function timeText(timeMs: number, until: 'm' | 's' | 'ms' = 's'): string 
 }
 
 const dayFormat = { day: 'numeric', month: 'short', year: 'numeric' } as const
-/** Making one takes longer than all else that a row needs. */
+/** Reused, because creating a formatter takes longer than everything else that a row needs. */
 const localDays = new Intl.DateTimeFormat('en-GB', dayFormat)
 const utcDays = new Intl.DateTimeFormat('en-GB', { ...dayFormat, timeZone: 'UTC' })
 
@@ -92,7 +92,7 @@ export function dayText(timeMs: number): string {
   return (utc.value ? utcDays : localDays).format(timeMs)
 }
 
-/** Whether both are of the same day. */
+/** Whether both times fall on the same day. */
 export function isSameDay(timeMs: number, otherMs: number): boolean {
   const [one, other] = [new Date(timeMs), new Date(otherMs)]
   if (utc.value) return Math.floor(timeMs / 86_400_000) === Math.floor(otherMs / 86_400_000)

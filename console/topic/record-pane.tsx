@@ -1,5 +1,5 @@
 /**
- * One record in full, beside the others: as a tree, as text, in hex, and its headers.
+ * Shows one record in full beside the list: as a tree, as text or in hex, and its headers.
  * Runs on: browsers. Touches: the broker, for a value that is too large to be kept.
  */
 import { useSignal } from '@preact/signals'
@@ -19,7 +19,7 @@ import { PartText } from './value-text.js'
 
 type Look = 'Tree' | 'Text' | 'Hex' | 'Headers'
 
-/** Reads the record again, as rows keep the beginnings of values only. */
+/** Reads the record again, because rows keep only the start of each value. */
 async function saveValue({ topic, partition, offset }: ShownRecord): Promise<string | undefined> {
   const place = { topic, partitions: [partition], from: offset }
   try {

@@ -1,5 +1,5 @@
 /**
- * The lines of a page of messages: a part of the topic that grows and shrinks at both ends, and knows where it ends.
+ * The lines of the Messages page: a window on the topic that grows and shrinks at both ends, and tracks its bounds.
  * Runs on: browsers. Touches: nothing.
  */
 import { lengthOf, type Line, memoryOf, placeKey, type Place, type Span, spansOf } from './records.js'
@@ -13,36 +13,36 @@ export class RecordWindow {
   /** Lines are numbered, so that the list stays in place when older ones are added. This is the first number. */
   firstNumber = 0
   private memoryBytes = 0
-  /** Of each partition: what is before it has no line here. */
+  /** The window's start in each partition. Earlier records have no line. */
   private readonly starts: ReadonlyMap<string, Edge>
-  /** Of each partition: what follows has no line here. */
+  /** The window's end in each partition. Later records have no line. */
   private readonly ends: ReadonlyMap<string, Edge>
 
-  /** It begins empty, between the records before and after these places. */
+  /** The window starts empty, positioned at the given offsets. */
   constructor(places: readonly Readonly<Edge>[]) {
     this.starts = new Map(places.map((place) => [placeKey(place), { ...place }]))
     this.ends = new Map(places.map((place) => [placeKey(place), { ...place }]))
   }
 
-  /** What comes before the first line, from the starts of `whole` on. */
+  /** Returns the spans from the starts of `whole` up to the first line. */
   before(whole: readonly Span[]): Span[] {
     const spans = whole.map((span) => ({ ...span, endOffset: this.starts.get(placeKey(span))!.offset }))
     return spans.filter((span) => lengthOf([span]) > 0)
   }
 
-  /** What comes after the last line, up to the ends of `whole`. */
+  /** Returns the spans after the last line, up to the ends of `whole`. */
   after(whole: readonly Span[]): Span[] {
     const spans = whole.map((span) => ({ ...span, startOffset: this.ends.get(placeKey(span))!.offset }))
     return spans.filter((span) => lengthOf([span]) > 0)
   }
 
-  /** Where each partition of a topic goes on. */
+  /** Returns the next offset of each of a topic's partitions. */
   nextOffsets(topic: string): Record<number, number> {
     const edges = Array.from(this.ends.values()).filter((edge) => edge.topic === topic)
     return Object.fromEntries(edges.map(({ partition, offset }) => [partition, offset]))
   }
 
-  /** What was read of `spans`; `rest` is left of them. */
+  /** Prepends the lines that were read from `spans`. `rest` is the part of them that is still unread. */
   addBefore(lines: readonly Line[], spans: readonly Span[], rest: readonly Span[]): void {
     for (const span of spans) this.starts.get(placeKey(span))!.offset = span.startOffset
     for (const span of rest) this.starts.get(placeKey(span))!.offset = span.endOffset
@@ -58,7 +58,7 @@ export class RecordWindow {
     this.count(lines, 1)
   }
 
-  /** What just came, in order. */
+  /** Appends lines that have just arrived, in order. */
   append(lines: readonly Line[]): void {
     for (const line of lines) {
       for (const span of spansOf(line)) {
@@ -70,7 +70,7 @@ export class RecordWindow {
     this.count(lines, 1)
   }
 
-  /** Lines in the place of one; what follows keeps its numbers. */
+  /** Replaces one line with several. The lines after it keep their numbers. */
   replace(line: Line, lines: readonly Line[]): void {
     const index = this.lines.indexOf(line)
     if (index < 0) return
@@ -88,7 +88,7 @@ export class RecordWindow {
     return this.lines.length >= maxLines || this.memoryBytes >= maxBytes
   }
 
-  /** Forgets the first lines; they can be read again. */
+  /** Drops the first lines, which can be read again later. */
   trimStart(maxLines: number, maxBytes: number): void {
     const removed = this.remove(maxLines, maxBytes, 'start')
     this.firstNumber += removed.length
@@ -98,7 +98,7 @@ export class RecordWindow {
     }
   }
 
-  /** Forgets the last lines; they can be read again. Returns whether there were any. */
+  /** Drops the last lines, which can be read again later. Returns whether it dropped any. */
   trimEnd(maxLines: number, maxBytes: number): boolean {
     const removed = this.remove(maxLines, maxBytes, 'end')
     for (const span of removed.flatMap(spansOf)) {

@@ -1,10 +1,10 @@
 /**
- * Records as the pages of a topic keep them: copies of their beginnings, in order, with a gap for what is left out.
+ * Records as the topic pages keep them: truncated copies, in order, with a gap in place of skipped records.
  * Runs on: browsers. Touches: nothing.
  */
 import type { ConsumedBatch, RecordHeader, RecordReader } from '#src/client/exports.js'
 
-/** More of a value is not kept: the pane reads it again when it is wanted. */
+/** Only this much of a value is kept. The pane reads the record again if it needs the rest. */
 export const keptBytes = 32 * 1024
 const maxHeaders = 100
 
@@ -20,7 +20,7 @@ export interface ShownRecord {
   readonly partition: number
   readonly offset: number
   readonly timestampMs: number
-  /** Null: it has none. */
+  /** Null if the record has none. */
   readonly key: Field | null
   readonly value: Field | null
   readonly headers: readonly { readonly name: string; readonly value: Field | null }[]
@@ -38,11 +38,11 @@ export interface Span {
 export interface Gap {
   readonly kind: 'gap'
   readonly count: number
-  /** Where they are: one span a partition. */
+  /** The records' offsets, one span per partition. */
   readonly spans: readonly Span[]
-  /** Where it belongs among the records. */
+  /** Determines the gap's position among the records. */
   readonly timestampMs: number
-  /** Why they can't be; undefined: there were too many. */
+  /** Why the records can't be shown, or undefined if there were simply too many. */
   readonly error: Error | undefined
 }
 
@@ -101,7 +101,7 @@ function shownHeader({ key, value }: RecordHeader): ShownRecord['headers'][numbe
   return { name: key, value: kept(value) }
 }
 
-/** A copy: a view would keep the whole delivery in memory. */
+/** Copy the bytes, because a view would keep the whole delivery in memory. */
 function kept(bytes: Uint8Array | null): Field | null {
   return bytes === null ? null : { bytes: bytes.slice(0, keptBytes), sizeBytes: bytes.length }
 }
@@ -114,7 +114,7 @@ export function memoryOf(line: Line): number {
   return 400 + (key?.bytes.length ?? 0) + (value?.bytes.length ?? 0) + ofHeaders
 }
 
-/** A line with the time that counts for its place: never against the order of its partition. */
+/** A line with its sort time, which is adjusted never to contradict the order of its partition. */
 export interface TimedLine {
   readonly line: Line
   readonly key: string
@@ -122,12 +122,12 @@ export interface TimedLine {
   readonly index: number
 }
 
-/** By time; then by partition, whose lines stay in the order in which they came. */
+/** Sorts by time, then by partition. The lines of one partition keep their arrival order. */
 export function inOrder(a: TimedLine, b: TimedLine): number {
   return a.atMs - b.atMs || (a.key === b.key ? a.index - b.index : a.key < b.key ? -1 : 1)
 }
 
-/** The lines of each partition are in order, and stay so whatever their timestamps are. */
+/** Sorts lines by time. Each partition's lines must be in order, and stay so regardless of their timestamps. */
 export function inTimeOrder(lines: readonly Line[]): Line[] {
   const latest = new Map<string, number>()
   const timed = lines.map((line, index): TimedLine => {
@@ -139,7 +139,7 @@ export function inTimeOrder(lines: readonly Line[]): Line[] {
   return merged(timed.sort(inOrder).map(({ line }) => line))
 }
 
-/** Gaps that follow each other for the same reason become one. */
+/** Merges adjacent gaps that have the same cause. */
 export function merged(lines: readonly Line[]): Line[] {
   const result: Line[] = []
   for (const line of lines) {
@@ -152,7 +152,7 @@ export function merged(lines: readonly Line[]): Line[] {
   return result
 }
 
-/** One span a partition: from the first offset to the last. */
+/** Joins the spans into one per partition, from the first offset to the last. */
 export function joined(spans: readonly Span[]): Span[] {
   const byPlace = new Map<string, Span>()
   for (const span of spans) {

@@ -1,5 +1,5 @@
 /**
- * What the page offers. The broker decides; these only hide what it would refuse.
+ * Decides which actions the page offers. The broker enforces rights; this only hides what it would refuse.
  * Runs on: browsers. Touches: nothing.
  */
 import { me } from '../frame/session.js'

@@ -1,6 +1,6 @@
 /**
- * How far a search has come, and how much of the topic it looks through at a time: the newest part first, then larger
- * ones, so that the first hits are there at once and a long search asks seldom.
+ * The progress and step size of a search. It scans the newest part first and then larger ones, so that the first hits
+ * appear at once and a long search needs few requests.
  * Runs on: browsers. Touches: nothing.
  */
 import { lengthOf, type Span } from './records.js'
@@ -10,15 +10,15 @@ export interface SearchState {
   readonly total: number
   readonly found: number
   readonly isRunning: boolean
-  /** Until the end, at the pace so far; -1: not known. */
+  /** The time left at the pace so far, or -1 if unknown. */
   readonly leftMs: number
 }
 
 const firstLength = 5000
 const maxLength = 2_000_000
-/** A part takes about this long. */
+/** The target duration of one part. */
 const partMs = 700
-/** More hits at once would be more than anybody sees. */
+/** Nobody would look at more hits than this at once. */
 const partHits = 2000
 
 export class SearchPace {
@@ -28,7 +28,10 @@ export class SearchPace {
     this.length = length
   }
 
-  /** The last part of the spans: of each partition as much as it has of the whole, so that they reach back as far. */
+  /**
+   * Returns the last part of the spans. Each partition contributes in proportion to its length, so that all reach back
+   * equally far.
+   */
   next(spans: readonly Span[]): Span[] {
     const share = Math.min(1, this.length / lengthOf(spans))
     return spans.map((span) => {

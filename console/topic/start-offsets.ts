@@ -1,5 +1,5 @@
 /**
- * Where each partition begins for a place in the topic.
+ * Resolves a start position in a topic to an offset in each partition.
  * Runs on: browsers. Touches: the broker.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -9,7 +9,7 @@ import type { StartPlace } from './place.js'
 import { readMatches } from './read-spans.js'
 import { lengthOf, placeKey, type Span } from './records.js'
 
-/** All that the topics have now. Rejects if one of them does not exist, or may not be seen. */
+/** Returns the topics' current offset ranges. Rejects if a topic does not exist or the user may not see it. */
 export async function wholeTopics(client: Client, topics: readonly string[], signal: AbortSignal): Promise<Span[]> {
   const described = await Promise.all(topics.map((topic) => client.admin().describeTopic(topic, { signal })))
   return described.flatMap(({ name, partitions }) =>
@@ -19,7 +19,7 @@ export async function wholeTopics(client: Client, topics: readonly string[], sig
   )
 }
 
-/** The parts of `whole` from the place on, by `placeKey`. */
+/** Returns the offset at which each span of `whole` starts for `place`, keyed by `placeKey`. */
 export async function startOffsetsOf(
   client: Client,
   whole: readonly Span[],
@@ -42,7 +42,7 @@ export async function startOffsetsOf(
       return answers.map(({ partition, offset }): [string, number] => {
         const key = placeKey({ topic, partition })
         const end = ends.get(key) ?? 0
-        // None is that young.
+        // A negative offset means that no record is that new.
         return [key, offset < 0 ? end : Math.min(offset, end)]
       })
     }),
@@ -50,7 +50,7 @@ export async function startOffsetsOf(
   return new Map(found.flat())
 }
 
-/** When the record was written. Throws USAGE if there is none. */
+/** Returns the record's timestamp. Throws USAGE if there is no such record. */
 async function timeOf(
   client: Client,
   span: Span | undefined,

@@ -1,5 +1,5 @@
 /**
- * The figures of some topics, from the broker's list of all.
+ * Looks up the figures of specific topics in the broker's list of all topics.
  * Runs on: browsers. Touches: the broker.
  */
 import type { TopicSummary } from '#core/wire/protocol/codecs.generated.js'
@@ -7,10 +7,10 @@ import type { Client } from '#src/client/exports.js'
 import { listTopics } from '../store/broker.js'
 
 const pageLength = 100
-/** Beyond that, too many names hold this one: the page does without its figures. */
+/** If more pages of topic names contain this name, the page goes without the topic's figures. */
 const maxPages = 5
 
-/** Where each was found last: names before it rarely come and go. */
+/** The list position at which each topic was last found. The names before it rarely change. */
 const places = new Map<string, number>()
 
 export async function summariesOf(

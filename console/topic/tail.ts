@@ -2,8 +2,8 @@
  * The newest records of topics, for a page that shows some of them a few times a second, whatever the rate.
  * Runs on: browsers. Touches: nothing by itself; is given batches.
  *
- * Batches wait undecoded, and those that will never be shown are dropped as they are: a record that isn't shown
- * costs next to nothing.
+ * Batches wait undecoded, and those that will never be shown are dropped undecoded, so a hidden record costs almost
+ * nothing.
  */
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import type { ConsumedBatch } from '#src/client/exports.js'
@@ -13,7 +13,7 @@ export const maxWaitingRecords = 200
 const maxWaitingBytes = 8 * 1024 * 1024
 
 export class Tail {
-  /** Those that came since the last `take`. */
+  /** The number of records that arrived since the last `take`. */
   newCount = 0
   private readonly isFiltered: boolean
   private waiting: ConsumedBatch[] = []
@@ -22,7 +22,7 @@ export class Tail {
   private droppedCount = 0
   private readonly dropped = new Map<string, Span>()
 
-  /** `isFiltered`: batches have some of their records only. */
+  /** With `isFiltered`, batches contain only some of their records. */
   constructor(isFiltered = false) {
     this.isFiltered = isFiltered
   }
@@ -57,7 +57,7 @@ export class Tail {
     this.pass({ topic, partition, startOffset, endOffset }, count)
   }
 
-  /** What is left out of a partition is always what comes first, so one span holds it. */
+  /** The skipped records of a partition are always the oldest, so one span covers them. */
   private pass(span: Span, count: number): void {
     this.droppedCount += count
     const key = placeKey(span)
@@ -65,7 +65,7 @@ export class Tail {
     this.dropped.set(key, known === undefined ? span : joined([known, span])[0]!)
   }
 
-  /** These records won't come, and those that wait before them are not shown either. */
+  /** Skips records that won't arrive, and also drops the waiting records that precede them. */
   leaveOut(span: Span): void {
     const isBefore = (batch: ConsumedBatch) => batch.topic === span.topic && batch.partition === span.partition
     const before = this.waiting.filter(isBefore)
@@ -76,7 +76,7 @@ export class Tail {
     this.pass(span, count)
   }
 
-  /** The newest records since the last call, in order of time; a gap before them if there were more. */
+  /** Returns the newest records since the last call in time order, preceded by a gap if there were more. */
   take(maxRecords: number): Line[] {
     const found: Line[] = []
     for (const batch of this.waiting) {

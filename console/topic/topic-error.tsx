@@ -1,5 +1,5 @@
 /**
- * Why there is nothing to see of a topic, and what to do.
+ * Explains why a topic can't be shown, and what to do.
  * Runs on: browsers. Touches: nothing.
  */
 import type { StreamBusError } from '#src/client/browser.js'

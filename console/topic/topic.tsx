@@ -1,5 +1,5 @@
 /**
- * One topic, or several in one list: its name, its figures, and a page for each way to look at it.
+ * The page for one topic, or several in one list: its name, its figures, and a tab for each view.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ComponentType } from 'preact'
@@ -29,7 +29,7 @@ interface TopicPageProps {
 interface Tab {
   readonly path: string
   readonly name: string
-  /** Undefined: the messages, which may be of several topics. */
+  /** Undefined for the Messages tab, which can show several topics. */
   readonly show?: ComponentType<TopicPageProps>
   isOpen?(): boolean
 }

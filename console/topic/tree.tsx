@@ -1,5 +1,5 @@
 /**
- * JSON as a tree that opens by level. Each value can become a condition of the filter, each number a chart.
+ * Shows JSON as a tree that expands level by level. Any value can become a filter condition, and any number a chart.
  * Runs on: browsers. Touches: nothing.
  */
 import { useSignal } from '@preact/signals'
@@ -12,13 +12,13 @@ import { endOf, entriesOf, type Part, withoutQuotes } from './json-text.js'
 
 const maxEntries = 200
 const maxCharacters = 2000
-/** Words that the filter's language keeps for itself. */
+/** The reserved words of the filter language. */
 const reserved = new Set([
   ...'as break const continue else false for function if import in'.split(' '),
   ...'let loop namespace null package return true var void while'.split(' '),
 ])
 
-/** `value.address.city`, or `value["order id"]`. `name` is in quotes. */
+/** Returns `value.address.city` or `value["order id"]`. `name` includes its quotes. */
 function pathTo(path: string, name: string): string {
   const plain = withoutQuotes(name)
   return /^[A-Za-z_]\w*$/.test(plain) && !reserved.has(plain) ? `${path}.${plain}` : `${path}[${name}]`
@@ -28,7 +28,7 @@ interface BranchProps {
   readonly parts: readonly Part[]
   /** Where the object or list begins. */
   readonly start: number
-  /** As a filter names it; undefined: within a list. */
+  /** The path as a filter spells it, or undefined inside an array. */
   readonly path: string | undefined
   add(condition: string): void
 }
@@ -66,7 +66,7 @@ function Branch({ parts, start, path, add }: BranchProps) {
     <ul class="tree">
       {entries.slice(0, maxEntries).map((entry, index) => {
         const name = isObject ? parts[entry]!.text : String(index)
-        // A name, a colon, the value.
+        // Skip the name and the colon to reach the value.
         const at = isObject ? entry + 2 : entry
         const part = parts[at]
         const here = path === undefined || !isObject ? undefined : pathTo(path, name)
@@ -91,7 +91,7 @@ function Branch({ parts, start, path, add }: BranchProps) {
   )
 }
 
-/** What is closed is not drawn, so the depth of a value costs nothing. */
+/** Collapsed branches are not drawn, so deep values cost nothing. */
 function Opening({
   label,
   isOpen,

@@ -1,11 +1,11 @@
 /**
- * Text of records, with a colour for names, numbers and words. All of it is text, whatever it holds.
+ * Colours the names, numbers and literals in a record. Everything is rendered as text, whatever it contains.
  * Runs on: browsers. Touches: nothing.
  */
 import type { ComponentChildren } from 'preact'
 import type { Part } from './json-text.js'
 
-/** More elements than this would take long to lay out: what follows has one colour. */
+/** More elements would be slow to lay out, so the rest is not coloured. */
 const maxElements = 2000
 
 export function PartText({ parts }: { parts: readonly Part[] }) {

@@ -1,5 +1,5 @@
 /**
- * What a page of messages shows while it has none: the first that comes takes its place.
+ * What the Messages page shows while it is empty, until the first record arrives.
  * Runs on: browsers. Touches: a timer.
  */
 import type { ComponentChildren } from 'preact'

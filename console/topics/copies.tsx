@@ -1,5 +1,5 @@
 /**
- * How many copies of a topic are in sync, in words and in their tone.
+ * Shows how many copies of a topic are in sync, coloured by severity.
  * Runs on: browsers. Touches: the broker.
  */
 import type { ByteWriter } from '#core/base/bytes/byte-writer.js'
@@ -14,7 +14,7 @@ import { isInCluster } from '../frame/session.js'
 import { ask } from '../store/broker.js'
 import { countOf } from '../words.js'
 
-/** None from a broker on its own, where every topic has one copy. */
+/** Returns nothing on a standalone broker, where every topic has one copy. */
 export async function copiesOf(
   client: Client,
   names: readonly string[],

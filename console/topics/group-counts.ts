@@ -11,7 +11,7 @@ import { exactText, none } from '../words.js'
 
 export interface GroupCounts {
   readonly byTopic: ReadonlyMap<string, number>
-  /** False: some groups were not counted. */
+  /** False if some groups were not counted. */
   readonly isWhole: boolean
 }
 

@@ -1,11 +1,11 @@
 /**
- * Rates of a topic at the moment that the page shows.
+ * A topic's rates at the time that the page shows.
  * Runs on: browsers. Touches: nothing.
  */
 import type { TopicSummary } from '#core/wire/protocol/codecs.generated.js'
 import { cursorMs, nowMs, spanMs } from '../frame/clock.js'
 
-/** What was written a second: now, or at the moment under the pointer. */
+/** Returns the write rate now, or at the time under the pointer. */
 export function writtenShown({ writtenPoints, writtenPerS }: TopicSummary): number {
   if (cursorMs.value === 0 || writtenPoints.length === 0) return writtenPerS
   const share = 1 - (nowMs.value - cursorMs.value) / spanMs.value

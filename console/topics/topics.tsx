@@ -24,7 +24,7 @@ import { NewTopic } from './new-topic.js'
 import { NoTopics } from './no-topics.js'
 import { writtenShown } from './rates.js'
 
-/** What it is sorted by (undefined: it can't be), its head, and how it is set. */
+/** Each column's sort key (undefined if it isn't sortable), heading and style. */
 const columns: readonly (readonly [sort: TopicSort | undefined, head: string, look?: string])[] = [
   ['name', 'Topic'],
   ['written', 'Written', 'num'],
@@ -41,7 +41,7 @@ const ascending: readonly (TopicSort | undefined)[] = ['name', 'expires']
 const groupsRefreshMs = 30_000
 
 interface TopicRow extends TopicSummary {
-  /** Undefined on a broker on its own. */
+  /** Undefined on a standalone broker. */
   readonly copies: TopicCopies | undefined
 }
 

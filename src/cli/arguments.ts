@@ -1,5 +1,5 @@
 /**
- * What people write as arguments, made values; an error names the text and what is expected.
+ * Parses command-line arguments into values. An error names the text and what was expected.
  * Runs on: main. Touches: the clock, for times ago.
  */
 import { InvalidArgumentError } from 'commander'
@@ -68,7 +68,7 @@ export function parseAcks(text: string): -1 | 0 | 1 {
   throw new InvalidArgumentError('Expected all, 1 or 0.')
 }
 
-/** Several texts with commas between. */
+/** Parses a comma-separated list. */
 export function listOf(text: string): string[] {
   const items = text.split(',').map((item) => item.trim())
   if (items.every((item) => item !== '')) return items
@@ -101,7 +101,7 @@ export function collectHeaderFilters(text: string, before: readonly HeaderFilter
   return [...before, at < 0 ? { name: text, value: undefined } : { name: text.slice(0, at), value: text.slice(at + 1) }]
 }
 
-/** Checks it; it is built when it is known whether case counts. */
+/** Only validates the pattern. It is compiled later, once case sensitivity is known. */
 export function asRegex(text: string): string {
   try {
     new RegExp(text, 'u')

@@ -1,10 +1,13 @@
 /**
- * The completion script for bash. Words go to the program as arguments and are never evaluated: Tab runs nothing that
- * is on the line. It needs bash alone, not the package bash-completion.
+ * The completion script for bash. Words are passed to the program as arguments and never evaluated, so Tab runs nothing
+ * from the line. It needs only bash, not the bash-completion package.
  * Runs on: main. Touches: nothing.
  */
 
-/** `name`: what is typed; bash finds it in the PATH. `:4` ends a list without files, `:0` asks for files. */
+/**
+ * `name` is the command as typed, which bash finds in the PATH. `:4` ends a list without files, and `:0` asks for
+ * files.
+ */
 export function bashScript(name: string): string {
   const complete = `_${name.replaceAll('-', '_')}_complete`
   return `# bash completion for ${name}

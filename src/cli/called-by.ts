@@ -1,5 +1,5 @@
 /**
- * The name by which people called the command line, so that help and messages say what they can type.
+ * The name by which the user invoked the command line, so that help and messages show commands that work as printed.
  * Runs on: main. Touches: nothing.
  */
 import { basename } from 'node:path'
@@ -9,7 +9,7 @@ export interface CalledBy {
   readonly typed: string
 }
 
-/** `scriptPath`: process.argv[1]; a link in a folder of programs keeps its own name there, without an extension. */
+/** `scriptPath` is process.argv[1]. For a link in a bin folder, that is the link's own name, without an extension. */
 export function calledBy(
   scriptPath: string | undefined,
   variables: Readonly<Record<string, string | undefined>>,

@@ -9,7 +9,7 @@ export interface ClusterSummary {
   readonly text: string
 }
 
-/** Undefined: the broker runs on its own. */
+/** Returns undefined for a standalone broker. */
 export function clusterSummaryOf(status: Readonly<Record<string, unknown>>): ClusterSummary | undefined {
   const { brokers, problems } = (status['cluster'] ?? {}) as Partial<ClusterDocument>
   if (!Array.isArray(brokers) || !Array.isArray(problems)) return undefined

@@ -1,5 +1,6 @@
 /**
- * What `cluster status` shows: whether the broker is well, what to do if it is not, and its levels; 80 columns.
+ * The output of `cluster status`, in 80 columns: whether the broker is healthy, what to do if not, and its resource
+ * usage.
  * Runs on: main. Touches: nothing.
  */
 import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'
@@ -13,7 +14,7 @@ import { longWaitMs } from '#core/coordinators/transaction/transaction-list.js'
 
 type Document = Readonly<Record<string, unknown>>
 
-/** Something that somebody has to do, and how. */
+/** A problem that needs action, and its remedy. */
 interface Problem {
   readonly isBad: boolean
   readonly what: string
@@ -22,11 +23,11 @@ interface Problem {
 
 const crowdedShare = 0.9
 const fullJournalShare = 0.9
-/** Certificates are renewed before. */
+/** Certificates are normally renewed earlier than this. */
 const expiryWarningDays = 14
 const dayMs = 86_400_000
 
-/** `document`: of ClusterStatus; lines about what an older broker does not report are left out. */
+/** `document` is the ClusterStatus response. Lines for fields that an older broker doesn't report are omitted. */
 export function clusterLines(document: Document, server: string, colours: Colours): string[] {
   const cluster = clusterIn(document)
   if (cluster !== undefined) {
@@ -48,13 +49,16 @@ export function clusterLines(document: Document, server: string, colours: Colour
   ]
 }
 
-/** Whether the broker does not work as it should. */
+/** Whether the broker has a critical problem. */
 export function isBroken(document: Document): boolean {
   const isCritical = clusterIn(document)?.problems.some(({ severity }) => severity === 'critical')
   return isCritical ?? problemsOf(document).some(({ isBad }) => isBad)
 }
 
-/** With the troubles that only the answering broker knows of. The cluster's problems explain the rest. */
+/**
+ * Returns the cluster document plus the problems that only the answering broker knows of. The cluster's problems
+ * explain the rest.
+ */
 function clusterIn(document: Document): ClusterDocument | undefined {
   const cluster = document['cluster'] as ClusterDocument | undefined
   if (cluster === undefined) return undefined
@@ -172,7 +176,7 @@ function shardTable(document: Document, { bold }: Colours): string[] {
   return tableLines(heads, rows, { styleHead: bold, isAllNumbers: true }).map((line) => `  ${line}`)
 }
 
-/** Whose consumers are behind; nothing when all are up to date. */
+/** Lists the consumers that are behind. Returns nothing if all are up to date. */
 function slowTable(document: Document, { bold }: Colours): string[] {
   const rows = listAt(document, 'slowestSubscriptions').map((slow) => [
     countText(numberAt(slow, 'lag')),

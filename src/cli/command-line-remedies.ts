@@ -1,5 +1,5 @@
 /**
- * What to do about an error for people at a command line, where the error table speaks to programmers.
+ * Remedies for command-line users, for errors whose entry in the error table addresses programmers.
  * Runs on: main. Touches: nothing.
  */
 import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
@@ -12,7 +12,7 @@ const remedies: Partial<Record<ErrorName, string>> = {
   USAGE: 'See --help.',
 }
 
-/** The client's options in its own errors, and the flags that set them. */
+/** The client options that the client's errors mention, and the flags that set them. */
 const flags: readonly (readonly [string, string])[] = [
   ["connect('HOST:PORT')", '--server HOST:PORT or STREAMBUS_SERVER'],
   ['with admin().createTopic()', 'with `streambus-cli topic create NAME`'],
@@ -22,15 +22,15 @@ const flags: readonly (readonly [string, string])[] = [
 ]
 
 /**
- * An error that brings advice of its own keeps it, with flags in place of the client's options. `typed`: how the person
- * calls this program, for the commands in it.
+ * An error with its own remedy keeps it, with flags in place of the client's options. Commands in it start with
+ * `typed`, which is how the user invokes this program.
  */
 export function commandLineRemedyOf({ name, remedy }: StreamBusError, typed: string): string {
   const text =
     remedy === errorTable[name].remedy
       ? (remedies[name] ?? remedy)
       : flags.reduce((changed, [option, flag]) => changed.replace(option, flag), remedy)
-  // These commands talk to no broker, so --server and its like would be wrong in them.
+  // These commands contact no broker, so options such as --server would be wrong in them.
   const local = /^(broker(?! config)|certificate|config|token)\b/
   const program = /^.*?streambus(-cli)?/.exec(typed)?.[0] ?? typed
   return text.replace(

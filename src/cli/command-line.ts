@@ -1,5 +1,6 @@
 /**
- * The command line as it was typed, to tell how to go on: options are kept as text, secrets left out.
+ * Records the command line as typed, to print a command that resumes it. Options are kept as text, and secrets are
+ * omitted.
  * Runs on: main. Touches: nothing.
  */
 import type { Command } from 'commander'
@@ -7,7 +8,7 @@ import type { Command } from 'commander'
 interface TypedOption {
   readonly name: string
   readonly flag: string
-  /** Undefined: an option without a value. */
+  /** Undefined for an option without a value. */
   readonly value: string | undefined
 }
 
@@ -17,7 +18,7 @@ export class CommandLine {
   private readonly command: Command
   private readonly typed: TypedOption[] = []
 
-  /** Listens to the options that `command` and its program have by now. */
+  /** Listens to the options that `command` and its parents have at this point. */
   constructor(command: Command) {
     this.command = command
     for (let of: Command | null = command; of !== null; of = of.parent) {
@@ -30,7 +31,7 @@ export class CommandLine {
     }
   }
 
-  /** What to type for the same with some options left out and others added. `typed`: how the program is called. */
+  /** Returns the same command with some options removed and others added. `typed` is how the program is invoked. */
   again(typed: string, without: readonly string[], added: readonly string[]): string {
     const kept = this.typed
       .filter(({ name }) => !without.includes(name) && !secrets.includes(name))
@@ -39,7 +40,7 @@ export class CommandLine {
   }
 }
 
-/** For a POSIX shell. */
+/** Quotes text for a POSIX shell. */
 export function quoted(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
 }

@@ -1,5 +1,5 @@
 /**
- * What can stand at the end of a command line: commands, options, and values, from the tree of commands.
+ * Finds the commands, options and values that can complete a command line, from the command tree.
  * Runs on: main. Touches: nothing; values that only a broker or a file knows come through `Sources`.
  */
 import type { Argument, Command, Option } from 'commander'
@@ -14,18 +14,18 @@ export interface Completion {
 
 export interface Completions {
   readonly items: readonly Completion[]
-  /** Names of files instead of items. */
+  /** If true, the shell completes file names instead of `items`. */
   readonly isFile: boolean
 }
 
-/** Asked only for what is to be completed. */
+/** A source is called only when its values are being completed. */
 export interface Sources {
   topics(): Promise<readonly string[]>
   groups(): Promise<readonly string[]>
   contexts(): Promise<readonly string[]>
 }
 
-/** `words`: after the program's name; the last one is to be completed, empty after a space. */
+/** `words` follow the program's name. The last one is being completed, and is empty after a space. */
 export async function completionsFor(
   program: Command,
   words: readonly string[],
@@ -39,8 +39,8 @@ export async function completionsFor(
 }
 
 /**
- * bash takes HOST:PORT and --option=VALUE apart at these characters and completes the piece after them alone: an option
- * and its value are two words then.
+ * bash splits HOST:PORT and --option=VALUE at `:` and `=`, and completes only the last piece. So an option and its
+ * value become two words.
  */
 function joinedWords(words: readonly string[]): string[] {
   const joined: string[] = []
@@ -58,7 +58,7 @@ function joinedWords(words: readonly string[]): string[] {
 
 interface Place {
   readonly command: Command
-  /** Whose value comes next. */
+  /** The option whose value comes next. */
   readonly option: Option | undefined
   readonly positionalCount: number
   /** After `--` everything is an argument. */
@@ -116,7 +116,7 @@ async function afterEquals(command: Command, prefix: string, sources: Sources): 
   return listed(items.map(({ value, description }) => ({ value: prefix + value, description })))
 }
 
-/** By the word that help shows for the value. */
+/** Returns the candidates for a value, by its placeholder in the help. */
 async function valuesOf(name: string, choices: readonly string[] | undefined, sources: Sources): Promise<Completions> {
   const plain = (values: readonly string[]) => listed(values.map((value) => ({ value, description: '' })))
   if (choices !== undefined) return plain(choices)
@@ -140,7 +140,7 @@ async function valuesOf(name: string, choices: readonly string[] | undefined, so
   }
 }
 
-/** TOPIC of `--topic <TOPIC>`. */
+/** Returns TOPIC for `--topic <TOPIC>`. */
 function nameOfValue(flags: string): string {
   return /[<[]([A-Z]+)/.exec(flags)?.[1] ?? ''
 }
@@ -154,7 +154,7 @@ function visibleCommands(command: Command): Command[] {
   return command.createHelp().visibleCommands(command)
 }
 
-/** Of the command and of those above it. */
+/** Returns the options of the command and of its parents. */
 function optionsOf(command: Command): Option[] {
   const own = command.createHelp().visibleOptions(command)
   for (let above = command.parent; above !== null; above = above.parent) {
@@ -163,7 +163,7 @@ function optionsOf(command: Command): Option[] {
   return own
 }
 
-/** A shell shows it beside the option. */
+/** The width limit for the description that a shell shows beside an option. */
 const maxColumns = 60
 
 function flagsOf(command: Command): Completion[] {

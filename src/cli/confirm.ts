@@ -15,7 +15,7 @@ export function canAsk(): boolean {
 export async function confirm(question: string): Promise<void> {
   const asker = createInterface({ input: process.stdin, output: process.stderr })
   const abort = new AbortController()
-  // Ctrl-C and Ctrl-D are no.
+  // Ctrl-C and Ctrl-D count as no.
   asker.once('close', () => abort.abort())
   const answer = await asker.question(`${visibleInLine(question)} [y/N] `, { signal: abort.signal }).catch(() => '')
   asker.close()

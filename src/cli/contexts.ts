@@ -1,5 +1,5 @@
 /**
- * Contexts: names for brokers with what it takes to reach them, kept in a file of the user's.
+ * Contexts: named brokers with their connection settings, stored in a per-user file.
  * Runs on: main. Touches: contexts.json in $XDG_CONFIG_HOME/streambus (~/.config/streambus).
  */
 import { chmodSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -39,7 +39,7 @@ export function contextsFile(variables: Variables): string {
   return join(base === undefined || base === '' ? join(homedir(), '.config') : base, 'streambus', 'contexts.json')
 }
 
-/** None, if there is no file. Throws INVALID_CONFIG that names the file. */
+/** Returns no contexts if the file is missing. Throws INVALID_CONFIG with the file's name. */
 export function readContexts(variables: Variables): Contexts {
   const path = contextsFile(variables)
   let bytes: Buffer
@@ -92,7 +92,7 @@ function unreadable(path: string, why: string, cause?: unknown): StreamBusError 
   })
 }
 
-/** Replaces the file as a whole: a reader sees the old or the new one. */
+/** Replaces the file atomically, so that a reader sees either the old or the new one. */
 export function writeContexts(variables: Variables, { current, byName }: Contexts): void {
   const path = contextsFile(variables)
   const temporary = `${path}.${process.pid}`
@@ -112,7 +112,7 @@ export function writeContexts(variables: Variables, { current, byName }: Context
   }
 }
 
-/** Throws USAGE that suggests the nearest name. */
+/** Throws USAGE for an unknown name, and suggests the nearest one. */
 export function contextNamed(contexts: Contexts, name: string, typed: string): Context {
   const context = contexts.byName.get(name)
   if (context !== undefined) return context

@@ -1,5 +1,5 @@
 /**
- * How the command line was called, and what its global options come to for a command.
+ * How the command line was invoked, and what its global options mean for a command.
  * Runs on: main. Touches: nothing until a command asks for its target.
  */
 import type { Command } from 'commander'
@@ -8,11 +8,14 @@ import { quoted } from './command-line.js'
 import type { GlobalOptions } from './program/global-options.js'
 import { resolveTarget, type Target } from './target.js'
 
-/** The same for every command of a process. `name`: what help calls it; `typed`: what messages tell people to type. */
+/**
+ * Shared by every command of a process. `name` is the program's name in help, and `typed` is what messages ask the user
+ * to type.
+ */
 export interface CliEnvironment extends CalledBy {
-  /** Answers, summaries and errors as JSON. */
+  /** Prints results, summaries and errors as JSON. */
   readonly isJson: boolean
-  /** Takes the exit code of a command that ends otherwise than with 0. */
+  /** Sets the exit code of a command that doesn't end with 0. */
   end(exitCode: number): void
 }
 
@@ -20,13 +23,15 @@ export interface CliEnvironment extends CalledBy {
 export interface Invocation {
   readonly environment: CliEnvironment
   readonly isJson: boolean
-  /** How messages begin a command for the same broker, such as `streambus --server 10.0.0.7:9400`. */
+  /** The prefix of suggested commands for the same broker, such as `streambus --server 10.0.0.7:9400`. */
   readonly typed: string
-  /** The broker to talk to. Throws USAGE for options that can't be. */
+  /** Returns the broker to connect to. Throws USAGE for invalid options. */
   target(): Target
 }
 
-/** A command that is copied from a message must not go to another broker. Secrets are left out. */
+/**
+ * Appends the connection options, so that a command copied from a message goes to the same broker. Secrets are omitted.
+ */
 export function typedFor(typed: string, options: GlobalOptions): string {
   const flags = [
     ['--server', options.server],

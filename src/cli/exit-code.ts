@@ -1,5 +1,5 @@
 /**
- * What the process tells its caller.
+ * The exit codes of the process.
  * Runs on: main. Touches: nothing.
  */
 export const ExitCode = { done: 0, failed: 1, usage: 2 } as const

@@ -12,7 +12,7 @@ import { printResult } from '#src/tools/bench/report.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { type LoadHooks, type LoadProgress, runLoad } from '#src/tools/bench/run-load.js'
 
-/** Resolves with the exit code: 1 when the figure must not be used, or records failed, or were not there afterwards. */
+/** Resolves with the exit code, which is 1 if the result is void, or records failed or were missing afterwards. */
 export async function runBench(target: ConnectOptions, options: LoadOptions, asJson: boolean): Promise<number> {
   const screen = new ProgressScreen()
   const interrupted = new AbortController()
@@ -43,7 +43,7 @@ function isGood({ void: problem, records }: RunResult): boolean {
   return problem === undefined && failed + lost + duplicated + outOfOrder === 0
 }
 
-/** A bar for each phase; nothing where there is no terminal. */
+/** Shows a bar for each phase, or nothing without a terminal. */
 class ProgressScreen {
   private phase: LoadProgress['phase'] | undefined
   private bar: Awaited<ReturnType<typeof startProgress>> | undefined

@@ -15,7 +15,7 @@ export interface BenchDiffOptions {
   readonly failOnRegression?: number
 }
 
-/** The exit code: 1 when a gate was asked for and does not open. */
+/** Returns the exit code, which is 1 if `--fail-on-regression` finds a regression. */
 export function benchDiff(
   { isJson }: Pick<Invocation, 'isJson'>,
   before: string,

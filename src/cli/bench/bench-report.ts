@@ -1,5 +1,5 @@
 /**
- * `bench report`: tells saved results again, or writes them in another form.
+ * `bench report`: prints saved results again, or writes them in another format.
  * Runs on: main. Touches: the files, stdout.
  */
 import type { Invocation } from '../environment.js'
@@ -9,7 +9,7 @@ import { checkOutputs, type OutputFiles, writeOutputs } from '#src/tools/bench/s
 import { isGood, readReport } from '#src/tools/bench/slo/slo-report.js'
 import { printReport } from './print-report.js'
 
-/** The exit code: as of the run. */
+/** Returns the same exit code as the original run. */
 export function benchReport(invocation: Invocation, path: string, files: OutputFiles): number {
   const report = readReport(path)
   checkOutputs(files)

@@ -1,5 +1,5 @@
 /**
- * `bench slo`: runs a profile against a broker, or against one that it starts, and tells what held.
+ * `bench slo`: runs a profile against a given broker or one that it starts, and reports which objectives were met.
  * Runs on: main; loads on threads of their own. Touches: the profile, the files of the report, stdout, stderr, signals.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -25,7 +25,7 @@ export interface BenchSloOptions extends OutputFiles, ProfileChanges {
   readonly frontEnd?: BrokerConfig['frontEnd']
 }
 
-/** Resolves with the exit code: 1 when an objective is not held. Throws INVALID_CONFIG for a bad profile. */
+/** Resolves with the exit code, which is 1 if an objective is missed. Throws INVALID_CONFIG for a bad profile. */
 export async function benchSlo(invocation: Invocation, options: BenchSloOptions): Promise<number> {
   const profile = changed(readProfile(options.profile), options)
   const target = options.ownBroker === true ? undefined : connectOptionsOf(invocation.target())
@@ -60,7 +60,7 @@ function brokerConfigOf({ broker }: Profile, { frontEnd }: BenchSloOptions): Par
   return frontEnd === undefined ? broker : { ...broker, frontEnd }
 }
 
-/** Each load has topics of its own, which go when it ends: no run finds what another left. */
+/** Each load gets its own topics, which are deleted when it ends, so that no run sees another's data. */
 function measuring(target: ConnectOptions, progress: SloProgress): RunOnce {
   return (load: ProfileLoad, signal: AbortSignal) => {
     const { name, options, seconds, warmUpSeconds } = load
@@ -75,10 +75,10 @@ function measuring(target: ConnectOptions, progress: SloProgress): RunOnce {
 
 let topicCount = 0
 
-/** By convention: 128 and the signal's number. */
+/** By convention, 128 plus the signal's number. */
 const exitCodes = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const
 
-/** The first ends the run and keeps what was measured; the second ends the process, and its broker with it. */
+/** The first signal ends the run and keeps what was measured. The second ends the process and its broker. */
 function endOnSignals(interrupted: AbortController): () => void {
   const signals = Object.keys(exitCodes) as (keyof typeof exitCodes)[]
   const onSignal = (signal: NodeJS.Signals): void => {

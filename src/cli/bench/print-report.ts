@@ -1,5 +1,5 @@
 /**
- * Prints a report: the table on stdout, or JSON; what did not hold on stderr.
+ * Prints a report: the table or JSON on stdout, and the missed objectives on stderr.
  * Runs on: main. Touches: stdout, stderr.
  */
 import type { Invocation } from '../environment.js'

@@ -1,5 +1,5 @@
 /**
- * What a person sees while a profile runs: a line for each run that is done, and on a terminal a bar for all of it.
+ * The progress of a profile: a line for each finished run, and on a terminal a bar for the whole profile.
  * Runs on: main. Touches: stderr.
  */
 import { printStderr } from '../output.js'
@@ -15,7 +15,7 @@ import { type ProfileListener, secondsOf } from '#src/tools/bench/slo/run-profil
 export class SloProgress {
   readonly listener: ProfileListener
   private bar: Progress | undefined
-  /** Bars come late, since what draws them is loaded first: one that is not wanted any more is taken off. */
+  /** Bars start late, because their library must load first. This counter identifies a bar that is no longer wanted. */
   private wanted = 0
   private readonly totalMs: number
   private doneMs = 0
@@ -44,7 +44,7 @@ export class SloProgress {
     }
   }
 
-  /** A run is part of the whole by its seconds; preparing and reading back are told by name. */
+  /** A run advances the bar by its seconds. Preparing and reading back are shown only by name. */
   show({ phase, seconds, records }: LoadProgress): void {
     const ofRun = phase === 'measuring' || phase === 'warming up' ? seconds * 1000 : 0
     const count = records === 0 ? '' : `, ${countText(records)} records`
@@ -64,7 +64,7 @@ export class SloProgress {
     else bar.end()
   }
 
-  /** Above the bar, which comes back below it. */
+  /** Prints a line, and redraws the bar below it. */
   private line(text: string): void {
     this.end()
     printStderr(visibleInLine(text))
@@ -80,7 +80,7 @@ function place(index: number, total: number): string {
 export function resultText(run: RunResult): string {
   if (run.void !== undefined) return `void: ${run.void}`
   const parts = [figureText(run.recordsPerSecond, 'records/s')]
-  // The last kind that it has is the one that it is about.
+  // The last kind of latency that a run has is the one that it measures.
   const kind = latencyKinds.filter(({ id }) => run.latency[id] !== undefined).at(-1)
   if (kind !== undefined) {
     const at = (percentile: string) => figureText(figureOf(`${kind.id}.${percentile}`)!.read(run) ?? 0, 'ms')

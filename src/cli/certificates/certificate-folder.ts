@@ -1,5 +1,5 @@
 /**
- * A folder with pairs of NAME.crt and NAME.key, among them the authority's. A key is never replaced.
+ * A folder of NAME.crt and NAME.key pairs, including the authority's. A key is never replaced.
  * Runs on: main. Touches: that folder.
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto'
@@ -10,7 +10,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 export interface Pair {
   readonly certificateFile: string
   readonly keyFile: string
-  /** Undefined: the file does not exist. */
+  /** Undefined if the file does not exist. */
   readonly certificate: X509Certificate | undefined
   readonly key: KeyObject | undefined
 }
@@ -43,7 +43,7 @@ function readIfThere<Parsed>(file: string, parse: (pem: Buffer) => Parsed): Pars
   }
 }
 
-/** Signs with the pair's key, or with a new one, and stores what is new. Returns both. */
+/** Signs with the pair's key or a new one, and writes whatever is new. Returns the certificate and the key. */
 export async function writePair(
   pair: Pair,
   sign: (key: KeyObject) => Promise<string>,
@@ -61,14 +61,14 @@ export async function writePair(
     chmodSync(`${certificateFile}.new`, 0o644)
     renameSync(`${certificateFile}.new`, certificateFile)
   } catch (cause) {
-    // What node:fs throws has a code.
+    // Errors from node:fs have a code.
     const { code } = cause as NodeJS.ErrnoException
     throw refusal(`${certificateFile} can't be written (${code})`, 'Choose another folder with --folder.', cause)
   }
   return { certificate, key }
 }
 
-/** Node's own `recursive` loops for ever where a file system answers ENOENT, as /proc does. */
+/** Node's own `recursive` option loops forever if a file system returns ENOENT, as /proc does. */
 function makeFolder(folder: string): void {
   if (existsSync(folder)) return
   if (dirname(folder) !== folder) makeFolder(dirname(folder))

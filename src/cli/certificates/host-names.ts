@@ -1,5 +1,5 @@
 /**
- * The names and addresses that a certificate can be for.
+ * Validates and normalizes the host names and addresses for a certificate.
  * Runs on: main. Touches: nothing.
  */
 import { isIP } from 'node:net'
@@ -24,7 +24,7 @@ export function certifiableName(given: string): string {
   })
 }
 
-/** An address with IPv4's dots in it becomes hexadecimal. */
+/** An embedded dotted IPv4 address becomes hexadecimal. */
 function shortIpv6(address: string): string {
   return new URL(`http://[${address}]`).hostname.slice(1, -1)
 }

@@ -1,5 +1,5 @@
 /**
- * Signs certificates: an authority's own, and those of hosts. They have the extensions that strict clients demand.
+ * Signs authority and host certificates, with the extensions that strict clients require.
  * Runs on: main, for `certificate create` alone, because the library takes long to load. Touches: nothing.
  */
 import 'reflect-metadata'
@@ -33,7 +33,7 @@ export function signAuthority(key: KeyObject, validity: Validity): Promise<strin
   ])
 }
 
-/** Returns PEM. `names`: valid host names and IP addresses; the first is the common name. */
+/** Returns PEM. `names` must be valid host names or IP addresses. The first is the common name. */
 export function signHost(
   authority: Authority,
   key: KeyObject,

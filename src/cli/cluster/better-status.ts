@@ -1,5 +1,5 @@
 /**
- * Asks other brokers for the cluster's status, when the one that answered has no majority.
+ * Asks other brokers for the cluster's status if the one that answered has no majority.
  * Runs on: main. Touches: a client for each broker that it asks.
  */
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
@@ -16,7 +16,7 @@ export interface StatusAnswer {
 const timeoutMs = 3000
 const maxAsked = 8
 
-/** Undefined for a broker on its own. */
+/** Returns undefined for a standalone broker. */
 function clusterIn({ status }: StatusAnswer): ClusterDocument | undefined {
   // The status is JSON, whose fields docs/reference/protocol.md lists.
   return status['cluster'] as ClusterDocument | undefined
@@ -27,7 +27,7 @@ function lacksMajority(cluster: ClusterDocument | undefined): cluster is Cluster
   return cluster !== undefined && (cluster.isCutOff ?? cluster.metadataLeader < 0)
 }
 
-/** Undefined: `first` is good, or no broker of its cluster knows better. */
+/** Returns undefined if `first` is good enough, or no other broker of its cluster has a better answer. */
 export async function betterStatus(target: Target, first: StatusAnswer): Promise<StatusAnswer | undefined> {
   const cluster = clusterIn(first)
   if (!lacksMajority(cluster)) return undefined
@@ -40,7 +40,7 @@ export async function betterStatus(target: Target, first: StatusAnswer): Promise
     if (answer.status['clusterId'] === first.status['clusterId'] && !lacksMajority(clusterIn(answer))) return answer
     throw new Error(`${server} knows no better`)
   })
-  // The first answer is shown then, and says whom its broker can't reach.
+  // If all fail, the first answer is shown, which says which brokers its broker can't reach.
   return Promise.any(answers).catch(() => undefined)
 }
 

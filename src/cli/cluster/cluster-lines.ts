@@ -20,7 +20,7 @@ const columns = 80
 const maxRows = 12
 const maxEvents = 10
 
-/** `brokerId`: of the broker that answered. */
+/** `brokerId` is the broker that answered. */
 export function wholeClusterLines(cluster: ClusterDocument, brokerId: number, colours: Colours): string[] {
   const { brokers, problems, metadataLeader } = cluster
   const up = brokers.filter(({ state }) => state !== 'down').length
@@ -43,7 +43,7 @@ export function wholeClusterLines(cluster: ClusterDocument, brokerId: number, co
   ]
 }
 
-/** Such a broker knows nothing certain about sets and moves. */
+/** A broker that is cut off has no reliable information on sets and moves. */
 function cutOffLines({ brokers, problems }: ClusterDocument, brokerId: number, colours: Colours): string[] {
   const reached = brokers.filter(({ state }) => state !== 'down').length - 1
   const howMany = `it reaches ${reached} of ${countOf(brokers.length - 1, 'other broker')}`
@@ -62,7 +62,7 @@ function verdict(problems: readonly ClusterProblem[], { bold, green, red, yellow
   return bold(green('is healthy'))
 }
 
-/** A command gets a line of its own, to be copied. */
+/** A command gets its own line, so that it is easy to copy. */
 function problemLines({ severity, what, remedy }: ClusterProblem, colours: Colours): string[] {
   const colour = severity === 'critical' ? colours.red : severity === 'warning' ? colours.yellow : colours.cyan
   const [advice = '', command] = remedy.split(/(?<=:) (?=streambus )/)
@@ -113,7 +113,7 @@ function brokerTable(brokers: readonly BrokerStatus[], colours: Colours): string
   )
 }
 
-/** The worst first. */
+/** Lists the sets, worst first. */
 function setTable(sets: readonly SetStatus[], colours: Colours): string[] {
   const lagging = ({ copies }: SetStatus) => copies.filter(({ state }) => state !== 'in sync')
   const rows = sets
@@ -131,7 +131,7 @@ function setTable(sets: readonly SetStatus[], colours: Colours): string[] {
   return table(['SET', 'PARTITIONS', 'LEADER', 'IN SYNC', 'OTHER COPIES'], rows, colours)
 }
 
-/** Without a leader, nobody knows who is behind. */
+/** Without a leader, it is unknown which copies are behind. */
 function leaderlessText({ brokerId, state }: CopyStatus): string {
   return `${brokerId} ${state === 'behind' ? 'waiting' : state}`
 }

@@ -37,7 +37,7 @@ export async function manage<Answer>(
     return JSON.parse((await client.connection.request(call, {})).json) as Answer
   } catch (error) {
     if (!StreamBusError.is(error) || error.name !== 'INVALID_REQUEST') throw error
-    // The general remedy is for authors of clients. The broker's own follows its first sentence.
+    // The generic remedy is meant for client authors. The broker's own remedy follows the message's first sentence.
     const [what = '', ...advice] = error.message.split('. ')
     throw new StreamBusError(error.name, what, { remedy: advice.join('. ') || 'See: streambus cluster status' })
   }
@@ -51,7 +51,7 @@ export async function clusterOf(client: Client): Promise<ClusterDocument> {
   })
 }
 
-/** Reports progress, and what stands in its way, on stderr. */
+/** Polls until `isDone`, and reports progress and obstacles on stderr. */
 export async function waitUntil(
   invocation: Invocation,
   client: Client,

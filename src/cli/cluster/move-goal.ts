@@ -13,9 +13,9 @@ export interface HoldsChange {
 }
 
 export class MoveGoal {
-  /** In copies of partitions. */
+  /** Counted in partition copies. */
   readonly total: number
-  /** It never falls, and stays below the total: the command ends when the cluster is done. */
+  /** Never decreases, and stays below the total, because the command ends when the cluster is done. */
   done = 0
   private readonly changes: readonly HoldsChange[]
 
@@ -34,13 +34,13 @@ export class MoveGoal {
   }
 }
 
-/** A copy that is on its way counts in part. */
+/** A copy that is being moved counts in proportion to its progress. */
 function heldBy(cluster: ClusterDocument, brokerId: number): number {
   const holds = cluster.brokers.find((broker) => broker.brokerId === brokerId)?.holds ?? 0
   return cluster.moves.reduce((sum, move) => sum + correctionFor(cluster, move, brokerId), holds)
 }
 
-/** `holds` counts a set's partitions for all its members, and a single partition only where it comes from. */
+/** `holds` counts a set's partitions for all its members, but a single moving partition only for its source. */
 function correctionFor({ sets }: ClusterDocument, { what, from, to, progress }: MoveStatus, brokerId: number): number {
   const direction = Number(to.includes(brokerId)) - Number(from.includes(brokerId))
   const set = sets.find(({ setId }) => what === `set ${setId}`)

@@ -1,5 +1,5 @@
 /**
- * How far a cluster has come with its moves, and what it waits for, in one line.
+ * Sums up in one line the progress of a cluster's moves, and what it is waiting for.
  * Runs on: main. Touches: nothing.
  */
 import type { ClusterDocument, MoveStatus } from '#core/cluster/status/cluster-document.js'
@@ -27,7 +27,7 @@ export class MoveProgress {
     this.goal?.update(cluster)
   }
 
-  /** Empty while nothing has to move. */
+  /** Returns an empty string while nothing has to move. */
   text(seconds: number): string {
     const { cluster, doneCount: done, leftCount, goal } = this
     if (cluster !== undefined && goal !== undefined) {

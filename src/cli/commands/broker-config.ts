@@ -1,5 +1,5 @@
 /**
- * `broker config get` and `broker config set`: the configuration of a broker that runs.
+ * `broker config get` and `broker config set`: the configuration of a running broker.
  * Runs on: main. Touches: the client, stdout.
  */
 import { brokerConfigRows } from '#core/base/config/broker-config.js'
@@ -45,7 +45,7 @@ export async function setBrokerConfig(
 
 type Lists = ReadonlyMap<string, readonly string[]>
 
-/** KEY+=VALUE and KEY-=VALUE made KEY=LIST. Throws USAGE for keys that hold no list. */
+/** Converts KEY+=VALUE and KEY-=VALUE to KEY=LIST. Throws USAGE for a key that is not a list. */
 function merged(changes: Readonly<Record<string, string>>, current: Lists): Record<string, string> {
   const alter: Record<string, string> = {}
   for (const [name, text] of Object.entries(changes)) {

@@ -1,5 +1,5 @@
 /**
- * `certificate create`: makes an authority, once, and a certificate for each host.
+ * `certificate create`: creates an authority if there is none, and a certificate for each host.
  * Runs on: main. Touches: the folder that is named, stdout.
  */
 import { X509Certificate } from 'node:crypto'
@@ -30,7 +30,7 @@ const authorityLifeMs = 3650 * dayMs
 const backdateMs = dayMs
 const authorityName = 'ca'
 
-/** `given`: for each host, its names with commas between them. All is checked before anything is written. */
+/** `given` has a comma-separated list of names for each host. Everything is checked before anything is written. */
 export async function createCertificates(
   invocation: Invocation,
   given: readonly string[],
@@ -86,7 +86,7 @@ function checkAuthority({ certificate, certificateFile, key, keyFile }: Pair, no
     throw refusal(`${certificateFile} expired on ${certificate.validTo}`, remedy)
 }
 
-/** A renewal keeps the names that the certificate has: clients may be using them. */
+/** A renewal keeps the certificate's existing names, because clients may be using them. */
 function hostOf(pair: Pair, names: readonly string[], ca: Pair): Host {
   const { certificate, certificateFile } = pair
   if (certificate !== undefined && (ca.certificate === undefined || !certificate.verify(ca.certificate.publicKey))) {

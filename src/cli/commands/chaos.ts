@@ -61,7 +61,7 @@ export async function runScenario(invocation: Invocation, name: string, options:
   }
 }
 
-/** Before the run: nobody wants to harm a cluster twice for one report. */
+/** Called before the run, so that an unwritable folder doesn't force a second round of faults for one report. */
 function prepareFolder(flag: string, folder: string): void {
   try {
     mkdirSync(folder, { recursive: true })

@@ -45,7 +45,7 @@ function brokerIn({ brokers }: ClusterDocument, brokerId: number) {
   return brokers.find((broker) => broker.brokerId === brokerId)
 }
 
-/** Ask before the rebalance begins. */
+/** Must be called before the rebalance begins. */
 async function rebalanceGoal(client: Client, { wait }: WaitOptions): Promise<MoveGoal | undefined> {
   // There is no preview while copies are moving; the command then counts moves.
   const preview = wait ? await manage<RebalancePreview>(client, 'preview-rebalance').catch(() => undefined) : undefined
@@ -167,7 +167,7 @@ export async function replicate(
       })
     }
     for (const name of names) await requireTopic(invocation, client, name)
-    // Any number that the field can't hold is too large for a cluster, too.
+    // Clamp to the field's range. Any larger number is too large for a cluster anyway.
     const request = { names, copies: Math.min(replicationFactor, 32_767) }
     const { topics } = await manage<{ topics: string[] }>(client, 'replicate', request)
     const facts = { topics, replicationFactor }

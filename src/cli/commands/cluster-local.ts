@@ -42,7 +42,7 @@ export async function runLocalCluster({ typed }: CliEnvironment, options: LocalO
   const command = process.env['npm_lifecycle_event'] === 'cluster' ? 'npm run cluster --' : `${typed} cluster local`
   await requireFreePorts(port, command)
   await requireUnusedFolder(dataFolder, command)
-  // Ctrl-C also ends the reader of a pipe. The brokers must stop cleanly all the same.
+  // Ctrl-C also ends the reader of a pipe, and the brokers must still stop cleanly.
   process.stdout.on('error', () => undefined)
   const stopped = listenToSignals({ onReload: () => undefined })
   const startMs = performance.now()

@@ -9,7 +9,7 @@ import { notice, printJson, printLine } from '../output.js'
 import { coloursFor } from '#src/terminal/colours.js'
 import { withClient } from '../with-client.js'
 
-/** Returns whether the broker works as it should. */
+/** Returns whether the broker works correctly. */
 export async function clusterStatus(invocation: Invocation): Promise<boolean> {
   const first = await withClient(invocation, async (client) => {
     return { status: await client.admin().clusterStatus(), server: client.server }

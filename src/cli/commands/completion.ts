@@ -1,5 +1,5 @@
 /**
- * `completion SHELL`: the script for a shell; `complete -- WORDS`: what that script asks for at each Tab.
+ * `completion SHELL` prints the script for a shell. `complete -- WORDS` is what that script calls on each Tab.
  * Runs on: main. Touches: stdout; the broker and the file of contexts, when their names are asked for.
  */
 import { script, ShellCompDirective } from '@bomb.sh/tab'
@@ -12,7 +12,7 @@ import { readContexts } from '../contexts.js'
 import type { Invocation } from '../environment.js'
 import { connectOptionsOf } from '../target.js'
 
-/** Nobody waits longer for a Tab; then there are no names. */
+/** Nobody waits longer for a completion. After this timeout, no names are offered. */
 const namesTimeoutMs = 500
 
 export function printScript(shell: string, { environment }: Invocation): void {
@@ -21,7 +21,9 @@ export function printScript(shell: string, { environment }: Invocation): void {
   else script(shell, name, name)
 }
 
-/** Prints a line for each, then how the shell takes them. Never fails: a shell at Tab shows no errors. */
+/**
+ * Prints a line per completion, then the directive for the shell. Never fails, because a shell shows no errors on Tab.
+ */
 export async function printCompletions(program: Command, words: readonly string[], target: Invocation): Promise<void> {
   const sources = {
     topics: () => namesOf(target, async (admin, options) => (await admin.listTopics(options)).map(({ name }) => name)),

@@ -25,7 +25,7 @@ import type { Invocation } from '../environment.js'
 import { ExitCode } from '../exit-code.js'
 import { countOf, notice, printFacts, printHeading, printJson, printLine, printTable, printStderr } from '../output.js'
 
-/** Throws with all that a start on this machine would refuse. */
+/** Throws an error that lists everything that a start on this machine would refuse. */
 export async function checkConfig({ isJson }: Invocation, file: string | undefined): Promise<void> {
   const { config, origins } = readConfig(file, process.env)
   const [{ dryRunStart }, { machine }] = await Promise.all([
@@ -51,7 +51,10 @@ export async function checkConfig({ isJson }: Invocation, file: string | undefin
   )
 }
 
-/** It has the name of the first. Whatever that is, a person has to change something. */
+/**
+ * The combined error takes the first one's name. It always exits as a usage error, because the user must change
+ * something.
+ */
 function asOneError(errors: readonly StreamBusError[]): StreamBusError {
   const { name, message, remedy } = errors[0]!
   const each = errors.map((error) => `${error.message}\n  ${error.remedy}`).join('\nerror: ')
@@ -62,7 +65,10 @@ function asOneError(errors: readonly StreamBusError[]): StreamBusError {
   return Object.assign(error, { exitCode: ExitCode.usage })
 }
 
-/** A broker's key, its environment variable, or a topic's entry; undefined: all. Throws USAGE with the nearest name. */
+/**
+ * Explains a broker key, its environment variable or a topic entry, or lists all if `name` is undefined. An unknown
+ * name throws USAGE with the nearest match.
+ */
 export function explainKey(invocation: Invocation, name: string | undefined): void {
   const { isJson, environment } = invocation
   if (name === undefined) return listKeys(invocation)
@@ -139,7 +145,7 @@ export interface PrintOptions {
   readonly defaults?: boolean
 }
 
-/** As YAML that a broker reads; where each value came from stands beside it. */
+/** Prints YAML that a broker can read, with each value's source beside it. */
 export function printConfig({ isJson }: Invocation, file: string | undefined, { defaults }: PrintOptions): void {
   if (defaults) return isJson ? printJson(brokerConfigOf()) : printDefaults()
   const loaded = readConfig(file, process.env)
@@ -156,7 +162,7 @@ function entryOf(key: BrokerConfigKey, { config, origins }: LoadedConfig): objec
   return { value: isHidden ? hiddenValue : config[key], from: origins[key].text }
 }
 
-/** Every key with what it means, to begin a file with. */
+/** Prints every key with its description, as a template for a configuration file. */
 function printDefaults(): void {
   const defaults = brokerConfigOf()
   for (const key of configKeys) {
@@ -167,7 +173,7 @@ function printDefaults(): void {
   }
 }
 
-/** What is not set, or not to be shown, is a comment. */
+/** Unset and secret values are printed as comments. */
 function lineOf(key: BrokerConfigKey, config: BrokerConfig): string {
   const row = brokerConfigRows[key]
   const value = config[key]
@@ -175,7 +181,7 @@ function lineOf(key: BrokerConfigKey, config: BrokerConfig): string {
   return row.secret ? `# ${key}: ${hiddenValue}` : `${key}: ${fileValue(value, row)}`
 }
 
-/** As YAML: JSON is YAML, and a text that could mean something else is quoted. */
+/** Formats a value as YAML. JSON is valid YAML, and ambiguous strings are quoted. */
 function fileValue(value: ConfigValue, row: ConfigRow): string {
   if (typeof value === 'object') return JSON.stringify(value)
   if (typeof value !== 'string' || plainText.test(value)) return valueText(value, row)

@@ -1,5 +1,5 @@
 /**
- * `conformance`: a broker that misbehaves as networks and brokers do, and judges the client that connects.
+ * `conformance`: a broker that misbehaves as real networks and brokers do, and checks the client that connects.
  * Runs on: main. Touches: a port, stdout.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

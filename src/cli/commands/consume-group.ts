@@ -1,5 +1,5 @@
 /**
- * `consume TOPIC... --group GROUP`: several of these share the partitions. Whoever comes next goes on where they were.
+ * `consume TOPIC... --group GROUP`: several instances share the partitions, and a later one resumes where they stopped.
  * Runs on: main. Touches: the client, stdout (data only), stderr.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -41,7 +41,7 @@ export async function consumeInGroup(
     from: options.last === undefined ? options.from : { last: options.last },
     partitions: options.partition,
     filter: options.filter,
-    // What was not printed is not finished.
+    // Commit manually, because a record counts as processed only once it is printed.
     commit: 'manual',
     onAssigned: (added) => {
       positions.forget(added)
@@ -93,7 +93,7 @@ export async function consumeInGroup(
   })
 }
 
-/** Where to begin is for topics that the group never read. */
+/** Warns if the group has committed offsets, because a start position applies only to topics that it has never read. */
 async function noticeIfPlaced(
   invocation: Invocation,
   client: Client,
@@ -111,7 +111,7 @@ async function noticeIfPlaced(
   notice(invocation, `group ${group} goes on where it was: --from and --last don't move it; this does: ${move}`)
 }
 
-/** Prints until the end, Ctrl-C, or until nobody reads what is printed. What is being printed is finished first. */
+/** Prints until the end, Ctrl-C, or the output is closed. A batch in progress is finished first. */
 class Reader {
   readonly output: DataOutput
   private isEnding = false
@@ -154,10 +154,10 @@ class Reader {
   }
 }
 
-/** Moves come several at a time, and one that ends gives up all. */
+/** Assignment changes come in bursts, and a consumer that exits gives up all its partitions. */
 const settledMs = 200
 
-/** Those that this command reads now; says so once they have settled. */
+/** The partitions that this command currently reads. Prints them once they stop changing. */
 class Partitions {
   private held: readonly TopicPartition[] = []
   private readonly isTalking: boolean

@@ -61,7 +61,7 @@ async function printRecords(
     from,
     untilEnd: options.untilEnd,
     partitions,
-    // Always 'skip', so that the records before it are printed; without the option the printer then stops.
+    // Always return 'skip', so that the earlier records are printed. Without --skip-unreadable, the printer then stops.
     onError: (error, at) => {
       if (printer.isDone) return 'skip'
       if (isSkipping) notice(invocation, `skipped: ${error.message}`)
@@ -75,7 +75,7 @@ async function printRecords(
   const output = new DataOutput(() => void consumer.close())
   const line = outputProgress(invocation, options, consumer, printer)
   await readAll(consumer, output, printer, line)
-  // `--from` names the partitions of one topic.
+  // `--from` can only name the partitions of a single topic.
   const next = topics.length > 1 ? {} : { ...consumer.positions(), ...Object.fromEntries(printer.positions) }
   if (unreadable !== undefined) {
     const { error, at } = unreadable
@@ -87,7 +87,7 @@ async function printRecords(
   printSummary(invocation, topic, printer, readCount, (performance.now() - startMs) / 1000, next, commandLine)
 }
 
-/** To the end, to Ctrl-C, or until nobody reads what is printed. */
+/** Reads until the end, Ctrl-C, or the output is closed. */
 async function readAll(
   consumer: Consumer,
   output: DataOutput,
@@ -132,7 +132,7 @@ function describe(from: StartPoint): string {
   return 'timestampMs' in from ? new Date(from.timestampMs).toISOString() : 'given offsets'
 }
 
-/** What to type to go on from these offsets; undefined: none is known. */
+/** Returns the command that resumes from these offsets, or undefined if none is known. */
 function resumeCommand(
   { environment }: Invocation,
   next: Readonly<Record<number, number>>,

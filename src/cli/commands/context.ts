@@ -11,7 +11,7 @@ import { notice, printJson, printOutcome, printTable, printStderr } from '../out
 import type { GlobalOptions } from '../program/global-options.js'
 import { givenToken, serversOf, tlsOf } from '../target.js'
 
-/** Adds or replaces one, from the global options; the first one becomes the current one. */
+/** Adds or replaces a context, using the global options. The first context becomes the current one. */
 export function addContext(
   invocation: Invocation,
   name: string,
@@ -35,7 +35,7 @@ export function addContext(
   printOutcome(invocation, line, { context: name, server: options.server, current: isCurrent })
 }
 
-/** The files must be there now, and are named in full: they are read whenever the context is used. */
+/** The files must exist. Their absolute paths are stored, because they are read each time the context is used. */
 function contextFrom(options: GlobalOptions, server: string): Context {
   tlsOf(options)
   const path = (given: string | undefined) => (given === undefined ? undefined : resolve(given))

@@ -1,5 +1,6 @@
 /**
- * `dead-letters list | show | redrive`: records that consumers gave up on, why, and back to the group that failed.
+ * `dead-letters list | show | redrive`: shows the records that consumers gave up on and why, and sends them back to the
+ * group that failed.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before letters are sent back.
  */
 import { plainWords } from '#core/client/lag-track.js'
@@ -97,7 +98,7 @@ async function forEachDeadLetter(
   })
 }
 
-/** "No letters wait" is no answer about a group that does not exist, or a topic of other records. */
+/** Throws for an unknown group or a topic that holds no dead letters, where "no letters wait" would be misleading. */
 async function refuseWrongNames(client: Client, topic: string, group: string | undefined): Promise<void> {
   const hasOne = async (options: Partial<ConsumerOptions>, isWanted: (record: ConsumedRecord) => boolean) => {
     for await (const record of client.consumer({ topic, untilEnd: true, ...options }).records()) return isWanted(record)
@@ -166,7 +167,7 @@ function documentOf(letter: DeadLetter) {
   }
 }
 
-/** Bytes that aren't UTF-8 become base64, and say so. */
+/** Bytes that aren't UTF-8 are returned as base64, with the encoding. */
 function exactly(bytes: Uint8Array | null): readonly [text: string | null, encoding?: 'base64'] {
   if (bytes === null) return [null]
   const buffer = bufferOf(bytes, 0, bytes.length)
@@ -241,7 +242,7 @@ export async function redriveDeadLetters(
 export class DeadLetterCounts {
   /** How many went to each group. */
   readonly groups = new Map<string, number>()
-  /** Their consumers had no group to which they could go back. */
+  /** Letters that can't be sent back, because their consumers had no group. */
   withoutGroup = 0
 
   add({ group }: DeadLetter): void {
@@ -275,7 +276,7 @@ function report(invocation: Invocation, topic: string, tally: DeadLetterCounts, 
   notice(invocation, text)
 }
 
-/** They wait until somebody reads them, which the person may not expect. */
+/** Warns that the letters will wait until a consumer reads them, which the user may not expect. */
 async function warnIfUnread(invocation: Invocation, client: Client, topic: string, group: string): Promise<void> {
   const members = await client
     .admin()

@@ -33,7 +33,7 @@ import { wrap } from '#src/terminal/text-width.js'
 
 export interface DoctorOptions {
   readonly config?: string
-  /** Checks with the rights of this user of the system. */
+  /** Runs the checks with the rights of this system user. */
   readonly user?: string
 }
 
@@ -62,12 +62,12 @@ async function becomeUser(user: string): Promise<void> {
   if (process.getuid?.() !== 0 || process.setuid === undefined) {
     throw new StreamBusError('USAGE', '--user needs the rights of root', { remedy: 'Run the command with sudo.' })
   }
-  // Loaded before: that user may not be able to read this program's own files.
+  // Load these first, because that user may be unable to read this program's own files.
   await Promise.all([import('#src/broker/security/tls-files.js'), import('#src/broker/security/tokens-file.js')])
   try {
-    // Node.js does not know the group of a user.
+    // Node.js can't look up a user's group.
     const groupId = Number(execFileSync('id', ['-g', '--', user], { encoding: 'utf8', stdio: 'pipe' }))
-    // The types of Node.js lack it.
+    // The Node.js types lack `initgroups`.
     ;(process as unknown as { initgroups(user: string, groupId: number): void }).initgroups(user, groupId)
     process.setgid!(groupId)
     process.setuid(user)
@@ -76,7 +76,7 @@ async function becomeUser(user: string): Promise<void> {
   }
 }
 
-/** `target`: the broker to ask; the default means the one that the configuration would run. */
+/** `target` is the broker to ask. The default address means the broker that the configuration would run. */
 export async function examine(
   probes: Probes,
   configFile: string | undefined,
@@ -121,7 +121,7 @@ function answerChecks(answer: Answer, server: string): Finding[] {
   ].filter((finding) => finding !== undefined)
 }
 
-/** What the start would refuse or warn of takes the place of a line that says "ok". */
+/** Replaces an "ok" line with the errors and warnings that a start would produce. */
 function withDryRun(finding: Finding, { refusals, warnings }: StartDryRun): Finding[] {
   const { check } = finding
   const problems = [
@@ -135,7 +135,7 @@ function withDryRun(finding: Finding, { refusals, warnings }: StartDryRun): Find
   return isCovered ? problems : [finding, ...problems]
 }
 
-/** The rest is checked with the defaults where the configuration is wrong. */
+/** If the configuration is invalid, the remaining checks use the defaults. */
 function configCheck(
   file: string | undefined,
   environment: Readonly<Record<string, string | undefined>>,

@@ -77,7 +77,7 @@ function columnsOf(): number | undefined {
   return process.stdout.isTTY ? process.stdout.columns : undefined
 }
 
-/** A line for each look: JSON, or the sentence. */
+/** Prints a line for each sample, as JSON or as a sentence. */
 async function printSamples(
   { isJson }: Invocation,
   views: (signal: AbortSignal) => AsyncGenerator<GroupView>,
@@ -141,7 +141,10 @@ export async function resetOffsets(invocation: Invocation, given: string, option
   )
 }
 
-/** Leaves out dead letters: those that were sent back would come a second time. Undefined stands for all topics. */
+/**
+ * Excludes dead-letter topics, because letters that were sent back would be delivered twice. Undefined stands for all
+ * topics.
+ */
 async function topicsToMove(invocation: Invocation, client: Client, group: string): Promise<(string | undefined)[]> {
   const { partitions } = await explained(client, group, client.admin().describeGroup(group))
   const topics = [...new Set(partitions.map(({ topic }) => topic))]
@@ -163,7 +166,7 @@ function refuseOneForMany({ to }: ResetOptions, planned: readonly OffsetReset[])
   })
 }
 
-/** What it means for the group's consumers. */
+/** Prints the resets and their effect on the group's consumers. */
 function printResets(resets: readonly OffsetReset[]): void {
   if (resets.length === 0) return printStderr('the group has no partitions')
   const changes = resets.map(({ before, logStartOffset, offset }) => offset - Math.max(before, logStartOffset))

@@ -38,9 +38,9 @@ interface FinishOptions extends RouteOptions {
   readonly force?: boolean
 }
 
-/** With --until-caught-up: for how long a problem may look as if it would pass. */
+/** With --until-caught-up, how long to wait for a problem that looks temporary. */
 const maxWaitMs = 120_000
-/** A look that takes this much longer than twice the one before counts as stalled. */
+/** A poll counts as stalled after twice the previous poll's duration plus this time. */
 const stallMs = 3000
 const maxDifferences = 20
 
@@ -97,7 +97,7 @@ export function copy(invocation: Invocation, options: CopyOptions): Promise<void
   })
 }
 
-/** Looks until `isOver`, and then stops the copy. Undefined: it was interrupted. */
+/** Polls until `isOver`, and then stops the copy. Returns undefined if it was interrupted. */
 async function follow(
   migration: Migration,
   screen: MigrationScreen,
@@ -120,7 +120,7 @@ async function follow(
         await migration.stop()
         return progress
       }
-      // With thousands of topics and groups a look takes long, and mustn't keep the clusters busy.
+      // With thousands of topics and groups a poll is slow, and must not keep the clusters busy.
       await pause(Math.min(5000, Math.max(waitMs, 2 * lookMs)), ending.signal)
     }
     return undefined
@@ -204,7 +204,7 @@ export function finish(invocation: Invocation, options: FinishOptions): Promise<
       phase === 'finished' ||
       (phase === 'caught-up' && options.force === true && topics.every(({ isLevel }) => isLevel))
     let lookCount = 0
-    // It takes two looks to see what uses the source.
+    // It takes two polls to see what is using the source.
     const isLate = () => ++lookCount > 1 && performance.now() > deadlineMs
     const progress = await follow(migration, screen, (now) => mayFinish(now) || now.phase === 'blocked' || isLate())
     if (progress === undefined) throw failure('interrupted; nothing was finished', 'Run this again when you are ready.')

@@ -40,10 +40,10 @@ export interface ProduceOptions extends CsvOptions {
   readonly quiet?: boolean
 }
 
-/** What became of the records. */
+/** Counts the outcomes of the records. */
 class DeliveryCounts {
   deliveredCount = 0
-  /** The highest number of a record that has its answer. */
+  /** The highest record number that has been acknowledged or has failed. */
   lastNumber = 0
   firstError: StreamBusError | undefined
   readonly failed = new NumberRanges()
@@ -89,14 +89,14 @@ export async function produce(
   } finally {
     endProgress?.()
     const { deliveredCount, failed } = counts
-    // Nothing was read yet where the topic or the broker is not there.
+    // Skip the summary if nothing was read because the topic or the broker is missing.
     if (deliveredCount > 0 || failed.count > 0 || input.readableEnded) printSummary(invocation, topic, options, counts)
   }
   if (counts.firstError !== undefined) throw explained(counts.firstError, source)
   return ExitCode.done
 }
 
-/** A copy from a topic with more partitions names some that this one lacks. */
+/** Records copied from a topic with more partitions may name partitions that this topic lacks. */
 function explained(error: StreamBusError, { format }: SourceOptions): StreamBusError {
   if (format !== 'ndjson' || !error.message.includes('has no partition')) return error
   const remedy = `${error.remedy} Add --ignore-partition to choose partitions by key instead of copying them.`
@@ -203,12 +203,12 @@ async function produceAll(
     if (isCutOff) notice(invocation, 'the last line was not complete, and was not sent')
   } finally {
     stopListening()
-    // A client that waits for its producer waits for all answers; failures are counted one by one.
+    // Closing the producer waits for all responses. Failures are counted per record.
     await producer.close()
   }
 }
 
-/** Says why nothing goes on, once it lasts; not for each of many short refusals. */
+/** Reports why sending is stalled once the refusals persist, rather than for each brief one. */
 function retryReporter(invocation: Invocation, timeoutSeconds: number): (error: StreamBusError) => void {
   let sinceMs = 0
   let lastMs = Number.NEGATIVE_INFINITY
@@ -223,7 +223,7 @@ function retryReporter(invocation: Invocation, timeoutSeconds: number): (error: 
   }
 }
 
-/** Refusals further apart are separate ones: retries come more often. */
+/** Refusals further apart than this are unrelated, because retries come more often. */
 const retryPauseMs = 10_000
 const reportAfterMs = 2000
 const repeatMs = 30_000
@@ -235,7 +235,7 @@ const invitations: Readonly<Record<InputFormat, string>> = {
   csv: 'each row after the header is a record',
 }
 
-/** Tells of each record, for -v. */
+/** Reports each record's outcome, for -v. */
 interface Reporter {
   delivered(metadata: RecordMetadata, number: number): void
   failed(number: number, error: StreamBusError): void

@@ -20,7 +20,7 @@ Acknowledged records at these offsets may be lost, and new records will reuse
 the offsets. A missing broker that returns later deletes its copy. If you can
 bring one back now, do that instead.`
 
-/** `setIds`: none means all that need it. */
+/** An empty `setIds` means all sets that need recovery. */
 export function recoverSets(invocation: Invocation, setIds: readonly number[], options: RecoverOptions): Promise<void> {
   return withBroker(invocation, async (client) => {
     const risks = chosen(await manage<RecoveryList>(client, 'preview-recover'), setIds)

@@ -1,5 +1,5 @@
 /**
- * `token create`, `list`: makes tokens, and shows who is in a broker's tokens file.
+ * `token create | list`: creates tokens, and lists the entries of a broker's tokens file.
  * Runs on: main. Touches: the tokens file that is named, stdout. Never: a broker; it reads the file by itself.
  */
 import { appendFileSync, readFileSync, statSync } from 'node:fs'
@@ -24,7 +24,7 @@ export interface TokenOptions {
   readonly addTo?: string
 }
 
-/** The token alone goes to stdout, so that `TOKEN=$(streambus token create ...)` has it. */
+/** Only the token goes to stdout, so that `TOKEN=$(streambus token create ...)` captures it. */
 export async function createTokenEntry(invocation: Invocation, options: TokenOptions): Promise<void> {
   const { addTo } = options
   const { token, tokenHash } = createToken()
@@ -72,13 +72,13 @@ function entryText(
   return `${lines.join('\n')}\n`
 }
 
-/** A YAML text; quotes where it might be taken for something else. */
+/** Formats a YAML string, quoted if it could be parsed as something else. */
 function quoted(text: string): string {
   const isPlain = /^[A-Za-z][\w.-]*$/.test(text) && !/^(true|false|null|yes|no|on|off)$/i.test(text)
   return isPlain ? text : JSON.stringify(text)
 }
 
-/** The rules of the file are those of the options. Throws USAGE. */
+/** Validates the options by the rules of the tokens file. Throws USAGE. */
 async function refuseWrongOptions(text: string): Promise<void> {
   try {
     await parseTokens(text, '')
@@ -91,21 +91,21 @@ async function refuseWrongOptions(text: string): Promise<void> {
   }
 }
 
-/** Throws INVALID_CONFIG: a file that is wrong already is not made longer. */
+/** Throws INVALID_CONFIG rather than append to a file that is already invalid. */
 async function addEntry(file: string, entry: string): Promise<void> {
   const bytes = readIfThere(file)
   const before = configText(bytes, file)
   const isBlank = !/^[^#\s]/m.test(before)
   if (!isBlank) await parseTokens(before, file)
   const joint = before === '' || before.endsWith('\n') ? '' : '\n'
-  // A list in brackets can't be made longer at its end.
+  // Validate the result too, because an entry can't be appended to a list in brackets.
   await parseTokens(`${before}${joint}${entry}`, file)
   appendFileSync(file, savedLike(bytes, `${joint}${entry}`), { mode: 0o600 })
   if ((statSync(file).mode & 0o004) !== 0)
     printStderr(`every user of this machine can read ${file}; fix that with: chmod 640 ${file}`)
 }
 
-/** The text with the encoding and the line ends of the file that it is added to. */
+/** Converts the text to the encoding and line endings of the file that it is appended to. */
 function savedLike(file: Buffer, text: string): Buffer {
   const { encoding } = detectEncoding(file, false)
   const lines = file.includes('\r') ? text.replaceAll('\n', '\r\n') : text

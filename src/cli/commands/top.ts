@@ -18,10 +18,10 @@ import { TopScreen, wholeTable } from '../top/top-screen.js'
 import { withBroker } from '../with-client.js'
 
 export interface TopOptions {
-  /** Seconds between two looks at the broker. */
+  /** Seconds between two polls of the broker. */
   readonly interval?: number
   readonly once?: boolean
-  /** With --json: end after so many lines. */
+  /** With --json, exit after this many lines. */
   readonly count?: number
 }
 
@@ -78,7 +78,7 @@ function lostError(error: StreamBusError | undefined): StreamBusError {
   return new StreamBusError('NETWORK_EXCEPTION', `connection lost, connecting again ...${why}`)
 }
 
-/** Rates want two answers; a second apart they are right to a tenth. */
+/** Rates need two samples. Taken a second apart, they are accurate to a tenth. */
 async function pollTwice(poller: Poller): Promise<TopView> {
   await poller.poll()
   await delay(usualIntervalSeconds * 1000)

@@ -83,7 +83,7 @@ function refuseUnknownEntries(names: readonly string[]): void {
   }
 }
 
-/** The broker accepts whatever Kafka does. */
+/** Warns about entries that have no effect or are out of range, since the broker accepts whatever Kafka does. */
 function warnOfIgnored(entries: Entries): void {
   const plain = plainTopicEntries(entries)
   const inForce = effectiveTopicConfig(plain)
@@ -96,7 +96,7 @@ function warnOfIgnored(entries: Entries): void {
 }
 
 export interface ListOptions {
-  /** The broker's own topics, in place of those of users. */
+  /** Lists the broker's internal topics instead of user topics. */
   readonly internal?: boolean
 }
 
@@ -167,7 +167,7 @@ export async function describeTopic(invocation: Invocation, name: string): Promi
   printStderr(`\nThe other entries have their defaults: ${invocation.typed} config explain`)
 }
 
-/** What people ask for first, whatever it is set to. */
+/** The entries that are always shown, because people ask for them first. */
 const mainEntries = ['flush', 'retention.ms', 'retention.bytes']
 
 function isWorthShowing(entry: string, value: string): boolean {
@@ -206,7 +206,7 @@ export async function alterTopic(
   await withClient(invocation, async (client) => {
     const admin = client.admin()
     if (hasEntries) await withSuggestion(invocation, client, name, admin.alterTopicConfig(name, entries))
-    // The change is made by now, so a failed look at the topic only costs the warning.
+    // The change is already made, so a failure to describe the topic only loses the warning.
     if (concernsKeys)
       warnOfRetention(invocation, name, (await admin.describeTopic(name).catch(() => undefined))?.configs ?? {})
     if (partitions === undefined) return
@@ -239,7 +239,7 @@ export interface DeleteRecordsOptions extends DestroyOptions {
   readonly partition?: readonly number[]
 }
 
-/** Records below an offset, a time, or all; tells where each log begins now. */
+/** Deletes the records before an offset or a time, or all of them, and prints each log start offset. */
 export async function deleteRecords(
   invocation: Invocation,
   name: string,
@@ -258,7 +258,7 @@ export async function deleteRecords(
   }
 }
 
-/** Throws OFFSET_OUT_OF_RANGE for an offset that is still to come. */
+/** Throws OFFSET_OUT_OF_RANGE for an offset beyond the high watermark. */
 function recordsBefore({ name, partitions }: TopicDescription, before: ReadonlyMap<number, number>): number {
   let count = 0
   for (const { partition, logStartOffset, highWatermark } of partitions) {
@@ -288,7 +288,7 @@ async function deleteBefore(
   return starts
 }
 
-/** By partition. Throws USAGE where one offset would mean other records in each partition. */
+/** Returns an offset for each partition. Throws USAGE if a single offset is given for several partitions. */
 async function offsetsBefore(
   client: Client,
   topic: TopicDescription,
@@ -309,7 +309,7 @@ async function offsetsBefore(
   const admin = client.admin()
   const ends = await admin.listOffsets(topic.name, 'latest', { partitions })
   const found = before === 'latest' ? ends : await admin.listOffsets(topic.name, timeOf(before), { partitions })
-  // Nothing at or after that time: all is older.
+  // If no record is at or after that time, all are older.
   return new Map(found.map(({ partition, offset }, index) => [partition, offset < 0 ? ends[index]!.offset : offset]))
 }
 

@@ -1,5 +1,6 @@
 /**
- * Tries each broker of a cluster at the address that it gives to clients. The cluster can't know whether they get in.
+ * Connects to each broker of a cluster at its advertised address. The cluster itself can't know whether clients can
+ * reach it.
  * Runs on: main. Touches: a connection to each running broker.
  */
 import type { BrokerStatus } from '#core/cluster/status/cluster-document.js'
@@ -15,7 +16,7 @@ const remedy =
   'Clients here can use that broker only through another one. Check its port, its certificate, its advertisedHost, ' +
   'and that all brokers have the same tokens file.'
 
-/** `target`: how another broker of the cluster was reached. */
+/** `target` holds the options with which another broker of the cluster was reached. */
 export async function addressChecks(brokers: readonly BrokerStatus[], target: ConnectOptions): Promise<Finding[]> {
   if (brokers.length === 0) return []
   const given = (target.servers ?? []).map((server) => parseServerAddress(server, target.tls !== undefined))

@@ -27,14 +27,14 @@ export interface Answer {
   readonly server: string
   readonly version: string
   readonly pid: number
-  /** Its clock minus ours; at most `uncertaintyMs` wrong. */
+  /** The broker's clock minus ours, accurate to within `uncertaintyMs`. */
   readonly clockDifferenceMs: number
   readonly uncertaintyMs: number
-  /** As the status has them; see expiryChecks. */
+  /** The raw field from the status. See expiryChecks. */
   readonly clockProblems?: unknown
   /** How many consumer groups it lists, or why it can't list them. */
   readonly groups: number | StreamBusError
-  /** Undefined: the broker is too old to have any, or the token may not ask. */
+  /** Undefined if the broker is too old for transactions, or the token may not list them. */
   readonly transactions?: TransactionList | undefined
   readonly cluster?: ClusterSummary | undefined
   readonly brokers?: ClusterDocument['brokers'] | undefined
@@ -42,7 +42,7 @@ export interface Answer {
   readonly stopBytes?: number | undefined
 }
 
-/** Asks the broker who it is. Throws what the client throws. */
+/** Collects the broker's identity and status. Client errors propagate. */
 export async function askBroker(options: ConnectOptions, nowMs: () => number): Promise<Answer> {
   const client = await connect({ ...options, discover: false, connectTimeoutMs, requestTimeoutMs: connectTimeoutMs })
   try {
@@ -86,13 +86,13 @@ async function transactionsOf(client: Client): Promise<TransactionList | undefin
     })
 }
 
-/** Who may connect. */
+/** Reports who may connect. */
 export function listenerCheck({ host, tlsCertificateFile, tokensFile, tokenEntries }: BrokerConfig): Finding {
   const tokens = tokensFile === '' && tokenEntries === '' ? 'no tokens' : 'tokens'
   return ok('listener', `${host}, ${tlsCertificateFile === '' ? 'no TLS' : 'TLS'}, ${tokens}`)
 }
 
-/** For a port that the start would not refuse. `answer`: of the broker that runs there. */
+/** Reports on a port that a start would not refuse. `answer` comes from the broker running on it. */
 export function portCheck({ host, port }: BrokerConfig, running?: RunningBroker, answer?: Answer): Finding {
   if (port === 0) return ok('port', '0: a free one is taken at the start')
   if (running === undefined) return ok('port', `${host}:${port} is free`)
@@ -104,7 +104,7 @@ export function portCheck({ host, port }: BrokerConfig, running?: RunningBroker,
   )
 }
 
-/** `isAsked`: somebody named this broker, so that it should be there. */
+/** `isAsked` is true if the user named this broker, so that it is expected to answer. */
 export function brokerCheck(answer: Answer | StreamBusError, server: string, isAsked: boolean): Finding {
   if (answer instanceof StreamBusError) {
     if (answer.name === 'AUTHENTICATION_REQUIRED' || answer.name === 'CLUSTER_AUTHORIZATION_FAILED') {
@@ -121,7 +121,7 @@ export function brokerCheck(answer: Answer | StreamBusError, server: string, isA
   )
 }
 
-/** Undefined: there is no cluster to check. */
+/** Returns undefined if there is no cluster to check. */
 export function clusterCheck(answer: Answer, server: string): Finding | undefined {
   if (answer.cluster === undefined) return undefined
   const { status, text } = answer.cluster
@@ -132,7 +132,7 @@ export function clusterCheck(answer: Answer, server: string): Finding | undefine
   )
 }
 
-/** A list of groups needs every coordinator, so it fails if one is damaged. Undefined: there are no groups to check. */
+/** Listing groups needs every coordinator, so it fails if one is damaged. Returns undefined if there are no groups. */
 export function groupsCheck(answer: Answer, server: string): Finding | undefined {
   if (answer.groups === 0) return undefined
   if (typeof answer.groups === 'number') return ok('groups', `${countOf(answer.groups, 'group')} loaded`)
@@ -148,7 +148,7 @@ export function groupsCheck(answer: Answer, server: string): Finding | undefined
   return fail('groups', message, remedy.join('\n'))
 }
 
-/** Undefined: there is no open transaction. */
+/** Returns undefined if no transaction is open. */
 export function transactionsCheck(answer: Answer, server: string): Finding | undefined {
   if (answer.transactions === undefined) return undefined
   const { transactions, isComplete } = answer.transactions
@@ -173,7 +173,7 @@ export function transactionsCheck(answer: Answer, server: string): Finding | und
   return warn('transactions', found, `${timeout} If its producer is gone, abort it now: ${run(abortCommand(worst))}`)
 }
 
-/** Undefined: the broker is too old to tell. */
+/** Returns undefined if the broker is too old to report its time. */
 export function brokerClockCheck(answer: Answer): Finding | undefined {
   if (Number.isNaN(answer.clockDifferenceMs)) return undefined
   const { clockDifferenceMs, uncertaintyMs } = answer

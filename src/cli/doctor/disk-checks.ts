@@ -1,5 +1,5 @@
 /**
- * The data folder: whether it can be written, on what file system, how fast a synced write is, how much room there is.
+ * Checks the data folder: write access, file system, speed of a synced write, and free space.
  * Runs on: main. Touches: the probes.
  */
 import { join } from 'node:path'
@@ -12,7 +12,7 @@ import type { Probes } from './probes.js'
 
 interface KnownFileSystem {
   readonly name: string
-  /** What is wrong with data on it, and what to do; absent: nothing. */
+  /** The problem with keeping data on it, and the remedy. Absent if there is none. */
   readonly trouble?: readonly [why: string, remedy: string]
 }
 
@@ -71,11 +71,11 @@ const fileSystems: ReadonlyMap<number, KnownFileSystem> = new Map([
 ])
 
 const sampleCount = 50
-/** No medium is that fast: its cache answers. */
+/** No medium is this fast, so a cache must be answering. */
 const suspiciousMs = 0.02
 const slowMs = 10
 
-/** `shards`: how many there will be, or the level at which the broker that runs stops its writes. */
+/** `shards` is the planned shard count or, for a running broker, the free space at which it stops writes. */
 export function diskChecks(probes: Probes, config: BrokerConfig, dataFolder: string, shards: Shards): Finding[] {
   const writable = writableCheck(probes, dataFolder)
   if (writable.status === 'fail') return [writable]
@@ -102,7 +102,7 @@ export function writableCheck(probes: Probes, dataFolder: string): Finding {
 
 function fileSystemCheck(probes: Probes, folder: string): Finding {
   const { type } = probes.fileSystem(folder)
-  // Some systems give the number with a sign.
+  // Some systems return the number as signed.
   const known = probes.platform === 'linux' ? fileSystems.get(type >>> 0) : undefined
   if (known === undefined) return ok('file system', `of a kind that is not known here (0x${(type >>> 0).toString(16)})`)
   if (known.trouble === undefined) return ok('file system', known.name)
@@ -137,7 +137,7 @@ function spaceCheck(probes: Probes, config: BrokerConfig, dataFolder: string, sh
   const reserveBytes = diskReserveBytesOf(config.diskReserveBytes, () => totalBytes)
   const shardCount = typeof shards === 'number' ? shards : 1
   const { lapBytes, capacityBytes } = journalShapeOf(config, 'journalMemoryBytes', shardCount)
-  // What the journals hold still needs its room in segments.
+  // The data in the journals still needs space in segments.
   const stopBytes = typeof shards === 'number' ? reserveBytes + lapBytes * shardCount : shards.stopBytes
   const journals = join(dataFolder, 'journals')
   const journalBytes = probes.existingFolder(journals) === journals ? 0 : capacityBytes * shardCount

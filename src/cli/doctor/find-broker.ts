@@ -1,5 +1,5 @@
 /**
- * Finds the broker that `doctor` is about, and asks it as much as the given credentials allow.
+ * Finds the broker that `doctor` should check, and queries it as far as the given credentials allow.
  * Runs on: main. Touches: the client, the broker's health routes.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -18,13 +18,13 @@ import { isSameCertificate, localAddressOf, type StartDryRun } from './start-dry
 
 export interface FoundBroker {
   readonly findings: readonly Finding[]
-  /** Undefined: it wasn't asked, or didn't answer. */
+  /** Undefined if the broker wasn't asked, or didn't answer. */
   readonly answer?: Answer | undefined
   /** For the commands in remedies. */
   readonly server: string
 }
 
-/** `target`: the default means the broker that the configuration would run. */
+/** The default address in `target` means the broker that the configuration would run. */
 export async function findBroker(
   probes: Probes,
   config: BrokerConfig,
@@ -83,10 +83,11 @@ async function askOwn(
   if (config.tlsClientCaFile !== '' && tls?.cert === undefined) {
     return only(ok('broker', `${address} answers; to check more, pass --tls-cert and --tls-key`))
   }
-  // This machine's own port has just shown the configured certificate, which says more than an authority could.
+  // The local port has just presented the configured certificate, which is stronger proof than an authority's
+  // signature.
   const trust = isSecure ? { tls: { ...tls, rejectUnauthorized: false } } : {}
   const answer = await answerOf({ ...target, ...trust, servers: [isSecure ? `wss://${address}` : address] }, probes)
-  // A broker that waits for its cluster takes no clients.
+  // A broker that is waiting for its cluster accepts no clients.
   if (running.notReady && answer instanceof StreamBusError && answer.retriable)
     return only(ok('broker', `${address} answers`))
   return { ...judged(answer, address, false), server }

@@ -3,7 +3,10 @@
  * Runs on: main. Touches: nothing.
  */
 export interface Finding {
-  /** ok: fine. warn: it runs, but somebody should know. fail: it will not run, or not keep what it promises. */
+  /**
+   * `warn` means that the broker runs, but needs attention. `fail` means that it won't run, or can't keep its
+   * guarantees.
+   */
   readonly status: 'ok' | 'warn' | 'fail'
   readonly check: string
   /** What was found, with the value. */

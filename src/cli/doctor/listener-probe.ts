@@ -8,7 +8,7 @@ import { get as getSecure } from 'node:https'
 import type { TLSSocket } from 'node:tls'
 
 export interface Listener {
-  /** Undefined: it has no TLS. */
+  /** Undefined without TLS. */
   readonly certificate: X509Certificate | undefined
   /** Whether it answers as a broker does. One that asks for a client certificate doesn't answer. */
   readonly isBroker: boolean
@@ -19,7 +19,7 @@ export interface Listener {
 const timeoutMs = 3000
 const maxChars = 4096
 
-/** `address`: HOST:PORT. */
+/** `address` is HOST:PORT. */
 export async function probeListener(address: string, isSecure: boolean): Promise<Listener> {
   const origin = `${isSecure ? 'https' : 'http'}://${address}`
   const { certificate, body } = await ask(`${origin}/health/live`)
@@ -42,7 +42,7 @@ function ask(url: string): Promise<{ certificate: X509Certificate | undefined; b
       // Only a TLS socket has this event.
       socket.once('secureConnect', () => (certificate = (socket as TLSSocket).getPeerX509Certificate()))
     })
-    // Whatever went wrong, the body then isn't a broker's.
+    // Ignore errors. After any of them, the body won't match a broker's.
     request.on('error', () => undefined)
     request.on('close', () => resolve({ certificate, body }))
   })
@@ -54,7 +54,7 @@ function errorIn(body: string): Listener['notReady'] {
     const { message, remedy } = (JSON.parse(body) as { error?: Record<string, unknown> }).error ?? {}
     return typeof message === 'string' ? { message, remedy: typeof remedy === 'string' ? remedy : '' } : undefined
   } catch {
-    // The broker stopped between the two questions.
+    // The broker stopped between the two requests.
     return undefined
   }
 }

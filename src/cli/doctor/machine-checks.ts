@@ -9,11 +9,11 @@ import { bytesText, countText } from '#core/base/text/quantities.js'
 import { fail, type Finding, ok, warn } from './finding.js'
 import type { Probes } from './probes.js'
 
-/** For segments, journals, sockets of the broker's own. */
+/** File descriptors for segments, journals and the broker's own sockets. */
 const otherFiles = 1024
-/** For the heaps of Node.js and the threads, beside what is bounded by the configuration. */
+/** An allowance for the heaps of Node.js and its threads, on top of what the configuration bounds. */
 const heapBytes = 300 * 2 ** 20
-/** Before anything that knows StreamBus was written. */
+/** This date precedes all StreamBus code, so an earlier clock must be wrong. */
 const firstTimeMs = Date.UTC(2026, 0, 1)
 
 export function nodeCheck({ nodeVersion }: Probes): Finding {
@@ -72,7 +72,7 @@ export function memoryCheck(probes: Probes, config: BrokerConfig, shardCount: nu
   const remedy = 'Lower journalMemoryBytes, volatileMemoryBytes, maxInFlightBytes or shards; or give it more memory.'
   if (boundBytes > memoryBytes) return fail('memory', found, remedy)
   if (boundBytes > memoryBytes / 2) return warn('memory', found, remedy)
-  // On loopback nobody else can open them.
+  // On loopback, no other machine can open connections.
   if (slowCount >= maxConnections || isLoopbackAddress(host)) return ok('memory', found)
   return warn('memory', found, `Set maxConnections to ${slowCount} or less, or lower maxInFlightBytes.`)
 }

@@ -1,5 +1,5 @@
 /**
- * What `doctor` asks of the machine; tests answer in its place.
+ * The probes that `doctor` runs on the machine. Tests replace them.
  * Runs on: main. Touches: /proc, cgroup files, the data folder (a file of its own for a moment), a port for a moment.
  */
 import { spawnSync } from 'node:child_process'
@@ -34,23 +34,23 @@ export interface Probes {
   readonly nodeVersion: string
   readonly platform: string
   readonly nowMs: () => number
-  /** Why uWebSockets.js can't be used; undefined: it can. */
+  /** Returns why uWebSockets.js can't be used, or undefined if it can. */
   whyNotUws(): string | undefined
-  /** The folder, or the nearest above it that exists. */
+  /** Returns the folder, or its nearest existing ancestor. */
   existingFolder(folder: string): string
   isWritable(folder: string): boolean
   fileSystem(folder: string): FileSystem
-  /** Milliseconds of each synced 4 KiB write over blocks that are allocated. Throws. */
+  /** Returns the milliseconds of each synced 4 KiB write over allocated blocks. Throws on failure. */
   syncedWrites(folder: string, count: number): number[]
-  /** Open files that a process may have; undefined: not known, or without limit. */
+  /** Returns a process's limit on open files, or undefined if it is unknown or unlimited. */
   openFilesLimit(): number | undefined
   memoryBytes(): number
   cores(): readonly number[] | undefined
   cpuQuota(): number | undefined
   canPin(): boolean
-  /** Whether the clock is kept by a time server; undefined: not known. */
+  /** Whether a time server sets the clock, or undefined if that is unknown. */
   isClockSynced(): boolean | undefined
-  /** Undefined: it can be listened on. */
+  /** Returns undefined if the port can be listened on. */
   whyNotListen(host: string, port: number): Promise<StreamBusError | undefined>
 }
 
@@ -101,7 +101,7 @@ export const machine: Probes = {
     const path = join(folder, `.streambus-doctor-${process.pid}`)
     const block = new Uint8Array(blockBytes).fill(1)
     try {
-      // As a journal is written: over blocks that are there already.
+      // Overwrite existing blocks, as a journal does.
       const plain = openSync(path, 'wx')
       writeSync(plain, new Uint8Array(blockBytes * blockCount))
       closeSync(plain)
@@ -127,7 +127,7 @@ export const machine: Probes = {
   },
 
   memoryBytes() {
-    // Of a cgroup; 0 or a huge number without one.
+    // The cgroup's limit. Without one, this is 0 or a huge number.
     const limit = process.constrainedMemory()
     return limit > 0 ? Math.min(limit, totalmem()) : totalmem()
   },

@@ -1,6 +1,6 @@
 /**
- * What a start on this machine would refuse or warn of, for `config check` and `doctor`: the start's own list of rules,
- * and then what the start finds out by opening its ports and its data folder. A broker may be running meanwhile.
+ * Finds what a start on this machine would refuse or warn about, for `config check` and `doctor`. It applies the
+ * start's own rules, and then checks the ports and the data folder as a start would. A broker may already be running.
  * Runs on: main. Touches: the probes, the configured files and ports; reads the data folder.
  */
 import { X509Certificate } from 'node:crypto'
@@ -25,18 +25,18 @@ import type { Probes } from './probes.js'
 export interface StartDryRun {
   readonly refusals: readonly Refusal[]
   readonly warnings: readonly string[]
-  /** The configured one, if it can be used. */
+  /** The configured certificate, if it is usable. */
   readonly certificate: X509Certificate | undefined
-  /** The broker that has the configured port. */
+  /** The broker that is listening on the configured port. */
   readonly running: RunningBroker | undefined
 }
 
 export interface RunningBroker extends Listener {
   /** HOST:PORT on this machine. */
   readonly address: string
-  /** Undefined: this user can't see it. */
+  /** Undefined if this user can't see the process. */
   readonly pid: number | undefined
-  /** It is known to use another data folder than the configured one. */
+  /** True if it is known to use a data folder other than the configured one. */
   readonly isAnother: boolean
 }
 
@@ -107,7 +107,7 @@ function checkDataFolder(probes: Probes, { brokerId, clusterPeers }: BrokerConfi
   }
 }
 
-/** A cluster that exists has its number of slots in its metadata, and at least one. */
+/** An existing cluster keeps its slot count in its metadata, and has at least one slot. */
 function checkJournals(probes: Probes, config: BrokerConfig, folder: string): void {
   if (config.clusterPeers.length === 0) return
   const wanted = wantedShardsOf(probes, config)
@@ -118,7 +118,7 @@ function checkJournals(probes: Probes, config: BrokerConfig, folder: string): vo
 async function tryPorts(probes: Probes, config: BrokerConfig, certificate: X509Certificate | undefined) {
   const refusals: Refusal[] = []
   let running: RunningBroker | undefined
-  // Without a fixed port, the host is still to be tried.
+  // Even without a fixed port, the host must be tried.
   for (const key of new Set<PortKey>(['port', ...portKeysOf(config)])) {
     const error = await probes.whyNotListen(config.host, config[key])
     if (error === undefined) continue
@@ -134,7 +134,7 @@ async function tryPorts(probes: Probes, config: BrokerConfig, certificate: X509C
   return { refusals, running }
 }
 
-/** The broker that runs may have other settings for TLS than the configuration. */
+/** Tries with and without TLS, because the running broker's settings may differ from the configuration. */
 async function brokerAt(
   config: BrokerConfig,
   certificate: X509Certificate | undefined,
@@ -160,12 +160,14 @@ export function localAddressOf({ host, port }: BrokerConfig): string {
   return addressText({ host: host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host, port })
 }
 
-/** The pid of the broker that has the data folder, or had it when it was killed. */
+/** Returns the pid of the broker that holds the data folder's lock, or held it when it was killed. */
 function lockHolderOf({ dataFolder }: BrokerConfig): number | undefined {
   return Number.parseInt(textOf(`${dataFolder}/${brokerLockName}`), 10) || undefined
 }
 
-/** The same, if that process is known to run: the lock has its start time, as /proc does. */
+/**
+ * Returns the lock holder's pid only if that process is running, by comparing the start time in the lock with /proc.
+ */
 function liveHolderOf({ dataFolder }: BrokerConfig): number | undefined {
   const [pid = '', startTicks = ''] = textOf(`${dataFolder}/${brokerLockName}`).split(' ')
   const stat = textOf(`/proc/${Number(pid)}/stat`)
