@@ -77,7 +77,7 @@ function cellOf(runs: readonly Sample[], name: string, figure: Figure, ours: num
   if (theirs === undefined) return note || '-'
   const isPeer = !runs[0]!.subject.startsWith('streambus')
   const isAhead = isPeer && ours !== undefined && (figure.isHigherBetter ? theirs > ours : theirs < ours)
-  const reached = rateIfNotKept(runs)
+  const reached = name === 'recordsPerSecond' ? undefined : rateIfNotKept(runs)
   const text = isAhead && reached === undefined ? `**${spreadText(values)}**` : spreadText(values)
   return text + (reached === undefined ? '' : `, at ${numberText(reached)}/s`) + (note && `; ${note}`)
 }

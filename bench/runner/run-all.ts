@@ -14,7 +14,7 @@ import { interruptedExitCode } from './run-benchmark.js'
 /** Each benchmark has its options, and the minutes that it takes on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, minutes: number]>> = {
   single: ['--only produce-100,produce-1k,consume-100,rate-10k-p1,start,memory --seconds 1', 6],
-  cluster: ['--only flat-out,rate-10000,killed-100 --seconds 2 --warm-rounds 1 --failovers 5', 4.5],
+  cluster: ['--only flat-out,rate-10000,killed-100 --seconds 2 --warm-rounds 1 --failovers 3', 5],
   kafka: ['--only 100-default,1k-default,consume', 1.5],
   groups: ['--only join,commits', 2],
   transactions: ['--only commit-1,commit-50 --seconds 1', 1.5],
