@@ -68,7 +68,7 @@ async function appendSteadily(
   const lines = await Line.openMany(server.address, 64)
   const free = [...lines]
   const startMs = performance.now()
-  const total = 1000 * seconds * liveAppendsPerMs
+  const total = Math.round(1000 * seconds * liveAppendsPerMs)
   const giveUpMs = startMs + (2 * total) / liveAppendsPerMs
   for (let next = 0; (next < total || free.length < lines.length) && performance.now() < giveUpMs; await pause(1)) {
     const due = Math.min(total, (performance.now() - startMs) * liveAppendsPerMs)
