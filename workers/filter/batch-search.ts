@@ -1,5 +1,5 @@
 /**
- * Looks for records that match in one batch after another.
+ * Searches batches, one at a time, for records that match a filter.
  * Runs on: filter worker. Touches: the bytes it is given.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -9,7 +9,7 @@ import type { Filter } from './filter.js'
 import type { FoundBatches } from './found-batches.js'
 import type { UnpackedBatches } from './unpacked-batches.js'
 
-/** Records that are looked at before the clock; large ones count alone. */
+/** The number of records between checks of the clock. A large record triggers a check on its own. */
 const recordsPerLook = 64
 const largeBytes = 1024
 
@@ -32,8 +32,8 @@ export class BatchSearch {
   }
 
   /**
-   * Adds what matches from `fromOffset` on to `found`. Returns the offset to go on at: the end of the batch, or an
-   * earlier one when `isOver` says so. Throws FilterError, and UNSUPPORTED_COMPRESSION_TYPE.
+   * Adds the matches from `fromOffset` on to `found`. Returns the offset to resume at: the end of the batch, or earlier
+   * if `isOver` returns true. Throws FilterError or UNSUPPORTED_COMPRESSION_TYPE.
    */
   search(batch: RecordBatchView, fromOffset: number, found: FoundBatches, isOver: () => boolean): number {
     const { lastOffset } = batch
@@ -41,7 +41,7 @@ export class BatchSearch {
     const { candidate } = this
     let nextOffset = fromOffset
     try {
-      // What is damaged may have matched.
+      // A damaged batch must be reported, because its records might have matched.
       if (!batch.crcMatches()) throw new StreamBusError('CORRUPT_MESSAGE', 'a batch fails its check')
       candidate.begin(batch, this.unpacked.recordsOf(batch, this.place.partitionId), this.place.partition)
       for (let count = 1; this.findNext(); count++) {

@@ -1,6 +1,5 @@
 /**
- * The record that a filter looks at: where its parts lie in the bytes of its batch, and how much work it may still
- * cost.
+ * The record that a filter is testing: the positions of its parts in the batch, and its remaining step budget.
  * Runs on: filter worker. Touches: the bytes it is given.
  */
 import { type RecordBatchView, maxRecordHeaders, RecordReader } from '#core/storage/log/record-batch.js'
@@ -10,18 +9,19 @@ import { FilterError } from './filter.js'
 const nextRecord = RecordReader.prototype.next
 
 /**
- * Steps that a filter may take for any record, and more for each of its bytes. A step takes about 10 ns, so a record
- * holds up other filters for some 25 ms. JSON of nothing but names or brackets takes up to ten times as long to parse.
+ * A filter's step budget: a base for any record, plus an amount per byte. A step takes about 10 ns, so one record
+ * delays other filters by up to about 25 ms. JSON made only of names or brackets takes up to ten times as long to
+ * parse.
  */
 const minSteps = 100_000
 const stepsPerByte = 100
 const maxSteps = 2_500_000
-/** As much as an uncompressed batch can hold. A larger record was compressed, and may be there to cost time. */
+/** The most that an uncompressed batch can hold. A larger record was compressed, and may be meant to waste time. */
 const maxBytes = 16 * 1024 * 1024
-/** Beyond them a record is looked at for as long as some hundred others. */
+/** A record that takes more steps than this costs as much as a few hundred ordinary ones. */
 const manySteps = 10_000
 
-/** Made once: who causes it once does it often. */
+/** Allocated once, because a filter that causes these errors once does so often. */
 const tooCostly = new FilterError('the filter takes too many steps for one record: compare less in its loops')
 const tooLarge = new FilterError(`a record is too large to look into: it has more than ${maxBytes} bytes`)
 const noBytes = Buffer.alloc(0)
@@ -35,11 +35,11 @@ export class Candidate extends RecordReader {
   /** Where the current record lies, its length included. */
   start = 0
   end = 0
-  /** No two records have the same one: what was found out about a record can be kept with it. */
+  /** Unique to each record, so it can serve as the key of cached results. */
   stamp = 0
   stepsLeft = 0
   private steps = 0
-  /** What was found out about the record and is large. */
+  /** Callbacks that drop large cached values of the current record. */
   private readonly memories: (() => void)[] = []
 
   constructor() {
@@ -47,9 +47,9 @@ export class Candidate extends RecordReader {
     this.maxHeaders = maxRecordHeaders
   }
 
-  /** Before the first record of a batch whose records are unpacked in `buffer`. */
+  /** Moves to just before the first record of a batch whose records are unpacked in `buffer`. */
   begin(batch: RecordBatchView, buffer: Buffer, partition: number): void {
-    // Positions in a batch that was compressed count from the start of what was unpacked: here they always do.
+    // In a compressed batch, positions count from the start of the unpacked records. Here they do so in every batch.
     this.over(batch, () => buffer)
     this.cursor.over(buffer, 0, buffer.length)
     this.buffer = buffer
@@ -57,7 +57,7 @@ export class Candidate extends RecordReader {
     this.end = 0
   }
 
-  /** Frees what it knows: hundreds of filters may wait for their next batch. */
+  /** Drops all references to the batch, because hundreds of filters may be waiting for their next one. */
   release(): void {
     this.forget()
     this.buffer = noBytes
@@ -86,7 +86,7 @@ export class Candidate extends RecordReader {
     return true
   }
 
-  /** Steps over all records that end before `position`, by their lengths alone. */
+  /** Skips all records that end before `position`, reading only their lengths. */
   skipTo(position: number): void {
     const { cursor } = this
     while (this.index < this.recordCount) {
@@ -102,15 +102,15 @@ export class Candidate extends RecordReader {
   }
 
   /**
-   * Throws FilterError where a filter takes more steps than a record of this size may cost. Call it before the work if
-   * that may be long.
+   * Throws FilterError if the filter exceeds the step budget for a record of this size. Call it before any work that
+   * may be long.
    */
   spend(steps: number): void {
     this.stepsLeft -= steps
     if (this.stepsLeft < 0) throw this.sizeBytes > maxBytes ? tooLarge : tooCostly
   }
 
-  /** Before they are decoded. */
+  /** Call this before decoding the headers. */
   spendOnHeaders(): void {
     this.spend(10 * this.headerCount + ((this.end - this.headersStart) >> 4))
   }

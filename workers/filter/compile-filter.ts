@@ -1,5 +1,5 @@
 /**
- * From the text of a filter to what looks at records.
+ * Compiles the text of a filter into a matcher for records.
  * Runs on: filter worker. Touches: nothing.
  */
 import { expressionFilter } from './expression.js'

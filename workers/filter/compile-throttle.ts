@@ -1,17 +1,17 @@
 /**
- * New filters of one principal wait while it has had more than its share of the thread for compiling them.
+ * Delays a principal's new filters while it has used more than its share of the thread for compiling.
  * Runs on: filter worker. Touches: nothing. The gateway bounds how many a principal has, waiting or not.
  */
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import type { ToFilter } from '#core/frontend/workers/filter-messages.js'
 
-/** Usual filters take a fraction of this. */
+/** Typical filters compile in a fraction of this time. */
 const cheapMs = 2
 
 export class CompileThrottle {
   private readonly loop: Pick<EventLoop, 'nowMs' | 'after'>
   private readonly handle: (message: ToFilter) => void
-  /** For each sender that rests: the messages for its filters that are not open yet, by filter. */
+  /** For each throttled sender, the messages for its filters that are not open yet, by filter. */
   private readonly queues = new Map<number, Map<number, ToFilter[]>>()
 
   constructor(loop: Pick<EventLoop, 'nowMs' | 'after'>, handle: (message: ToFilter) => void) {

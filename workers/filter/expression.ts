@@ -1,11 +1,10 @@
 /**
- * Filters with operators: expressions in CEL, the Common Expression Language. A package reads the text; what it means
- * for a record is found out here, because no package does that fast enough, or within bounds
- * (docs/internals/decisions/0027).
+ * Filters with operators: expressions in CEL, the Common Expression Language. A package parses the text, but this file
+ * evaluates it, because no package does that fast enough or with bounded cost (docs/internals/decisions/0027).
  * Runs on: filter worker. Touches: nothing.
  *
- * An expression becomes a tree of functions. Those of fields look for them in the record's bytes. Where a field is
- * missing they return `nothing`: an exception would take 20 µs. Loops over lists pay for their steps.
+ * An expression compiles to a tree of functions. Field functions search the record's bytes, and return `nothing` for a
+ * missing field, because an exception would take 20 µs. Loops over lists are charged for their steps.
  */
 import type { Candidate } from './candidate.js'
 import { type Filter, FilterError } from './filter.js'
@@ -25,15 +24,18 @@ export function expressionFilter(text: string): Filter {
   return { ...literalHint(root), matches: (record) => evaluate(record) === true }
 }
 
-/** To make a list, and to free its memory. */
+/** The cost of allocating and freeing a list. */
 const listSteps = 20
-/** Each is compared with the bytes of the field. For longer lists it is faster to make a string of the field. */
+/**
+ * Up to this many texts are each compared with the field's bytes. For longer lists it is faster to decode the field
+ * into a string.
+ */
 const maxTexts = 20
 
 class Compiler {
-  /** What the names of loops stand for at the moment. */
+  /** The current values of the loop variables. */
   private readonly locals = new Map<string, { value: unknown }>()
-  /** By their text: a field that is named twice is looked for once. */
+  /** Keyed by path, so that a field that is named twice is looked up once. */
   private readonly fields = new Map<string, Evaluate>()
   private readonly regularExpressions = new RegularExpressions()
   private readonly isLocal = (name: string): boolean => this.locals.has(name)
@@ -97,7 +99,7 @@ class Compiler {
     }
   }
 
-  /** `decisive`: the answer of one side that decides, though the other side has none. */
+  /** `decisive` is the value of one side that decides the result, even if the other side has no value. */
   private logic(node: Node, decisive: boolean): Evaluate {
     const [left, right] = partsOf(node).map((part) => this.compile(part)) as [Evaluate, Evaluate]
     return (record) => {
@@ -158,7 +160,7 @@ class Compiler {
     }
   }
 
-  /** `field == "text"`, `field != "text"`, and `field in ["text", ...]`. */
+  /** A fast path for `field == "text"`, `field != "text"` and `field in ["text", ...]`. */
   private textTest({ op }: Node, field: Node, literal: Node): Evaluate | undefined {
     const texts = op === 'in' ? textsOf(literal) : op === '==' || op === '!=' ? [textOf(literal)] : undefined
     const path = pathOf(field, this.isLocal)
@@ -168,7 +170,7 @@ class Compiler {
     return test === undefined || op !== '!=' ? test : this.not(test)
   }
 
-  /** A text beside the record's time is a time. */
+  /** A string literal whose other operand is the record's time is parsed as a time. */
   private operand(node: Node, beside: Node): Evaluate {
     const text = textOf(node)
     const root = pathOf(beside, this.isLocal)?.root
@@ -194,7 +196,7 @@ class Compiler {
   private method(node: Node): Evaluate {
     const [name, subject, args] = node.args as [string, Node, readonly Node[]]
     if (Object.hasOwn(loops, name)) return this.loop(node, name, subject, args)
-    // `value.contains("x")` is about the text, whether it is JSON or not.
+    // `value.contains("x")` applies to the value's text, whether or not it is JSON.
     const isValue = subject.op === 'id' && subject.args === 'value' && !this.isLocal('value')
     const text = this.compile(isValue && name !== 'size' ? { ...subject, args: 'text' } : subject)
     if (name === 'matches') return this.matches(node, text, args)
@@ -250,7 +252,7 @@ class Compiler {
   }
 }
 
-/** The elements of a list that are texts, and undefined for the others. */
+/** Returns a list's string literals, with undefined in place of its other elements. */
 function textsOf(node: Node): readonly (string | undefined)[] | undefined {
   return node.op === 'list' ? partsOf(node).map(textOf) : undefined
 }
@@ -261,7 +263,7 @@ function namesOf(record: Candidate, found: object): readonly string[] {
   return names
 }
 
-/** How many parts an expression has. */
+/** Counts the nodes of an expression. */
 function sizeOf(part: unknown): number {
   if (Array.isArray(part)) return part.reduce((sum: number, one) => sum + sizeOf(one), 0)
   return isStructure(part) && 'op' in part ? 1 + sizeOf(part['args']) : 0

@@ -1,6 +1,6 @@
 /**
- * Fetches of filters in a cluster. They read what this broker's copy has, and ask main for the rest: only main knows
- * where a partition is, and whether the copy here still follows its leader.
+ * Serves filters' fetches in a cluster. They read what this broker's replica has, and ask the main thread for the rest.
+ * Only that thread knows where a partition is, and whether the local replica still follows its leader.
  * Runs on: filter worker. Touches: its router's fetches, main's port.
  */
 import type { RemoteFetch, Fetch } from '#core/frontend/reads/fetch.js'

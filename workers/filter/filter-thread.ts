@@ -1,5 +1,5 @@
 /**
- * What the filter worker's thread does: a front end whose subscribers are filters.
+ * The filter worker's thread: a front end whose subscribers are filters.
  * Runs on: filter worker. Touches: its rings, journals' memory (reads).
  */
 import type { EventLoop } from '#core/frontend/event-loop.js'
@@ -22,10 +22,10 @@ import { PrincipalScheduler } from './principal-scheduler.js'
 import { UnpackedBatches } from './unpacked-batches.js'
 import { FilteredSubscription, type FilteredSubscriptionContext } from './filtered-subscription.js'
 
-/** A fetch at the end of a partition waits so long in its shard before it asks again. */
+/** A fetch at the end of a partition waits this long in its shard before it is repeated. */
 const maxFetchWaitMs = 30_000
 
-/** What several filters have in common. */
+/** A reference-counted object that several filters share. */
 interface Shared<Thing> {
   readonly thing: Thing
   userCount: number
@@ -41,7 +41,7 @@ export class FilterThread {
   private readonly router: Router
   private readonly context: FilteredSubscriptionContext
   private readonly watches = new Map<number, Opened>()
-  /** By text: a topic's partitions have the same. */
+  /** Keyed by text, because all partitions of a topic use the same filter. */
   private readonly filters = new Map<string, Shared<Filter>>()
   private readonly turns = new Map<number, Shared<PrincipalScheduler>>()
   private readonly unpacked = new UnpackedBatches()
@@ -61,9 +61,9 @@ export class FilterThread {
       doorbell,
       startReader: () => reader,
       dataFolderBytes,
-      // They are never published: what filters get is no delivery to anybody.
+      // These are never published, because records passed to filters are not deliveries to a client.
       metrics: new FrontEndMetrics(metrics, 'frontEnd'),
-      // Who gets the records knows.
+      // The front end that receives the records checks this.
       isKnown: () => true,
     })
     this.throughMain = new FetchesThroughMain(send)
@@ -89,7 +89,7 @@ export class FilterThread {
   private handle(message: ToFilter): void {
     if (message.kind === 'open') return this.open(message)
     const found = this.watches.get(message.id)
-    // It may have ended at the same time.
+    // The subscription may have just ended.
     if (found === undefined) return
     if (message.kind === 'more') return found.watch.more()
     found.watch.close()
@@ -108,7 +108,7 @@ export class FilterThread {
       this.watches.set(id, { watch: new FilteredSubscription(this.context, request, search, turns), text, sender })
       this.context.send({ kind: 'opened', id })
     } catch (error) {
-      // Whatever a text makes the packages throw concerns its sender alone.
+      // Any error that a filter's text causes in the packages affects only its sender.
       const message = error instanceof FilterError ? error.message : `because it can't be read: ${String(error)}`
       this.context.send({ kind: 'refused', id, message })
     }

@@ -1,20 +1,20 @@
 /**
- * What a filter is, however it was written.
+ * The interface of a compiled filter, whatever its syntax.
  * Runs on: filter worker. Touches: nothing.
  */
 import type { Candidate } from './candidate.js'
 
 export interface Filter {
   /**
-   * Where the next record lies that may match: a position within it, from `from` on in the records of a batch; -1: none
-   * does. Undefined: every record has to be looked at.
+   * Returns a position inside the next record that may match, searching a batch's records from `from`, or -1 if none
+   * can. If undefined, every record must be tested.
    */
   readonly nextHint: ((records: Buffer, from: number) => number) | undefined
-  /** Forgets the records that `nextHint` was given. */
+  /** Drops its references to the records that `nextHint` was given. */
   release(): void
   /** Throws FilterError when it takes too long. */
   matches(record: Candidate): boolean
 }
 
-/** What is wrong with a filter, for the person who wrote it. */
+/** Describes what is wrong with a filter, for its author. */
 export class FilterError extends Error {}

@@ -1,10 +1,10 @@
 /**
- * One filtered subscription: looks at the batches that arrive, and sends what it found when the front end has room.
+ * One filtered subscription: searches incoming batches, and sends the matches when the front end can take them.
  * Runs on: filter worker. Touches: nothing.
  *
- * It sends at once what it found at the end of a partition, and soon what it found on the way. Where nothing matches it
- * says now and then how far it has looked. Long work is cut: the rest is fetched again in a later turn, after others
- * had theirs.
+ * Matches are sent immediately at the end of a partition, and after a short delay while catching up. If nothing
+ * matches, the subscription periodically reports how far it has searched. Long work is interrupted, and the rest is
+ * fetched again in a later turn, after others have had theirs.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Block } from '#core/frontend/shards/block-pool.js'
@@ -19,17 +19,17 @@ import { FoundBatches } from './found-batches.js'
 import type { PrincipalScheduler } from './principal-scheduler.js'
 
 /**
- * After this time it is the next one's turn. What arrives at the end of a partition is looked at without a turn, as
- * long as the sender's filters take little time.
+ * A turn ends after `turnMs`. Records that arrive at the end of a partition are searched without a turn, as long as the
+ * sender's filters take little time.
  */
 const turnMs = 20
 const arrivalMs = 2
-/** So much goes out at once, and a few small records or a large one. */
+/** The size of a full message, which may be exceeded by a few small records or one large one. */
 const fullBytes = 256 * 1024
-/** A fetch brings about as much as has `fullBytes` of records that match: what is too much would be fetched again. */
+/** A fetch is sized to contain about `fullBytes` of matches, because any excess would be fetched again. */
 const minFetchBytes = 64 * 1024
 const maxFetchBytes = 1024 * 1024
-/** What was found waits no longer for more; neither does the news that nothing was. */
+/** The longest delays before sending matches, and before reporting progress without matches. */
 const foundDelayMs = 20
 const progressIntervalMs = 100
 
@@ -37,14 +37,14 @@ export interface FilteredSubscriptionContext {
   readonly loop: EventLoop
   readonly subscriptions: Subscriptions
   send(message: FromFilter, transfer?: ArrayBuffer): void
-  /** It works for this filter now; 0: for none. */
+  /** Records which filter the thread is working for, or 0 for none. */
   worksFor(id: number): void
-  /** Whether a filter of another sender has records to look through. */
+  /** Whether another sender's filter has records left to search. */
   othersSearch(sender: number): boolean
 }
 
 export class FilteredSubscription implements Subscriber {
-  /** Nobody looks at it: the front end counts what its connections get. */
+  /** Unused, because the front end counts what its connections receive. */
   readonly traffic = new ConnectionTraffic(0)
   private readonly context: FilteredSubscriptionContext
   private readonly id: number
@@ -54,14 +54,17 @@ export class FilteredSubscription implements Subscriber {
   private readonly subscription: Subscription
   private readonly found = new FoundBatches()
   private readonly batch = new RecordBatchView()
-  /** The front end waits for a message. */
+  /** Whether the front end is waiting for a message. */
   private hasRequest = false
-  /** Everything below it was looked at, and below `sentOffset` the front end knows so. */
+  /**
+   * Everything below `nextOffset` has been searched, and everything below `sentOffset` has been reported to the front
+   * end.
+   */
   private nextOffset: number
   private sentOffset: number
   private highWatermark: number
   private lastSentMs = Number.NEGATIVE_INFINITY
-  /** The rest of some batches is left for a later turn. */
+  /** Whether the rest of some batches was left for a later turn. */
   private isCut = false
   private readonly turns: PrincipalScheduler
   private isWaiting = false
@@ -95,7 +98,7 @@ export class FilteredSubscription implements Subscriber {
     context.subscriptions.advance(this.subscription)
   }
 
-  /** The front end has room for a message. */
+  /** Called when the front end can take another message. */
   more(): void {
     this.hasRequest = true
     this.sendIfDue()
@@ -111,7 +114,7 @@ export class FilteredSubscription implements Subscriber {
     return this.hasRequest && !this.isCut && (this.hasTurn || this.isAtEnd)
   }
 
-  /** It has records to look through, and its subscriber waits for them or has only just subscribed. */
+  /** Whether there are records left to search, and the subscriber is waiting for them or has only just subscribed. */
   get isSearching(): boolean {
     return !this.isAtEnd && (this.hasRequest || this.lastSentMs === Number.NEGATIVE_INFINITY)
   }
@@ -156,13 +159,13 @@ export class FilteredSubscription implements Subscriber {
     if (this.isCut || !this.isAtEnd) loop.nextTurn(() => this.continue())
   }
 
-  /** `bytesPerFound`: how much has to be looked at for a byte that matches. */
+  /** `bytesPerFound` is the number of bytes searched per byte of matches. */
   private adaptFetches(bytesPerFound: number): void {
     const fetchBytes = Math.min(maxFetchBytes, fullBytes * bytesPerFound)
     this.subscription.creditBytes = Math.max(minFetchBytes, Math.floor(fetchBytes))
   }
 
-  /** Goes on where it was cut, or where it stopped for want of room, when it is its turn. */
+  /** Requests a turn, to resume where the search was interrupted or where it stopped because the front end was full. */
   private continue(): void {
     if (!this.hasRequest || this.isWaiting || this.hasTurn) return
     this.isWaiting = true
@@ -200,7 +203,7 @@ export class FilteredSubscription implements Subscriber {
     else this.sendLater(waitMs)
   }
 
-  /** Perhaps no batch arrives before that. */
+  /** Uses a timer, because no batch may arrive before the message is due. */
   private sendLater(waitMs: number): void {
     if (this.isTimed) return
     this.isTimed = true
@@ -215,7 +218,7 @@ export class FilteredSubscription implements Subscriber {
     this.found.addLookedAt(this.sentOffset, nextOffset)
     const found = this.found.take()
     this.hasRequest = false
-    // What is fetched for it comes again, when there is room.
+    // Anything being fetched is fetched again when the front end can take more.
     this.endTurn()
     this.sentOffset = nextOffset
     this.lastSentMs = this.context.loop.nowMs()

@@ -1,6 +1,6 @@
 /**
- * What a filter found, as record batches for its subscriber: copies of the batches that hold it, without the other
- * records and uncompressed. Offsets keep their gaps. A batch without records says how far the broker has looked.
+ * A filter's matches, as record batches for its subscriber: uncompressed copies of the original batches without the
+ * other records. Offsets keep their gaps. An empty batch shows how far the broker has searched.
  * Runs on: filter worker. Touches: its own memory, which goes to the main thread as it is.
  */
 import { writeInt64 } from '#core/base/bytes/int64.js'
@@ -17,7 +17,7 @@ import {
 import type { Candidate } from './candidate.js'
 
 const firstBytes = 4096
-/** One batch can say that it covers so many offsets. */
+/** The most offsets that one batch can cover. */
 const maxOffsets = 2 ** 31
 
 export class FoundBatches {
@@ -25,17 +25,17 @@ export class FoundBatches {
   private bytes = new Uint8Array(firstBytes)
   private view = new DataView(this.bytes.buffer)
   private end = headroomBytes
-  /** Where the batch at hand begins; -1: no record of it was found. */
+  /** Where the current batch begins, or -1 if none of its records has matched. */
   private batchAt = -1
   private countInBatch = 0
-  /** Offsets below it are covered by what is here. */
+  /** The batches built so far cover all offsets below this. */
   private coveredOffset = -1
 
   get sizeBytes(): number {
     return this.end - headroomBytes
   }
 
-  /** Adds a record of `batch`; all of one batch follow each other, and `close` ends them. */
+  /** Adds a record of `batch`. Add all records of one batch consecutively, then call `close`. */
   add(batch: RecordBatchView, record: Candidate): void {
     if (this.batchAt < 0) {
       this.batchAt = this.claim(batchHeaderBytes)
@@ -47,7 +47,7 @@ export class FoundBatches {
     this.recordCount++
   }
 
-  /** All records of the batch up to `lastOffset` were looked at. */
+  /** Ends the current batch, whose records have been searched up to `lastOffset`. */
   close({ baseOffset, attributes }: RecordBatchView, lastOffset: number): void {
     const { batchAt } = this
     if (batchAt < 0) return
@@ -58,7 +58,7 @@ export class FoundBatches {
     this.coveredOffset = lastOffset + 1
   }
 
-  /** Nothing but what is here was found from `fromOffset` on, below `toOffset`. */
+  /** Records that the range from `fromOffset` to below `toOffset` has no matches other than those already added. */
   addLookedAt(fromOffset: number, toOffset: number): void {
     for (let from = Math.max(fromOffset, this.coveredOffset); from < toOffset; from += maxOffsets) {
       this.addEmpty(from, Math.min(toOffset - from, maxOffsets) - 1, 0)
@@ -66,7 +66,7 @@ export class FoundBatches {
     this.coveredOffset = toOffset
   }
 
-  /** Records that can't be read: the subscriber gets a batch that can't be read either, and decides what to do. */
+  /** Represents unreadable records by a batch that is also unreadable, so that the subscriber decides what to do. */
   addUnreadable(fromOffset: number, lastOffset: number): void {
     const at = this.addEmpty(fromOffset, lastOffset - fromOffset, lastOffset - fromOffset + 1)
     this.view.setUint32(at + BatchLayout.crcAt, ~this.view.getUint32(at + BatchLayout.crcAt) >>> 0)
@@ -109,7 +109,7 @@ export class FoundBatches {
     return at
   }
 
-  /** What is here, in memory that is the caller's now: from `headroomBytes` to `end`. */
+  /** Returns the batches, from `headroomBytes` to `end`, and hands their memory over to the caller. */
   take(): { readonly memory: ArrayBuffer; readonly end: number; readonly recordCount: number } {
     const taken = { memory: this.bytes.buffer, end: this.end, recordCount: this.recordCount }
     this.bytes = new Uint8Array(firstBytes)

@@ -7,12 +7,12 @@ import { nothing } from './nothing.js'
 import { includes, isStructure } from './operators.js'
 import { headerValues } from './record-fields.js'
 
-/** Numbers and times as text take longer than other steps. */
+/** Converting numbers and times to or from text costs more than other steps. */
 const convertSteps = 20
 
 type Call = (record: Candidate, subject: unknown, argument: unknown) => unknown
 
-/** With its number of arguments besides the subject: `subject.name(argument)` or `name(subject)`. */
+/** A function with its number of arguments besides the subject: `subject.name(argument)` or `name(subject)`. */
 interface Row {
   readonly count: 0 | 1
   readonly call: Call
@@ -40,7 +40,7 @@ function ofText(change: (text: string) => unknown): Row {
   }
 }
 
-/** Of a time, in UTC. */
+/** Builds a method that returns a part of a time, in UTC. */
 function ofTime(part: (time: Date) => number): Row {
   return { count: 0, call: (_record, ms) => (typeof ms === 'number' ? part(new Date(ms)) : nothing) }
 }

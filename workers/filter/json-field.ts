@@ -1,26 +1,26 @@
 /**
- * Finds fields in the bytes of a JSON value without parsing the rest: 0.1 µs for a field of a small record, where
- * JSON.parse takes 1 µs and a copy as a string.
+ * Finds fields in the bytes of a JSON value without parsing the rest. A field of a small record takes 0.1 µs, whereas
+ * JSON.parse takes 1 µs plus a copy into a string.
  * Runs on: filter worker. Touches: the bytes it is given.
  *
- * What is not JSON has no fields, as far as that shows on the way to them. Of two fields with one name the first
- * counts.
+ * Invalid JSON has no fields, but only errors on the way to a field are noticed. If two fields have the same name, the
+ * first wins.
  */
 import { nothing } from './nothing.js'
 
 /** A field's name, or the index of an element. */
 export type JsonStep = { readonly name: string; readonly bytes: Uint8Array } | number
 
-/** Who pays for work that grows with the bytes. */
+/** The budget that is charged for work that grows with the number of bytes. */
 export interface StepBudget {
   readonly stepsLeft: number
-  /** Throws when there were too many steps. */
+  /** Throws when the budget is exceeded. */
   spend(steps: number): void
 }
 
 /** A character of a string may be written as \u and four digits. */
 const escapeBytes = 6
-/** JSON.parse takes so many steps before the first byte. */
+/** The fixed cost of JSON.parse, in steps. */
 const parseSteps = 30
 const largeBytes = 1024 * 1024
 
@@ -34,10 +34,10 @@ const openBracket = 0x5b
 const closeBracket = 0x5d
 const openBrace = 0x7b
 const closeBrace = 0x7d
-/** Numbers of so many digits are exact, and so is one quotient of two of them. */
+/** Numbers with up to this many digits are exact, and so is a single division of two of them. */
 const exactDigits = 15
 
-/** Where the value begins that `path` leads to from the value in bytes[start, end); -1: there is none. */
+/** Follows `path` into the JSON in bytes[start, end). Returns the position of the value, or -1 if there is none. */
 export function findJson(
   bytes: Buffer,
   start: number,
@@ -45,7 +45,7 @@ export function findJson(
   path: readonly JsonStep[],
   payer: StepBudget,
 ): number {
-  // The rest is paid for where it is known. A record that is too large ends here.
+  // This throws for a record that is too large. The remaining steps are charged once they are known.
   if (end - start > largeBytes) payer.spend(1)
   let at = skipSpace(bytes, start, end)
   for (const step of path) {
@@ -115,7 +115,7 @@ function skipSpace(bytes: Buffer, start: number, end: number): number {
   return at
 }
 
-/** `start` is at the opening quote. Returns where the string has ended; -1: it does not end. */
+/** `start` is at the opening quote. Returns the position after the string, or -1 if it is unterminated. */
 function skipString(bytes: Buffer, start: number, end: number): number {
   for (let at = start + 1; at < end; at++) {
     const byte = bytes[at]!
@@ -125,7 +125,7 @@ function skipString(bytes: Buffer, start: number, end: number): number {
   return -1
 }
 
-/** Returns where the value has ended; `end` if it does not. */
+/** Returns the position after the value, or `end` if it is unterminated. */
 function skipValue(bytes: Buffer, start: number, end: number): number {
   const first = bytes[start]
   if (first === quote) return orEnd(skipString(bytes, start, end), end)
@@ -155,11 +155,11 @@ function orEnd(position: number, end: number): number {
   return position < 0 ? end : position
 }
 
-/** The value that begins at `start`, as a program has it. */
+/** Decodes the value that begins at `start`. */
 export function readJson(bytes: Buffer, start: number, end: number, payer: StepBudget): unknown {
   const first = bytes[start]!
   const isNested = first === openBrace || first === openBracket
-  // To parse it takes a step for each byte: there is no need to look for the end of what costs too much.
+  // Parsing takes one step per byte, so there is no need to look for the end beyond the remaining budget.
   const valueEnd = skipValue(bytes, start, isNested ? Math.min(end, start + payer.stepsLeft + 1) : end)
   if (isNested) return parse(bytes, start, valueEnd, payer)
   payer.spend((valueEnd - start) >> 2)
@@ -197,7 +197,7 @@ function readNumber(bytes: Buffer, start: number, end: number, payer: StepBudget
   return isNegative ? -size : size
 }
 
-/** Whether the string at `start` is this one, whose bytes are `wanted`; nothing: something else is there. */
+/** Whether the JSON value at `start` is the string `text`, whose bytes are `wanted`. */
 export function isJsonText(
   bytes: Buffer,
   start: number,
@@ -226,7 +226,7 @@ function parse(bytes: Buffer, start: number, end: number, payer: StepBudget): un
   }
 }
 
-/** All of bytes[start, end), if it is JSON. */
+/** Parses all of bytes[start, end). Returns `nothing` if it is not JSON. */
 export function parseJson(bytes: Buffer, start: number, end: number, payer: StepBudget): unknown {
   return parse(bytes, start, end, payer)
 }

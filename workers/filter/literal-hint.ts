@@ -1,6 +1,6 @@
 /**
- * Texts that a record must hold to match an expression: they are looked for in whole batches at once, at gigabytes a
- * second, and only the records that hold them are looked at.
+ * Finds strings that a record must contain to match an expression. Whole batches are scanned for them at gigabytes per
+ * second, and only the records that contain them are evaluated.
  * Runs on: filter worker. Touches: the bytes it is given.
  */
 import type { Filter } from './filter.js'
@@ -9,22 +9,22 @@ import { type Node, partsOf, textOf } from './syntax.js'
 
 interface Needle {
   readonly text: string
-  /** It is in a JSON value, where each character may be written as an escape. */
+  /** Whether the text is inside a JSON value, where any character may be escaped. */
   readonly isJson: boolean
 }
 
 type Hint = Pick<Filter, 'nextHint' | 'release'>
 
-/** Of longer texts these bytes are looked for: V8 takes up to their number of steps for each byte. */
+/** Only this many bytes of a longer text are searched for, because V8 may take that many steps per byte scanned. */
 const maxHintBytes = 200
 const doNothing = (): void => undefined
 const isLocal = (): boolean => false
-/** JSON writes them as \", \\, \/ or \n; everything else as it is, or as \u and four digits. */
+/** JSON writes these characters as \", \\, \/ or \n. All others appear literally, or as \u and four digits. */
 const hasOtherEscape = /["\\/\p{Cc}]/u
 const unicodeEscape = Buffer.from('\\u')
 const searchingMethods = ['contains', 'startsWith', 'endsWith']
 
-/** Without `nextHint`: no text is needed, or it would be in every record. */
+/** The result has no `nextHint` if no text is required, or if it would be in every record. */
 export function literalHint(root: Node): Hint {
   const needle = needleOf(root)
   if (needle === undefined) return { nextHint: undefined, release: doNothing }
@@ -45,7 +45,7 @@ export function literalHint(root: Node): Hint {
   }
 }
 
-/** Remembers a place that is still ahead: with two needles, one is usually far away. */
+/** Caches the next occurrence while it is still ahead, because with two needles one is usually far away. */
 class NextPlace {
   private readonly needle: Buffer
   private records: Buffer | undefined

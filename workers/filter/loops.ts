@@ -1,14 +1,16 @@
 /**
- * What expressions do to the elements of a list, or to the names in an object, as in
- * `value.items.exists(item, item.price > 5)`.
+ * The loops of expressions, over the elements of a list or the names in an object, as in `value.items.exists(item,
+ * item.price > 5)`.
  * Runs on: filter worker. Touches: nothing.
  */
 import { nothing } from './nothing.js'
 
-/** Calls `look` with one element after another. */
+/** Calls `look` on each element in turn. */
 type Loop = (items: readonly unknown[], look: (item: unknown) => unknown) => unknown
 
-/** `wanted` as soon as an element has it; nothing, if some have neither answer. */
+/**
+ * Returns `wanted` as soon as an element yields it. Otherwise returns `nothing` if any element yields a non-boolean.
+ */
 function any(wanted: boolean): Loop {
   return (items, look) => {
     let isCertain = true

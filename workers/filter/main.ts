@@ -1,5 +1,5 @@
 /**
- * Entry of the filter worker. It has an event loop, as every front end.
+ * The entry point of the filter worker. Like every front end, it has an event loop.
  * Runs on: filter worker. Touches: its port; the priority of its thread.
  */
 import { parentPort, workerData } from 'node:worker_threads'
@@ -10,7 +10,7 @@ import { lowerThreadPriority } from '../shared/lower-thread-priority.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { FilterThread } from './filter-thread.js'
 
-/** Before that, whoever searches for the first time waits for this thread to load. */
+/** Keep normal priority for this long, because the first search waits for this thread to load. */
 const fullSpeedMs = 1000
 
 const port = parentPort

@@ -1,6 +1,6 @@
 /**
- * What an expression has where a record lacks a field, or where a value is of the wrong kind. It is no error, and it
- * matches nothing: neither `value.a == 1` nor `!(value.a == 1)` is true of a record without `a`.
+ * The value of an expression when a record lacks a field or a value has the wrong type. It is not an error, and it
+ * matches nothing: neither `value.a == 1` nor `!(value.a == 1)` is true for a record without `a`.
  * Runs on: filter worker. Touches: nothing.
  */
 export const nothing = Symbol('nothing')

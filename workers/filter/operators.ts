@@ -1,6 +1,6 @@
 /**
- * What operators of expressions make of values. Numbers are those of JSON: there is one kind. Values of different kinds
- * are not equal, and have no order.
+ * The operators of expressions. As in JSON, there is one number type. Values of different types are unequal and
+ * unordered.
  * Runs on: filter worker. Touches: nothing.
  */
 import type { Candidate } from './candidate.js'
@@ -50,7 +50,7 @@ const arithmetic: Readonly<Record<string, (one: number, other: number) => number
   '%': (one, other) => one % other,
 }
 
-/** V8 looks for long texts in a time that may grow with the product of both lengths. */
+/** For a needle longer than this, V8's search time may grow with the product of both lengths. */
 const longPart = 200
 
 export function includes(record: Candidate, text: string, part: string): boolean {
@@ -61,7 +61,7 @@ export function includes(record: Candidate, text: string, part: string): boolean
 
 export type Operate = (record: Candidate, one: unknown, other: unknown) => unknown
 
-/** Undefined: there is no such operator. */
+/** Returns undefined if there is no such operator. */
 export function operatorOf(op: string): Operate | undefined {
   if (op === '==') return (record, one, other) => equal(record, one, other)
   if (op === '!=') return (record, one, other) => !equal(record, one, other)
@@ -85,7 +85,7 @@ export function operatorOf(op: string): Operate | undefined {
   }
 }
 
-/** An element of a list, the name of a field or header, a part of a text. */
+/** Tests for an element of a list, the name of a field or header, or a substring. */
 function isIn(record: Candidate, one: unknown, other: unknown): unknown {
   if (Array.isArray(other)) {
     record.spend(other.length)

@@ -1,21 +1,24 @@
 /**
- * Filters without operators: words that a record must hold somewhere in its key, headers or value, in any case.
+ * Filters without operators: words that a record must contain somewhere in its key, headers or value, ignoring case.
  * Runs on: filter worker. Touches: the bytes it is given.
  *
- * Records are searched a batch at a time, as text with one character for each byte: V8's regular expressions are the
- * fastest search for letters of both cases that Node.js has (0.6 GB/s; to lower case and indexOf: 0.1 GB/s). Each
- * character of a word stands for the bytes of its forms, so bytes need no decoding.
+ * Records are searched a batch at a time, as text with one character per byte. V8's regular expressions are the fastest
+ * case-insensitive search in Node.js (0.6 GB/s, against 0.1 GB/s for lowercasing and indexOf). Each character of a word
+ * matches the bytes of its case variants, so nothing needs decoding.
  */
 import type { Candidate } from './candidate.js'
 import type { Filter } from './filter.js'
 
-/** Of the word that is looked for in whole batches. */
+/** The longest prefix of a word that whole batches are scanned for. */
 const maxHintCharacters = 32
-/** Makes every text an expression. */
+/** Any text with one of these operators is an expression. */
 const operator = /==|!=|&&|\|\|/
-/** `total > 100` alone. It lacks `value.`, and the error says so; as words it would find nothing. */
+/**
+ * Matches a bare `total > 100`. As an expression it gets an error about the missing `value.`, whereas as words it would
+ * find nothing.
+ */
 const comparison = /^\s*[a-z_][\w.]*\s*[<>]=?\s*-?\d[\d.]*\s*$/i
-/** A field with something that only an expression does to it: a part, a comparison, a list to be in, or a function. */
+/** Uses of a field that occur only in expressions: a member access, a comparison, an `in` list or a function. */
 const fieldUses = [
   /(?<![\w.])(?:value|headers|key|text)\s*[.[]\s*["'\w]/,
   /(?<![\w.])(?:time|timestamp|partition|offset)\s*[<>]/,
@@ -31,7 +34,7 @@ const fieldUses = [
 /** A phrase in quotes, or a word. */
 const wordPattern = /(?<!\S)"([^"]+)"(?!\S)|\S+/g
 
-/** Whether a text is words, and no expression. What is in quotes does not count. */
+/** Whether a text is plain words rather than an expression. Quoted phrases are ignored. */
 export function isPlain(text: string): boolean {
   const rest = text.replace(wordPattern, (word, phrase) => (phrase === undefined ? word : '""'))
   return !operator.test(rest) && !comparison.test(rest) && !fieldUses.some((use) => use.test(rest))
@@ -46,9 +49,10 @@ export function wordFilter(words: readonly string[]): Filter {
   if (words.length === 0) return { nextHint: undefined, release: () => undefined, matches: () => true }
   const patterns = words.map((word) => new RegExp(bytePattern(word), 'g'))
   const longest = words.reduce((one, other) => (other.length > one.length ? other : one))
-  // Long words are rare. The whole word may take its length in steps for each byte.
+  // Long words are rare, so scan for the longest. Use only a prefix, because the whole word may take its length in
+  // steps per byte.
   const rarest = new RegExp(bytePattern(Array.from(longest).slice(0, maxHintCharacters).join('')), 'g')
-  /** Steps for a byte. */
+  /** Steps per byte. */
   const wordSteps = words.reduce((sum, { length }) => sum + 1 + length / maxHintCharacters, 0) / 16
   let searched: Buffer | undefined
   let text = ''
@@ -77,7 +81,7 @@ export function wordFilter(words: readonly string[]): Filter {
   }
 }
 
-/** A start of -1: there is none. */
+/** A start of -1 means that the part is null. */
 function textOf(bytes: Buffer, start: number, end: number): string {
   return start < 0 ? '' : bytes.toString('latin1', start, end)
 }
@@ -98,7 +102,7 @@ function isIn(pattern: RegExp, text: string): boolean {
   return pattern.test(text)
 }
 
-/** The UTF-8 of a word in any case, with a character for each byte. */
+/** Returns a case-insensitive pattern for a word's UTF-8, with one character per byte. */
 function bytePattern(word: string): string {
   return Array.from(word, (character) => {
     const forms = [character, character.toLowerCase(), character.toUpperCase()].map(bytesAsPattern)
@@ -110,7 +114,7 @@ function bytePattern(word: string): string {
   }).join('')
 }
 
-/** Of one byte. */
+/** The length of one byte's escape. */
 const escapeLength = 4
 
 function bytesAsPattern(text: string): string {

@@ -1,37 +1,40 @@
 /**
- * The filters of one principal take turns: however many there are, a few work at a time, so that the thread has time
- * for those of others.
+ * Schedules one principal's filters in turns. Only a few work at a time, however many there are, so the thread has time
+ * for other principals.
  * Runs on: filter worker. Touches: nothing.
  */
 import type { EventLoop } from '#core/frontend/event-loop.js'
 
-/** While one waits for its records, the others work. */
+/** Several turns run at once, so that others can work while one waits for its records. */
 const defaultTurns = 4
-/** What its filters may take at once without a turn. */
+/** The most time that a principal's filters may use in a burst without a turn. */
 const maxOwedMs = 20
 
 export class PrincipalScheduler {
   private readonly maxTurns: number
   private underWay = 0
   private readonly waiting: (() => boolean)[] = []
-  /** When others will have had as much time as its filters took without a turn. */
+  /** The time at which others will have had as much time as this principal's filters used without a turn. */
   private evenAtMs = 0
-  /** No turn begins before this time. 0: its filters don't rest. */
+  /** No turn begins before this time. 0 if the principal's filters are not paused. */
   private restEndMs = 0
 
   constructor(maxTurns = defaultTurns) {
     this.maxTurns = maxTurns
   }
 
-  /** Calls `begin` when it is its turn, perhaps at once. It returns whether it takes the turn: then `end` follows. */
+  /**
+   * Calls `begin` when a turn is free, possibly at once. If `begin` returns true it has taken the turn, and `end` must
+   * follow.
+   */
   ask(begin: () => boolean): void {
     this.waiting.push(begin)
     this.next()
   }
 
-  /** A filter looked at what arrived without asking for a turn. */
+  /** Charges the time that a filter spent on new records without requesting a turn. */
   tookWithoutTurn(ms: number, nowMs: number): void {
-    // Others had none of the time that has just passed, so it pays off nothing.
+    // Others got none of the time that has just passed, so it doesn't reduce the debt.
     this.evenAtMs = Math.max(this.evenAtMs + ms, nowMs) + ms
   }
 
@@ -40,12 +43,12 @@ export class PrincipalScheduler {
   }
 
   /**
-   * A filter has just worked for `workedMs`: leaves the thread to others for as long. A turn can't end within a record,
-   * and a search that has to wait for four huge records at each of its steps takes seconds.
+   * Leaves the thread to others for as long as a filter has just worked (`workedMs`). A turn can't end within a record,
+   * and a search that waits for four huge records at each step takes seconds.
    */
   rest(workedMs: number, loop: EventLoop): void {
     const nowMs = loop.nowMs()
-    // Turns that were under way go on during a rest, and their time doesn't count towards it.
+    // Turns that already started continue during the pause, and their time doesn't count towards it.
     const endMs = Math.max(this.restEndMs + workedMs, nowMs) + workedMs
     this.restEndMs = endMs
     loop.after(endMs - nowMs, () => {

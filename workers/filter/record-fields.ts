@@ -15,10 +15,10 @@ export interface FieldPath {
   readonly steps: readonly JsonStep[]
 }
 
-/** Longer ones are not kept for longer than their record. */
+/** Longer strings are cached only while their record is current. */
 const largeText = 1000
 
-/** What is not JSON. */
+/** The fields that are not parsed as JSON. */
 const plainFields: Readonly<Record<string, Evaluate>> = {
   key: (record) => record.keyText(),
   text: (record) => record.valueText(),
@@ -33,7 +33,7 @@ const plainFields: Readonly<Record<string, Evaluate>> = {
 }
 export const fieldNames = ['value', ...Object.keys(plainFields)]
 
-/** Undefined: the expression is no field, or its place is found out for each record only. */
+/** Returns undefined if the expression is not a field, or if its path depends on the record. */
 export function pathOf(node: Node, isLocal: (name: string) => boolean): FieldPath | undefined {
   if (node.op === 'id') {
     const root = node.args as string
@@ -49,7 +49,7 @@ export function pathOf(node: Node, isLocal: (name: string) => boolean): FieldPat
   return { ...path, steps: [...path.steps, next] }
 }
 
-/** The field's value, looked for once in each record; undefined: it has no such parts. */
+/** Returns an evaluator that looks the field up once per record, or undefined if the field has no such parts. */
 export function evaluatorOf({ root, steps }: FieldPath): Evaluate | undefined {
   if (root === 'value' || (root === 'key' && steps.length > 0)) return remembered(jsonField(root, steps))
   if (steps.length === 0) return remembered(plainFields[root]!)
@@ -91,7 +91,7 @@ function jsonField(root: 'key' | 'value', steps: readonly JsonStep[]): Evaluate 
   }
 }
 
-/** As JSON where it is JSON, otherwise as text. */
+/** Returns the value parsed as JSON if possible, and otherwise as text. */
 function wholeValue(record: Candidate): unknown {
   const { buffer, valueStart, valueEnd } = record
   if (valueStart < 0) return null
@@ -117,7 +117,7 @@ function headerText(value: Uint8Array | null): string | null {
   return value === null ? null : Buffer.from(value.buffer, value.byteOffset, value.length).toString()
 }
 
-/** Whether the field is one of these texts, without making a string of it: the most usual question. */
+/** Tests whether the field is one of these texts without decoding it into a string. This is the most common test. */
 export function isOneOf({ root, steps }: FieldPath, texts: readonly string[]): Evaluate | undefined {
   const choices = texts.map((text) => ({ text, bytes: Buffer.from(text) }))
   if (root === 'key' && steps.length === 0) {

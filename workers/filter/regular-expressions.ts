@@ -1,6 +1,6 @@
 /**
- * The method `matches`. JavaScript's own regular expressions can take for ever: `(a+)+$` needs 36 s for 27 letters.
- * Those of RE2 take a time that grows with the text's length times the expression's size.
+ * The method `matches`. JavaScript's regular expressions can take exponential time: `(a+)+$` needs 36 s for 27 letters.
+ * RE2's time grows with the text's length times the expression's size.
  * Runs on: filter worker. Touches: the package's automaton, whose memory it bounds.
  */
 import { RE2JS } from 're2js'
@@ -9,19 +9,19 @@ import type { Candidate } from './candidate.js'
 import { FilterError } from './filter.js'
 import { nothing } from './nothing.js'
 
-/** Of all regular expressions in one filter. */
+/** The total over all regular expressions in one filter. */
 const maxInstructions = 2000
 /**
- * The package turns an expression into an automaton, state by state, as texts need them. That is fast for usual ones:
- * a character takes 15 ns. `.*a.{300}` would need 2^300 states, and each takes 0.3 ms. With this memory used up, the
- * expression does without. The second one in a filter may use half as much, and so on.
+ * The package builds an automaton lazily, state by state. That is fast for typical expressions, at 15 ns per character.
+ * But `.*a.{300}` would need 2^300 states, at 0.3 ms each. Once this memory is used up, the expression runs without an
+ * automaton. The second expression in a filter may use half as much, and so on.
  */
 const automatonBytes = 64 * 1024
 const minAutomatonBytes = 8 * 1024
-/** Without its automaton the package goes back and forth in short texts. It bounds that itself. */
+/** Without its automaton, the package backtracks in short texts. It bounds that work itself. */
 const maxBacktracking = 262_144
 
-/** In numbers of its tables; an instruction takes about as much memory as 50. */
+/** Measured in table entries. An instruction takes about as much memory as 50 of them. */
 const maxShortcutSize = 4000
 
 export type Matcher = (record: Candidate, text: unknown) => unknown
@@ -42,7 +42,7 @@ export class RegularExpressions {
     const engine = regex.re2Input
     const automaton = engine.dfa
     automaton.memBudget = Math.max(minAutomatonBytes, automatonBytes >> this.count++)
-    // What it could forget to begin anew.
+    // This is the memory that the package could discard in order to start over.
     automaton.stateBudget = 0
 
     let payer: Candidate | undefined

@@ -1,6 +1,6 @@
 /**
- * The text of an expression as a tree, read by a package for CEL. Names that the package knows and we don't are
- * refused where the tree becomes functions.
+ * Parses an expression into a tree, using a CEL package. Names that the package knows but we don't are rejected when
+ * the tree is compiled.
  * Runs on: filter worker. Touches: nothing.
  */
 import { Environment, ParseError } from '@marcbachmann/cel-js'
@@ -8,18 +8,18 @@ import { FilterError } from './filter.js'
 
 export interface Node {
   readonly op: string
-  /** Nodes, lists of nodes, names and values, as the operator has them. */
+  /** Nodes, lists of nodes, names or values, depending on the operator. */
   readonly args: unknown
-  /** Its first character, and the one behind it. */
+  /** The node's character range. `end` is exclusive. */
   readonly start: number
   readonly end: number
 }
 
-/** Of a text of at most 2,000 characters. Lists of ids are the longest that people write. */
+/** Limits for a text of at most 2,000 characters. Lists of ids are the longest expressions that people write. */
 const limits = { maxAstNodes: 1000, maxDepth: 50, maxListElements: 500, maxMapEntries: 0, maxCallArguments: 8 }
 const environment = new Environment({ unlistedVariablesAreDyn: true, limits })
 
-/** Throws FilterError, with the place. */
+/** Throws FilterError with the position. */
 export function readExpression(text: string): Node {
   try {
     return environment.parse(text).ast as unknown as Node
@@ -37,7 +37,7 @@ interface ParserComplaint {
   readonly range?: { readonly start: number; readonly end: number }
 }
 
-/** What other languages write. */
+/** Hints for syntax from other languages. */
 const syntaxHints: Readonly<Record<string, string>> = {
   '=': 'use == to compare',
   and: 'use && for "and"',
@@ -48,7 +48,10 @@ const syntaxHints: Readonly<Record<string, string>> = {
   like: 'use .contains("x") or .matches("x.*y")',
 }
 
-/** What to write instead of text[start, end), where the parser gave up; undefined: what it says has to do. */
+/**
+ * Suggests what to write instead of text[start, end), where parsing failed. Returns undefined if the parser's message
+ * has to do.
+ */
 function syntaxHintAt(text: string, start: number, end: number): string | undefined {
   const before = text.slice(0, start)
   if (/\bnot\s+$/i.test(before)) return 'use ! for "not"'
@@ -70,7 +73,7 @@ export function partsOf({ args }: Node): readonly Node[] {
   return args as readonly Node[]
 }
 
-/** The value that is written there; undefined: it is none that is written. */
+/** Returns a literal's value, or undefined if the node is not a literal. */
 export function literalOf(node: Node): { readonly value: unknown } | undefined {
   if (node.op === '-_') {
     const literal = literalOf(node.args as Node)
@@ -83,7 +86,7 @@ export function literalOf(node: Node): { readonly value: unknown } | undefined {
   return { value }
 }
 
-/** A text that is written there. */
+/** Returns the value of a string literal, or undefined for any other node. */
 export function textOf(node: Node): string | undefined {
   const value = literalOf(node)?.value
   return typeof value === 'string' ? value : undefined

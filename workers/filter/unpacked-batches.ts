@@ -1,5 +1,5 @@
 /**
- * The records of batches, unpacked: once for all filters that watch a partition.
+ * Caches decompressed batches, so that all filters on a partition share one decompression.
  * Runs on: filter worker. Touches: its own memory, which is bounded.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
@@ -7,11 +7,11 @@ import { type RecordBatchView } from '#core/storage/log/record-batch.js'
 import { batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import { unpack } from '../shared/unpack.js'
 
-/** What is kept, besides the newest. */
+/** The cache's size limit, not counting the newest batch. */
 const keptBytes = 32 << 20
 
 export class UnpackedBatches {
-  /** The newest last. */
+  /** In insertion order, with the newest last. */
   private readonly kept = new Map<string, Buffer>()
   private sizeBytes = 0
 
@@ -21,7 +21,7 @@ export class UnpackedBatches {
     const end = batch.position + batch.sizeBytes
     const { bytes, codec, baseOffset } = batch
     if (codec === 0) return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start)
-    // Neither is ever used again for anything else.
+    // Neither a partition id nor an offset is ever reused.
     const key = `${partitionId}:${baseOffset}`
     const known = this.kept.get(key)
     if (known !== undefined) return known

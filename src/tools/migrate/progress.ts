@@ -1,5 +1,5 @@
 /**
- * Where a migration stands, and what keeps it from being ready to finish.
+ * A migration's progress, and what keeps it from being ready to finish.
  * Runs on: main. Touches: nothing.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -7,30 +7,32 @@ import type { GroupProgress } from './group-copier.js'
 import { groupedBy } from './tasks.js'
 
 export interface Problem {
-  /** The topics, partitions or groups that have it; none if it concerns everything. */
+  /** The affected topics, partitions or groups. Empty if the problem affects everything. */
   readonly subjects: readonly string[]
   readonly message: string
   readonly remedy: string
-  /** It may pass by itself. */
+  /** Whether the problem may clear on its own. */
   readonly isPassing: boolean
 }
 
 export interface TopicProgress {
   readonly name: string
-  /** In offsets, so records that were aborted or compacted count too. */
+  /** The lag in offsets, which includes aborted and compacted records. */
   readonly behind: number
   /** False until it is known how far each partition is copied. */
   readonly isCounted: boolean
-  /** Since the look before. */
+  /** Whether the source topic was written to since the previous `look`. */
   readonly isWritten: boolean
   readonly hasOpenTransaction: boolean
-  /** The copy has all that the source had at the look before, also behind the start of a transaction. */
+  /**
+   * Whether the copy has everything that the source had at the previous `look`, even past the start of a transaction.
+   */
   readonly isLevel: boolean
 }
 
 /**
- * `blocked`: a problem needs a person. `caught-up`: it has all that the source had a moment ago.
- * `ready`: nobody uses the source any more, and everything is copied. `finished`: no topic is left to copy.
+ * `blocked`: a problem needs an operator. `caught-up`: the copy has everything that the source had a moment ago.
+ * `ready`: the source is unused, and everything is copied. `finished`: no topic is left to copy.
  */
 export type Phase = 'copying' | 'blocked' | 'caught-up' | 'ready' | 'finished'
 
@@ -39,7 +41,7 @@ export interface Progress {
   readonly topics: readonly TopicProgress[]
   readonly groups: readonly GroupProgress[]
   readonly problems: readonly Problem[]
-  /** By this process. */
+  /** The bytes copied by this process. */
   readonly copiedBytes: number
 }
 
@@ -49,7 +51,7 @@ export interface Finding {
   readonly isPassing: boolean
 }
 
-/** One for each message. */
+/** Groups the findings into one problem per message. */
 export function problemsOf(findings: readonly Finding[]): Problem[] {
   return Array.from(
     groupedBy(findings, ({ error }) => error.message),

@@ -1,5 +1,6 @@
 /**
- * Takes batches apart and puts records into new ones. A record's key, value and headers stay the bytes that they were.
+ * Splits batches into records, and packs records into new batches. A record's key, value and headers are copied byte
+ * for byte.
  * Runs on: main. Touches: the bytes it is given.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
@@ -34,7 +35,7 @@ export function bufferOf(bytes: Uint8Array): Buffer {
 export class Records {
   readonly bytes: Buffer
   offset = -1
-  /** As a consumer sees it. */
+  /** The timestamp that a consumer sees. */
   timestamp = 0
   /** Where key, value and headers are in `bytes`. */
   bodyStart = 0
@@ -89,7 +90,7 @@ export class Records {
   }
 }
 
-/** Collects records for one batch after the other. */
+/** Collects records into a batch. It can be reused after `take`. */
 export class Packer {
   count = 0
   sizeBytes = 0
@@ -113,7 +114,7 @@ export class Packer {
     this.sizeBytes = at + bytes.copy(buffer, at, bodyStart, bodyEnd)
   }
 
-  /** A batch that still has to be sealed. */
+  /** Returns the batch, which the caller must still seal. */
   take(codec: number): RecordBatchView {
     const { buffer, sizeBytes } = this
     const records =
@@ -135,14 +136,14 @@ export class Packer {
 
 export interface Stamp {
   readonly leaderEpoch: number
-  /** -1: none. */
+  /** -1 if the batch has no producer id. */
   readonly producerId: number
   readonly baseSequence: number
 }
 
 /**
- * Replaces in place what belonged to the source cluster: producer, transaction, delete horizon. Returns the bytes.
- * The CRC is adjusted, not computed again: that is faster, and the source still vouches for the records.
+ * Replaces the source cluster's fields in place (producer, transaction, delete horizon), and returns the bytes. The CRC
+ * is adjusted rather than recomputed, which is faster and keeps the records covered by the source's checksum.
  */
 export function seal(batch: RecordBatchView, stamp: Stamp, lastOffsetDelta = batch.lastOffsetDelta): Uint8Array {
   const { bytes, view, position, sizeBytes } = batch
@@ -163,7 +164,7 @@ export function seal(batch: RecordBatchView, stamp: Stamp, lastOffsetDelta = bat
 /** A batch on its way to the target. */
 export interface Outgoing {
   readonly bytes: Uint8Array
-  /** Where it has to land, and where the target's log ends then. */
+  /** The offset at which the batch must land, and the end of the target's log afterwards. */
   readonly targetOffset: number
   readonly targetEnd: number
 }

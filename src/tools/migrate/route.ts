@@ -8,23 +8,23 @@ import type { KafkaCluster } from './kafka/cluster.js'
 export interface Route {
   readonly source: KafkaCluster
   readonly target: KafkaCluster
-  /** The target is StreamBus. Kafka numbers the records itself. */
+  /** True if the target is StreamBus. Kafka assigns offsets itself. */
   readonly keepsOffsets: boolean
-  /** Patterns; none stands for all topics. */
+  /** Name patterns. An empty list selects all topics. */
   readonly topics: readonly string[]
   readonly excludedTopics: readonly string[]
   readonly excludedGroups: readonly string[]
   /** Patterns of compacted topics whose last offsets count as empty if the source returns nothing for them. */
   readonly compactedEnds?: readonly string[] | undefined
-  /** For every topic. An empty value leaves the setting out. */
+  /** Settings for every topic. An empty value omits the setting. */
   readonly overrides: Settings
-  /** Undefined: three where the target has the brokers. */
+  /** The replication factor. If undefined, it is three when the target has enough brokers. */
   readonly copies: number | undefined
-  /** The largest batch that the target's brokers take. */
+  /** The largest batch that the target's brokers accept. */
   readonly batchBytes: number
 }
 
-/** In a pattern, * stands for any text, and nothing else is special. */
+/** In a pattern, * matches any text, and no other character is special. */
 export function matches(pattern: string, name: string): boolean {
   const [first = '', ...rest] = pattern.split('*')
   const last = rest.pop()
@@ -45,7 +45,7 @@ export function isChosen({ topics, excludedTopics }: Route, name: string): boole
   return (topics.length === 0 || matchesAny(topics, name)) && !matchesAny(excludedTopics, name)
 }
 
-/** -1 leaves it to StreamBus. Kafka's own default is usually one copy. */
+/** Returns -1 to let StreamBus decide. Kafka's own default is usually one copy. */
 export function copiesOf({ copies, keepsOffsets, target }: Route): number {
   return copies ?? (keepsOffsets ? -1 : Math.min(3, target.brokers.size))
 }

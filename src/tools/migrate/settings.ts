@@ -11,11 +11,11 @@ import type { Route } from './route.js'
 
 export interface Carried {
   readonly settings: Settings
-  /** What is different on the target, in a sentence each. */
+  /** One sentence for each difference on the target. */
   readonly notes: readonly string[]
 }
 
-/** They decide which records exist, so they are set even where the source has them from its broker's defaults. */
+/** These decide which records exist, so they are set even if the source inherits them from its broker's defaults. */
 const alwaysSet = new Set([
   'cleanup.policy',
   'retention.ms',
@@ -28,7 +28,7 @@ const alwaysSet = new Set([
 const timestampType = 'message.timestamp.type'
 const oldestAllowed = 'message.timestamp.before.max.ms'
 const newestAllowed = 'message.timestamp.after.max.ms'
-/** Before Kafka 3.6 it is the only limit, for both directions. Until 4.0 it applies where the other two set none. */
+/** Before Kafka 3.6 this is the only limit, for both directions. Until 4.0 it applies if the other two set no limit. */
 const differenceAllowed = 'message.timestamp.difference.max.ms'
 const noLimit = '9223372036854775807'
 const centuryMs = 100 * 365 * 86_400_000
@@ -55,7 +55,7 @@ function withBothTimeLimits(described: readonly DescribedSetting[]): readonly De
   ]
 }
 
-/** For how long a compacted topic keeps a tombstone at least. StreamBus and Redpanda write -1 for "for ever". */
+/** The minimum time for which a compacted topic keeps a tombstone. StreamBus and Redpanda use -1 for "forever". */
 export function tombstoneMsOf(settings: Settings): number {
   const durationMs = Number(settings['delete.retention.ms'] ?? 0)
   return durationMs < 0 ? Number.POSITIVE_INFINITY : durationMs
@@ -98,7 +98,7 @@ function isAccepted(name: string, value: string): boolean {
 }
 
 function whyNotToKafka({ name, value }: DescribedSetting): string | undefined {
-  // Here flush.ms means something else, and Kafka's min.insync.replicas depends on its own brokers.
+  // In StreamBus flush.ms means something else, and Kafka's min.insync.replicas depends on its own brokers.
   if (['migrating', 'flush.ms', 'min.insync.replicas'].includes(name)) return ''
   const setting = kafkaSettingOf(name)
   if (setting === undefined) return 'Kafka has no such setting'
@@ -107,11 +107,11 @@ function whyNotToKafka({ name, value }: DescribedSetting): string | undefined {
 }
 
 export interface Target extends Pick<Route, 'keepsOffsets'> {
-  /** It may lack the two limits for timestamps, and sets none by default. */
+  /** An old Kafka may lack the two timestamp limits, and sets none by default. */
   readonly isOldKafka?: boolean
 }
 
-/** The nearest value that the target takes, where leaving the setting out would lose more. */
+/** Returns the nearest value that the target accepts, for settings where omitting them would lose more. */
 function nearestValue(
   { keepsOffsets }: Target,
   { name, value }: DescribedSetting,
@@ -134,7 +134,8 @@ export function carriedSettings(target: Target, described: readonly DescribedSet
     const nearest = nearestValue(target, setting)
     const why = nearest?.[1] ?? (target.keepsOffsets ? whyNotToStreamBus : whyNotToKafka)(setting)
     if (why === undefined || nearest !== undefined) settings[name] = nearest?.[0] ?? value
-    // A broker's defaults for what StreamBus ignores would be noted for every topic, and concern none.
+    // Skip broker defaults for settings that StreamBus ignores, because the note would appear on every topic and matter
+    // to none.
     const matters = origin === 'topic' || Object.hasOwn(rulesToStreamBus, name) || topicRowOf(name) !== undefined
     if (why !== undefined && why !== '' && matters) notes.push(`${name}=${value}: ${why}`)
   }
@@ -146,8 +147,8 @@ export function carriedSettings(target: Target, described: readonly DescribedSet
 }
 
 /**
- * With other values, Kafka would refuse old records or replace their times. StreamBus leaves the times of a copy
- * alone.
+ * With other values, Kafka would refuse old records or replace their timestamps. StreamBus keeps the timestamps of a
+ * copy.
  */
 const whileCopyingToKafka: Settings = { [oldestAllowed]: noLimit, [timestampType]: 'CreateTime' }
 
@@ -171,7 +172,7 @@ export function atFinish({ keepsOffsets }: Route, settings: Settings): Record<st
   return Object.fromEntries(suspendedOf(settings).map((name) => [name, settings[name]!]))
 }
 
-/** Null: the setting is gone. */
+/** A null value means that the setting was removed. */
 export function changesBetween(before: Settings, after: Settings): Record<string, string | null> {
   const names = Object.keys({ ...before, ...after }).filter((name) => before[name] !== after[name])
   return Object.fromEntries(names.map((name) => [name, after[name] ?? null]))

@@ -1,5 +1,5 @@
 /**
- * Small helpers for work that waits: several at a time, one after the other, again after a failure.
+ * Small helpers for asynchronous work: bounded parallelism, serialization and retries.
  * Runs on: main. Touches: timers.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -22,12 +22,15 @@ export async function inParallel<Item, Result>(
   return results
 }
 
-/** Ends early, without an error, at the signal. */
+/** Resolves early, without an error, if the signal is aborted. */
 export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
   return delay(durationMs, undefined, signal === undefined ? {} : { signal }).catch(() => undefined)
 }
 
-/** Undefined at the signal. A race with one promise for the signal would keep every result for as long as that. */
+/**
+ * Resolves with undefined on abort. Racing against one shared abort promise would keep every result alive for as long
+ * as that promise.
+ */
 export function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal): Promise<Result | undefined> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => resolve(undefined)
@@ -45,7 +48,7 @@ export function whenSlow<Result>(work: Promise<Result>, afterMs: number, onSlow:
 /** Longer than Kafka takes to replace a broker that has died. */
 const retryTimeoutMs = 30_000
 
-/** Repeats `work` while its errors are retriable, for half a minute from the first. */
+/** Retries `work` while its errors are retriable, for up to 30 seconds after the first. */
 export async function withRetries<Result>(
   work: () => Promise<Result>,
   between: () => Promise<unknown>,

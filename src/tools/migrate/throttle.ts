@@ -1,5 +1,5 @@
 /**
- * Holds the bytes that are read from a cluster to a rate, and counts them.
+ * Counts the bytes read from a cluster, and limits their rate.
  * Runs on: main. Touches: timers.
  */
 import { pause } from './tasks.js'
@@ -12,7 +12,7 @@ export class Throttle {
   /** An eighth of a second's worth, so that the load is even. */
   readonly fetchBytes: number
   private readonly bytesPerSecond: number
-  /** When all that was read so far is paid for. */
+  /** The time at which all bytes read so far are within the rate. */
   private paidMs = 0
 
   constructor(bytesPerSecond = Number.POSITIVE_INFINITY) {
@@ -24,7 +24,7 @@ export class Throttle {
   async pay(sizeBytes: number, signal?: AbortSignal): Promise<void> {
     if (sizeBytes === 0) return
     const nowMs = performance.now()
-    // The time that reading them took counts, up to a tenth of a second.
+    // Credit the time spent reading the bytes, up to 100 ms.
     this.paidMs = Math.max(this.paidMs, nowMs - 100) + (sizeBytes / this.bytesPerSecond) * 1000
     if (this.paidMs > nowMs) await pause(this.paidMs - nowMs, signal)
     this.totalBytes += sizeBytes

@@ -2,7 +2,8 @@
  * Makes the target's topics follow their plans: creates them, adds partitions, changes settings.
  * Runs on: main. Touches: the target and its ledger.
  *
- * Every step can be repeated, and the ledger is written last. So a run that is killed anywhere is simply started again.
+ * Every step is repeatable and the ledger is written last, so a run that is killed at any point can simply be
+ * restarted.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { expected } from './failure.js'
@@ -15,7 +16,7 @@ import { inParallel } from './tasks.js'
 import type { BegunPlan, NewPlan } from './topic-plans.js'
 
 export interface Changes {
-  /** Plan again: more is to be done. */
+  /** If true, the caller must plan again, because more work remains. */
   readonly hasChanged: boolean
   readonly problems: ReadonlyMap<string, StreamBusError>
 }
@@ -72,7 +73,7 @@ async function begin(route: Route, plan: NewPlan, targetId: string): Promise<Top
   }
 }
 
-/** Only what has changed on the source is set, so what an operator has set on the target stays. */
+/** Sets only what has changed on the source, so that an operator's settings on the target are kept. */
 async function follow(route: Route, plan: BegunPlan, report: (event: string) => void): Promise<TopicNote[]> {
   const { name, settings, overrides } = plan
   const { note } = plan.entry

@@ -30,9 +30,9 @@ interface Known extends Carried {
   readonly name: string
   readonly source: TopicView
   readonly overrides: Settings
-  /** The source compacts it. */
+  /** Whether the source compacts the topic. */
   readonly isCompacted: boolean
-  /** For how long the source keeps a tombstone at least; infinity unless it compacts. */
+  /** The minimum time for which the source keeps a tombstone; infinity if it doesn't compact. */
   readonly tombstoneMs: number
 }
 
@@ -65,9 +65,9 @@ export function isBegun(plan: TopicPlan): plan is BegunPlan {
 export class Planner {
   readonly ledger: Ledger
   private readonly route: Route
-  /** That of an earlier migration in the other direction. */
+  /** The ledger of an earlier migration in the opposite direction. */
   private readonly sourceLedger: Ledger
-  /** It is read at most once for each call of `plans`, and only if a topic needs it. */
+  /** The source's ledger is read at most once per call of `plans`, and only if a topic needs it. */
   private sourceLedgerRead: Promise<void> | undefined
 
   constructor(route: Route) {
@@ -76,7 +76,7 @@ export class Planner {
     this.sourceLedger = new Ledger(route.source)
   }
 
-  /** All that could be chosen. */
+  /** The names of all source topics that can be selected. */
   get sourceNames(): string[] {
     const isOwn = ({ name, isInternal }: TopicView) => isInternal || isReservedTopicName(name) || name === ledgerTopic
     return [...this.route.source.topics.values()].filter((view) => !isOwn(view)).map(({ name }) => name)

@@ -1,5 +1,5 @@
 /**
- * Reads all that is copied from both clusters, and compares it. It changes nothing, and can run beside the copy.
+ * Reads everything that was copied from both clusters and compares it. It changes nothing, and can run during the copy.
  * Runs on: main. Touches: both clusters, reading.
  */
 import { createHash } from 'node:crypto'
@@ -99,7 +99,7 @@ async function verifyOne(
   const differences = compared.difference === undefined ? [] : [compared.difference]
   if (compared.missing !== undefined && differences.length === 0)
     differences.push(missingRecords(compared.missing, route, endOffsets !== undefined))
-  // Only then is it certain that no later record explains it.
+  // Only if the copy has reached the source's end is it certain that no later record explains the extra one.
   const isAll =
     compared.unexplained !== undefined && (await allBoundsOf(route.source, [copy]))[0]!.endOffset === endOffset
   if (isAll && differences.length === 0) differences.push(missedDeletions(compared, endOffsets !== undefined))
@@ -110,7 +110,7 @@ async function verifyOne(
   }
   if (deleted > 0 && route.keepsOffsets)
     differences.push(`someone has deleted the offsets below ${target.startOffset} on ${route.target.name}`)
-  // The last offsets wait for the finish if they have no records.
+  // A gap at the end of the log is not copied until the finish.
   const rest = new LogReader(route.source, copy.sourceLog, endOffset, source.stableOffset)
   const isGap = behind > 0 && (await rest.nextBatch().catch(expected)) === undefined
   return { topic, behind: isGap ? source.endOffset - source.stableOffset : behind, deleted, differences, compared }

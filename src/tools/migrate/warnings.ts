@@ -1,5 +1,5 @@
 /**
- * What doesn't stop a migration, but may need a person.
+ * Warnings about conditions that don't stop a migration but may need an operator.
  * Runs on: main. Touches: both clusters, reading.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -23,8 +23,8 @@ export function transactionHint({ keepsOffsets }: Route): string {
 }
 
 /**
- * `before`: by `placeText`, read before the groups' offsets. The bounds are read again after them, so that clients
- * which simply go on don't look like either case.
+ * `before` is keyed by `placeText`, and was read before the groups' offsets. The bounds are read again afterwards, so
+ * that clients which are simply making progress trigger neither warning.
  */
 export async function sourceWarnings(
   route: Route,
@@ -50,7 +50,7 @@ export async function sourceWarnings(
   return [...(held.length === 0 ? [] : [open]), ...beyond.values()]
 }
 
-/** A group that rarely runs loses its position if the target forgets offsets sooner than the source. */
+/** A group that rarely runs loses its position if the target expires offsets sooner than the source. */
 export async function offsetRetentionWarnings(route: Route, groupCount: number): Promise<string[]> {
   const { source, target, keepsOffsets } = route
   const key = 'offsets.retention.minutes'
@@ -68,7 +68,7 @@ export async function offsetRetentionWarnings(route: Route, groupCount: number):
   ]
 }
 
-/** What the source has behind the end of finished copies. */
+/** Warns about source records past the end of finished copies. */
 export async function leftRecordWarnings({ source }: Route, plans: readonly BegunPlan[]): Promise<string[]> {
   const places = plans.flatMap(({ source: topic, entry: { endOffsets } }) =>
     endOffsets === undefined
@@ -86,7 +86,10 @@ export async function leftRecordWarnings({ source }: Route, plans: readonly Begu
   return left.length === 0 ? [] : [`${source.name} has records that were not copied: ${someOf(left)}. ${rescueHint}`]
 }
 
-/** Groups that use finished topics on the source. One that has stopped shows only until the target's has passed it. */
+/**
+ * Warns about groups that use finished topics on the source. A stopped group is reported only until its offsets on the
+ * target have passed those on the source.
+ */
 export async function leftGroupWarnings({ source, target }: Route, plans: readonly BegunPlan[]): Promise<string[]> {
   const entries = new Map(plans.filter(({ state }) => state === 'finished').map(({ name, entry }) => [name, entry]))
   if (entries.size === 0) return []
@@ -111,7 +114,7 @@ export async function leftGroupWarnings({ source, target }: Route, plans: readon
   }
 }
 
-/** Nothing records for how long a copy was stopped or behind. Its whole time is the upper bound. */
+/** Nothing records how long a copy was stopped or lagging, so its total duration serves as the upper bound. */
 export function tombstoneWarnings(plans: readonly BegunPlan[], verifyCommand: string): string[] {
   const names = plans
     .filter(({ entry, tombstoneMs }) => entry.finishedMs! - entry.begunMs > tombstoneMs)

@@ -9,18 +9,18 @@ import type { Axis } from './scale.js'
 export type Point = readonly [x: number, y: number]
 
 export interface Series {
-  /** Said at its points. */
+  /** Shown in the tooltips of its points. */
   readonly name: string
   /** `run1` to `run8`, `late`: see the style. */
   readonly colour: string
   readonly isDashed?: boolean
   readonly isFaint?: boolean
   readonly points: readonly Point[]
-  /** These can be pointed at, and say this. */
+  /** Points that show a tooltip, with its text. */
   readonly hints?: readonly (readonly [x: number, y: number, text: string])[]
 }
 
-/** Where a bound lies. */
+/** The position of a bound. */
 export interface Mark {
   readonly x: number
   readonly y: number
@@ -40,17 +40,17 @@ export interface Band {
 
 export interface PlotOptions {
   readonly title: string
-  /** For who can't see it: what it shows, in a sentence. */
+  /** A one-sentence description for screen readers. */
   readonly description: string
   readonly x: Axis
   readonly y: Axis
   readonly series: readonly Series[]
   readonly marks?: readonly Mark[]
   readonly bands?: readonly Band[]
-  /** Of the drawing, in its own units. */
+  /** The size of the drawing, in SVG units. */
   readonly width?: number
   readonly height?: number
-  /** Without the names of the horizontal axis: another plot below has them. */
+  /** Omits the horizontal axis labels, because a plot below has them. */
   readonly isUpper?: boolean
 }
 
@@ -96,7 +96,7 @@ function bandOf({ from, to, colour, text, label }: Band, toX: To, bottom: number
 ${label === undefined ? undefined : flag}</g>`
 }
 
-/** So few points are shown as such: a line between two seconds is no measurement. */
+/** A series with at most this many points also gets dots, because the line between two seconds is not a measurement. */
 const maxDots = 15
 
 function lineOf({ name, colour, isDashed, isFaint, points, hints = [] }: Series, toX: To, toY: To): Markup {
@@ -116,7 +116,7 @@ function lineOf({ name, colour, isDashed, isFaint, points, hints = [] }: Series,
   return html`${line}${dots}${spots}`
 }
 
-/** A bar across, like a bar to jump over, with a stand to the axis below. */
+/** Draws a short horizontal bar with a vertical stem. */
 function markOf({ x, y, isHeld, text }: Mark, toX: To, toY: To): Markup {
   const [cx, cy] = [toX(x), toY(y)]
   return html`<g class="mark ${isHeld ? 'good' : 'bad'}"><title>${text}</title>

@@ -1,13 +1,13 @@
 /**
- * Markup that can't be made of foreign text by mistake: whatever is put into a template is escaped, unless it is markup
- * itself.
+ * Markup that can't be built from untrusted text by mistake: every value in a template is escaped unless it is itself
+ * markup.
  * Runs on: main. Touches: nothing.
  */
 
 export class Markup {
   readonly text: string
 
-  /** Only for what was made here. */
+  /** Pass only text that this program generated. */
   constructor(text: string) {
     this.text = text
   }
@@ -16,7 +16,7 @@ export class Markup {
 export type Part = Markup | string | number | undefined | readonly Part[]
 
 /**
- * Texts and numbers are escaped, lists are put together, undefined is nothing. Fits HTML and SVG, text and attributes.
+ * Escapes strings and numbers, concatenates lists, and omits undefined. Safe for text and attributes in HTML and SVG.
  */
 export function html(pieces: TemplateStringsArray, ...parts: readonly Part[]): Markup {
   let text = pieces[0]!

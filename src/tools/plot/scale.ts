@@ -1,5 +1,5 @@
 /**
- * Where values lie on an axis, and which of them are named there.
+ * Maps values to positions on an axis, and chooses its ticks.
  * Runs on: main. Touches: nothing.
  */
 import { shortCountText } from '#core/base/text/quantities.js'
@@ -12,7 +12,7 @@ export interface Tick {
 export interface Axis {
   readonly title: string
   readonly ticks: readonly Tick[]
-  /** From 0 to 1 along the axis. */
+  /** Returns the position along the axis, from 0 to 1. */
   place(value: number): number
 }
 
@@ -60,7 +60,7 @@ function roundedUp(value: number): number {
   return ([1, 2, 5, 10].find((factor) => factor * power >= value) ?? 10) * power
 }
 
-/** Percent by its nines: 90, 99 and 99.9 are as far from one another as the last counts. */
+/** A percentile axis scaled by nines, so that 90, 99 and 99.9 are evenly spaced. */
 export function ninesAxis(title: string, highestNines: number): Axis {
   const named = [0, 50, 90, 99, 99.9, 99.99, 99.999, 99.9999]
   const ticks = named.map((percent) => ({ at: percent, text: `${percent}` }))
@@ -91,7 +91,7 @@ function clamp(share: number): number {
   return Number.isFinite(share) ? Math.min(1, Math.max(0, share)) : 0
 }
 
-/** Of any number of values; a spread of them into Math.max has a limit. */
+/** Works for any number of values, unlike spreading them into Math.max. */
 export function maxOf(values: readonly number[]): number {
   return values.reduce((most, value) => Math.max(most, value), Number.NEGATIVE_INFINITY)
 }

@@ -1,5 +1,5 @@
 /**
- * Tells which batches of a pass are aborted, reading the log's index a window at a time.
+ * Determines which batches of a pass are aborted, reading the log's index one window at a time.
  * Runs on: job workers. Touches: the partition's .aborted files (reads).
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -10,7 +10,7 @@ import { type AbortedRange, abortedWindow, isAbortedBy } from '#core/storage/tra
 import type { Disk } from '../../shared/disk.js'
 import { AbortedIndex } from '../../shared/segmented-log/aborted-index.js'
 
-/** Well above what can be open at one offset. */
+/** Well above the number of transactions that can be open at one offset. */
 const maxInWindow = 5 * fixedLimits.transactionsPerPartition
 
 export class AbortedBatches {

@@ -1,6 +1,6 @@
 /**
- * Takes the dead records out of batches. The others keep their bytes, and each batch keeps its range of offsets and its
- * producer's sequence.
+ * Removes the dead records from batches. The other records keep their bytes, and each batch keeps its offset range and
+ * its producer's sequence.
  * Runs on: job workers. Touches: the bytes it is given.
  */
 import { writeInt64 } from '#core/base/bytes/int64.js'
@@ -18,7 +18,7 @@ import { bufferOf, type EntryCursor } from '../../shared/key-runs/entry.js'
 import { unpack } from '../../shared/unpack.js'
 import { pack, type Packed } from './pack.js'
 
-/** Every reader and every other broker takes a batch of this size. */
+/** Every reader and every other broker accepts a batch of this size. */
 const safeBatchBytes = 1 << 20
 
 class RecordSlices extends RecordReader {
@@ -32,7 +32,7 @@ export class BatchFilter {
   removedRecords = 0
   /** The first dead record that had to stay, because the rest of its batch would have grown too large. */
   stuckOffset = Number.POSITIVE_INFINITY
-  /** Of the last batch, unpacked. */
+  /** The uncompressed size of the last batch. */
   handledBytes = 0
   private readonly dead: EntryCursor
   private readonly maxBytes: number
@@ -50,7 +50,7 @@ export class BatchFilter {
     this.nextDead = this.dead.next() ? this.dead.mark : Number.POSITIVE_INFINITY
   }
 
-  /** Batches must come in order. Undefined: no record is left. */
+  /** Batches must be passed in order. Returns undefined if no record is left. */
   filter(batch: RecordBatchView): RecordBatchView | undefined {
     const firstDead = this.nextDead
     assert(firstDead >= batch.baseOffset, 'a dead record was passed over')
@@ -71,7 +71,7 @@ export class BatchFilter {
     return rebuilt(batch, packed, count, maxTimestamp)
   }
 
-  /** Instead of `filter`, for an aborted batch. */
+  /** Call this instead of `filter` for an aborted batch. */
   drop(batch: RecordBatchView): undefined {
     this.handledBytes = batch.sizeBytes
     this.removedRecords += batch.recordCount
@@ -97,14 +97,14 @@ export class BatchFilter {
   }
 }
 
-/** The same batch outside of any transaction. */
+/** Returns the batch without its transactional flag. */
 function ordinary(batch: RecordBatchView): RecordBatchView {
   if (!batch.isTransactional) return batch
   const bytes = batch.bytes.subarray(batch.position + batchHeaderBytes, batch.position + batch.sizeBytes)
   return rebuilt(batch, { codec: batch.codec, bytes }, batch.recordCount, batch.maxTimestamp)
 }
 
-/** The header alone. It names no codec, because most can't unpack zero bytes. */
+/** Returns only the batch's header. It names no codec, because most codecs can't decompress zero bytes. */
 export function emptied(batch: RecordBatchView, timestamp: number): RecordBatchView {
   return rebuilt(batch, { codec: 0, bytes: new Uint8Array(0) }, 0, timestamp)
 }

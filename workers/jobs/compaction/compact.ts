@@ -2,11 +2,11 @@
  * The job's side of one pass over a partition: finds the dead records, then stages segments without them.
  * Runs on: job workers. Touches: segments (reads), temporary files.
  *
- * Segments are replaced from the oldest on, and a record goes only for a later one that stays. So the log has the
- * latest record of every key wherever the pass stops.
+ * Segments are replaced oldest first, and a record is removed only in favour of a later one that stays. So wherever the
+ * pass stops, the log has the latest record of every key.
  *
- * Aborted batches go, and committed ones become ordinary batches. After that a marker matters only to a copy that still
- * has its transaction as it was written, so it expires as a tombstone does.
+ * Aborted batches are removed, and committed ones become ordinary batches. A marker then matters only to a replica that
+ * still has the original transaction, so it expires like a tombstone.
  */
 import { assert } from '#core/base/errors/assert.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -24,7 +24,10 @@ import { AbortedBatches } from './aborted-batches.js'
 import { SegmentStage } from './segment-stage.js'
 import { type Work, Workspace } from './workspace.js'
 
-/** Yields bytes as any Work does, and staged segments: continue it with whether the shard has swapped them in. */
+/**
+ * Yields byte counts like any Work, and also staged segments. Resume it with whether the shard has swapped the segment
+ * in.
+ */
 export type Compaction = Generator<number | StagedSegment, CompactionResult, boolean>
 
 const sortMemoryBytes = 8 << 20
@@ -39,7 +42,7 @@ export function* compact(disk: Disk, plan: CompactionPlan, memoryBytes = sortMem
     for (const group of groupsOf(segments, plan.config)) {
       const staged = yield* rewrite(space, group, filter, outcomes)
       if (!(yield staged)) throw new Error('the shard has cancelled the pass')
-      // Only now: the last thread to let go of a removed file waits while its blocks are freed.
+      // Close only after the swap, because the last thread to close a removed file waits while its blocks are freed.
       space.closeSources()
     }
     const uniqueOffset = Math.min(segments.at(-1)!.endOffset, filter.stuckOffset)
@@ -49,7 +52,10 @@ export function* compact(disk: Disk, plan: CompactionPlan, memoryBytes = sortMem
   }
 }
 
-/** A segment's largest time should be that of a record. But one without any time would age anew from this pass. */
+/**
+ * A segment's largest timestamp should come from a record. But a segment without any timestamp would start ageing again
+ * from this pass.
+ */
 function timeOfEmpty(batch: RecordBatchView, { maxTimestamp }: SegmentStage, endOffset: number): number {
   if (maxTimestamp > 0) return maxTimestamp
   return batch.lastOffset + 1 === endOffset ? batch.maxTimestamp : Math.min(0, batch.maxTimestamp)
@@ -74,7 +80,7 @@ function* rewrite(
         }
         const left = outcomes.isAborted(batch) ? filter.drop(batch) : filter.filter(batch)
         if (left !== undefined) stage.add(left)
-        // A segment ages by its file's time only if it begins with a batch without a timestamp.
+        // A segment ages by its file's modification time only if its first batch has no timestamp.
         else if (space.mustStay(batch, endOffset) || (writeMs >= 0 && stage.isEmpty)) {
           stage.add(emptied(batch, writeMs < 0 ? timeOfEmpty(batch, stage, endOffset) : -1))
         }

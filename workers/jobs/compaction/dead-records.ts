@@ -30,7 +30,7 @@ import type { Work, Workspace } from './workspace.js'
 export interface CountedSegment extends SourceSegment {
   recordCount: number
   deadCount: number
-  /** It has batches without records that nothing needs, or batches that are still marked as transactional. */
+  /** Whether it has unneeded empty batches, or batches that are still marked as transactional. */
   hasLeftovers: boolean
 }
 
@@ -38,7 +38,7 @@ export interface DeadRecords {
   readonly segments: readonly CountedSegment[]
   /** Ascending. */
   readonly offsets: EntryCursor
-  /** Of the first tombstone or marker that stays for now; -1: none. */
+  /** The offset of the first tombstone or marker that this pass keeps, or -1 if there is none. */
   readonly tombstoneOffset: number
 }
 
@@ -55,7 +55,7 @@ class Search {
   private readonly keys: KeySorter
   private readonly outcomes: AbortedBatches
   private markerOffset = -1
-  /** Of streams only: the offsets below which their keys' records are dead. */
+  /** For streams only: for each key, the offset below which its records are dead. */
   private readonly cuts: KeySorter | undefined
 
   constructor(space: Workspace) {
@@ -93,7 +93,7 @@ class Search {
     const bytes = bufferOf(records.bytes)
     let name = ''
     while (records.next()) {
-      // It was written before the topic was compacted, and nothing replaces it.
+      // A record without a key was written before the topic became compacted, and nothing replaces it.
       if (records.keyStart < 0) continue
       name = nameOfKey(bytes, records.keyStart, records.keyEnd)
       if (keys.add(name, markOf(records.offset, records.valueStart < 0))) yield* keys.spill()

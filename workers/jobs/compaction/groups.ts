@@ -5,9 +5,9 @@
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import type { CountedSegment } from './dead-records.js'
 
-/** Each is open until its swap, and the shard removes their files within one turn. */
+/** Each segment of a group stays open until the swap, and the shard removes all their files in one turn. */
 const maxSegments = 32
-/** What is left of them is only an estimate, and a segment can't pass 2 GiB. */
+/** The size after compaction is only an estimate, and a segment can't exceed 2 GiB. */
 const maxSourceBytes = 2 ** 30
 const maxOffsets = 2 ** 31
 
@@ -16,7 +16,7 @@ const isChanged = ({ deadCount, hasLeftovers }: CountedSegment): boolean => dead
 const liveBytesOf = ({ sizeBytes, deadCount, recordCount }: CountedSegment): number =>
   sizeBytes * (1 - deadCount / Math.max(1, recordCount))
 
-/** In the order of their offsets. */
+/** Returns the groups in offset order. */
 export function groupsOf(segments: readonly CountedSegment[], config: TopicConfig): CountedSegment[][] {
   const groups: CountedSegment[][] = []
   for (const segment of segments) {
@@ -37,7 +37,9 @@ function canMerge(group: readonly CountedSegment[], config: TopicConfig): boolea
   return isWorthIt && areAlike && periodOf(first, config) === periodOf(last, config)
 }
 
-/** A segment expires with its newest record. Old records that were merged with ever newer ones would never expire. */
+/**
+ * A segment expires with its newest record, so old records that kept being merged with newer ones would never expire.
+ */
 function periodOf({ maxTimestamp, untimedWriteMs }: CountedSegment, { retentionMs }: TopicConfig): number {
   return retentionMs < 0 ? 0 : Math.floor(Math.max(maxTimestamp, untimedWriteMs) / Math.max(1, retentionMs / 8))
 }

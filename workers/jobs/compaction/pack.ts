@@ -1,5 +1,5 @@
 /**
- * Compresses the records that are left of a batch.
+ * Compresses the remaining records of a batch.
  * Runs on: job workers. Touches: the module loader, once a package.
  */
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
@@ -14,8 +14,8 @@ export interface Packed {
 }
 
 /**
- * The producer may have compressed harder than this does. Then gzip gets a try, which every client reads.
- * Undefined: the records don't fit into `maxBytes`.
+ * The producer may have compressed harder than this does. In that case, tries gzip, which every client can read.
+ * Returns undefined if the records don't fit into `maxBytes`.
  */
 export function pack(records: Buffer, codec: number, maxBytes: number): Packed | undefined {
   // The batch was unpacked before, so its package is installed.
@@ -26,7 +26,7 @@ export function pack(records: Buffer, codec: number, maxBytes: number): Packed |
   const { bytes } = packed
   if (bytes.length > maxBytes) return undefined
   if (packed.codec === 0) return packed
-  // The original is about to be deleted.
+  // Verify the round trip, because the original is about to be deleted.
   const readBack = unpack(packed.codec, bytes, 0, bytes.length, defaultMaxDecompressedBytes)
   assert(records.equals(readBack), 'compressed records unpack to something else')
   return packed

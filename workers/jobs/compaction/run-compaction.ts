@@ -14,14 +14,14 @@ import { compact } from './compact.js'
 export interface CompactionJob {
   readonly kind: 'compact'
   readonly plan: CompactionPlan
-  /** Takes staged segments, and answers each with whether it was swapped in. */
+  /** Receives staged segments, and replies to each with whether it was swapped in. */
   readonly port: MessagePort
   /** A Float64 that main keeps up to date. */
   readonly bytesPerSecond: SharedArrayBuffer
   readonly diskModule: string | undefined
 }
 
-/** The event loop turns at least this often, because native codecs free their memory only then. */
+/** Yield to the event loop at least this often, because native codecs free their memory only then. */
 const sliceBytes = 256 * 1024
 
 export async function runCompaction(job: CompactionJob): Promise<CompactionResult> {
