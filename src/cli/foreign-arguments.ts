@@ -1,6 +1,6 @@
 /**
- * What people type out of habit from kafka-topics.sh, kafka-console-*.sh, rpk, kcat and nats: it works, or the error
- * names our command.
+ * Arguments that people type out of habit from kafka-topics.sh, kafka-console-*.sh, rpk, kcat and nats. Each either
+ * works, or gives an error that names our command.
  * Runs on: main. Touches: nothing.
  */
 import type { Command } from 'commander'
@@ -21,15 +21,15 @@ import {
 interface ForeignArgument {
   /** A command, or a command with an option; `*` is any command. */
   readonly typed: string
-  /** It means this. Empty: the option's value is the command's first argument. */
+  /** Our equivalent. Empty if the option's value becomes the command's first argument. */
   readonly ours?: string
-  /** Of an option without a value: we do that anyway. */
+  /** Marks an option without a value that asks for our default behaviour. */
   readonly isDefault?: true
-  /** Of an option: its value, as ours reads it. */
+  /** Translates an option's value for our option. */
   readonly value?: (text: string) => string
-  /** Of a command: its options that mean something else in the tool that it comes from. */
+  /** For a command, the options that mean something else in the original tool. */
   readonly options?: OptionTranslations
-  /** There is no such thing: why, and what to do. PROGRAM is how the command line was called. */
+  /** The error and remedy if we have no equivalent. PROGRAM stands for how the command line was invoked. */
   readonly instead?: readonly [message: string, remedy: string]
 }
 
@@ -132,8 +132,8 @@ export const foreignArguments: readonly ForeignArgument[] = [
 const byTyped = new Map(foreignArguments.map((foreignArgument) => [foreignArgument.typed, foreignArgument]))
 
 /**
- * The arguments as our commands have them; what we know stays as it is. Throws USAGE with what to do instead.
- * `called`: what to type for this program.
+ * Translates foreign arguments to ours, and leaves ours unchanged. Throws USAGE with the alternative if there is no
+ * equivalent. `called` is how to invoke this program.
  */
 export function translateForeignArguments(
   program: Command,
@@ -172,7 +172,7 @@ export function translateForeignArguments(
       const after = argv.slice(at + 1)
       if (value === undefined && after[0] !== undefined) after[0] = translate(after[0])
       if (ours !== '') return again([...before, value === undefined ? ours : `${ours}=${translate(value)}`, ...after])
-      // Right after the command: `produce --topic orders FILE` has two arguments.
+      // Insert the value right after the command, because `produce --topic orders FILE` has two arguments.
       before.splice((places.at(-1) ?? -1) + 1, 0, ...(value === undefined ? after.splice(0, 1) : [value]))
       return again([...before, ...after])
     }
@@ -218,7 +218,7 @@ function findForeignArgument(typed: string, called: string): ForeignArgument | u
 
 function optionOf(command: Command, flag: string): { readonly required: boolean } | undefined {
   if (flag === '-h' || flag === '--help') return { required: false }
-  // A value may be written to a short option: -n5.
+  // A value may be attached to a short option, as in -n5.
   const short = flag.startsWith('--') ? undefined : flag.slice(0, 2)
   for (let of: Command | null = command; of !== null; of = of.parent) {
     const found = of.options.find((option) => option.long === flag || (short !== undefined && option.short === short))

@@ -4,7 +4,7 @@
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
-/** For each option, the words that take the place of it and its value. */
+/** For each option, returns the words that replace it and its value. */
 export type OptionTranslations = Readonly<Record<string, (value: string) => readonly string[]>>
 
 /** Kafka's tools read a time without a zone as UTC, and accept a zone without minutes. */
@@ -20,7 +20,7 @@ export function kafkaOffset(text: string): string {
   return /^-\d+$/.test(text) ? 'earliest' : text
 }
 
-/** An ISO 8601 duration, as the time that long ago. */
+/** Converts an ISO 8601 duration to the time that long ago. */
 export function kafkaDuration(text: string): string {
   const parts = /^P(?=.*\d)(\d+D)?(?:T(\d+H)?(\d+M)?(\d+(?:\.\d+)?S)?)?$/i.exec(text)
   if (parts === null) throw usage(`--by-duration is "${text}"`, 'Give a duration such as PT1H or P2DT30M.')
@@ -73,7 +73,8 @@ export const rpkProduce: OptionTranslations = {
 }
 
 /**
- * The arguments with these options translated. Throws USAGE if one is repeated, since only its last value would count.
+ * Returns the arguments with these options translated. Throws USAGE if one is repeated, since only its last value would
+ * count.
  */
 export function translated(argv: readonly string[], options: OptionTranslations): string[] {
   const words: string[] = []

@@ -5,7 +5,7 @@
  */
 import type { Client, ConsumerOptions, StartPoint } from '#src/client/index.js'
 
-/** With more, a few that are missing don't matter, and reading twice does. */
+/** Above this count, a few missing records matter less than the cost of reading twice. */
 const maxCounted = 1000
 const maxOffsets = 100_000
 

@@ -6,10 +6,10 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 const lineFeed = 10
 
-/** Lines without their ends, whatever the chunks; a last line without an end counts. */
+/** Yields lines without their terminators, across chunk boundaries. An unterminated last line counts too. */
 export class LineSplitter {
   private readonly maxBytes: number
-  /** The beginning of a line whose end has not come. */
+  /** The start of a line that is not complete yet. */
   private pieces: Buffer[] = []
   private piecesBytes = 0
   private lineCount = 0
@@ -18,7 +18,10 @@ export class LineSplitter {
     this.maxBytes = maxBytes
   }
 
-  /** The lines that the chunk completes: views, valid as long as it is not changed. Throws for one that is too long. */
+  /**
+   * Yields the lines that the chunk completes, as views that are valid while the chunk is unchanged. Throws if a line
+   * is too long.
+   */
   *push(chunk: Buffer): Generator<Buffer> {
     let start = 0
     for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed, start)) {
@@ -28,7 +31,7 @@ export class LineSplitter {
     if (start < chunk.length) this.keep(chunk.subarray(start))
   }
 
-  /** A line has begun whose end has not come. */
+  /** Whether an incomplete line is buffered. */
   get isInsideLine(): boolean {
     return this.piecesBytes > 0
   }

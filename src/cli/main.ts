@@ -1,6 +1,6 @@
 /**
- * The command line: `streambus` and `streambus-cli`. What a command needs is loaded when it is run, so that help and
- * version come at once.
+ * The command line: `streambus` and `streambus-cli`. Each command loads its code on demand, so that help and version
+ * print at once.
  * Runs on: main. Touches: the process's arguments, streams and exit code.
  */
 import { releaseVersion } from '#core/version.js'
@@ -8,7 +8,7 @@ import { calledBy } from './called-by.js'
 import { ExitCode } from './exit-code.js'
 import { parseBrokerArguments } from './plain-arguments.js'
 
-/** Runs one command; resolves with the exit code, which it also leaves to the process. */
+/** Runs one command. Resolves with the exit code, and also sets it on the process. */
 export async function main(argv: readonly string[]): Promise<number> {
   const exitCode = await run(argv)
   process.exitCode = exitCode

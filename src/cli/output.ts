@@ -11,25 +11,25 @@ import { hideProgress } from '#src/terminal/progress-line.js'
 import { countText } from '#core/base/text/quantities.js'
 import { padEnd, widthOf } from '#src/terminal/text-width.js'
 
-/** One line for people; never on stdout. It may name what others wrote. */
+/** Prints a line for people, never on stdout. It may quote untrusted text. */
 export function printStderr(line: string): void {
   hideProgress()
   process.stderr.write(`${visible(line)}\n`)
 }
 
-/** What happens on the way: a line, or with --json an object with `notice`. */
+/** Prints an event during a command: a line, or with --json an object with `notice`. */
 export function notice({ isJson }: Pick<Invocation, 'isJson'>, message: string): void {
   printStderr(isJson ? jsonText({ notice: { message } }) : message)
 }
 
-/** What came of it: a line, or with --json an object with `summary`. */
+/** Prints a command's summary: a line, or with --json an object with `summary`. */
 export function summary({ isJson }: Invocation, text: string, facts: Readonly<Record<string, unknown>>): void {
   printStderr(isJson ? jsonText({ summary: facts }) : text)
 }
 
 let isGuarded = false
 
-/** Whoever reads the lines may stop early (`| head`): that is no error, and there is nobody left to print for. */
+/** Exits successfully if the reader closes the pipe early, as `| head` does. */
 function endWithReader(): void {
   if (isGuarded) return
   isGuarded = true
@@ -39,7 +39,7 @@ function endWithReader(): void {
   })
 }
 
-/** As it is. */
+/** Prints the text unchanged. */
 export function printText(text: string): void {
   endWithReader()
   process.stdout.write(text)
@@ -53,13 +53,13 @@ export function printJson(value: unknown): void {
   printLine(jsonText(value, 2))
 }
 
-/** The answer of a command that changes something: a line, or with --json an object. */
+/** Prints the result of a command that changes something: a line, or with --json an object. */
 export function printOutcome({ isJson }: Invocation, line: string, facts: Readonly<Record<string, unknown>>): void {
   if (isJson) printJson(facts)
   else printLine(line)
 }
 
-/** Columns under their heads, numbers to the right; cut to the width of a terminal. */
+/** Prints a table with right-aligned numbers, truncated to the terminal's width. */
 export function printTable(
   heads: readonly string[],
   rows: readonly (readonly Cell[])[],
@@ -70,7 +70,7 @@ export function printTable(
   for (const line of tableLines(heads, rows, { ...options, widthColumns, styleHead: bold })) printLine(line)
 }
 
-/** Names and values, one a line. */
+/** Prints names and values, one pair per line. */
 export function printFacts(facts: readonly (readonly [string, Cell])[]): void {
   const width = Math.max(...facts.map(([name]) => widthOf(name)))
   for (const [name, value] of facts) printLine(`${padEnd(name, width)}  ${visibleInLine(String(value))}`)
@@ -80,9 +80,9 @@ export function printHeading(text: string): void {
   printLine(coloursFor(process.stdout).bold(text))
 }
 
-/** stdout with backpressure, that knows when nobody reads it any more. */
+/** Writes to stdout with backpressure, and detects when the reader is gone. */
 export class DataOutput {
-  /** The reader closed the pipe: there is nobody to write for. */
+  /** True once the reader has closed the pipe. */
   isClosed = false
   private readonly onClosed: () => void
 
@@ -102,17 +102,17 @@ export class DataOutput {
     await once(process.stdout, 'drain').catch(() => {})
   }
 
-  /** Resolves when the bytes are with the system: their buffer may be used again. */
+  /** Resolves once the system has taken the bytes, so that their buffer can be reused. */
   async writeThrough(bytes: Uint8Array): Promise<void> {
     if (this.isClosed || bytes.length === 0) return
     await new Promise<void>((resolve) => process.stdout.write(bytes, () => resolve()))
   }
 }
 
-/** Calls at Ctrl-C or SIGTERM; the second one ends the process as the system would. */
+/** Calls `interrupt` on Ctrl-C or SIGTERM. A second one ends the process in the default way. */
 export function onInterrupt(interrupt: () => void): () => void {
   const onKey = () => {
-    // The terminal shows ^C where the cursor was; what is said next begins a line of its own.
+    // The terminal prints ^C at the cursor, so start a new line for the next message.
     if (process.stderr.isTTY) process.stderr.write('\n')
     interrupt()
   }

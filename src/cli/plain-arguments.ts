@@ -1,5 +1,5 @@
 /**
- * The arguments of `broker` when they need none of the other commands.
+ * Parses the arguments of a plain `broker` call, which needs none of the other commands.
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
@@ -11,7 +11,7 @@ export interface BrokerOptions {
   readonly dataFolder?: string
 }
 
-/** Options of `broker` that stand for keys of its configuration, and override the file and the environment. */
+/** Returns the `broker` options that map to configuration keys, and override the file and the environment. */
 export function overridesOf({ port, kafkaPort, dataFolder }: BrokerOptions): Partial<BrokerConfig> {
   return {
     ...(port === undefined ? {} : { port }),
@@ -20,7 +20,7 @@ export function overridesOf({ port, kafkaPort, dataFolder }: BrokerOptions): Par
   }
 }
 
-/** Undefined: anything else, mistakes too; the whole command line has to look at it. */
+/** Returns undefined for anything else, including mistakes, which the full parser must then handle. */
 export function parseBrokerArguments(argv: readonly string[]): BrokerOptions | undefined {
   if (argv[0] !== 'broker') return undefined
   const options: { config?: string; port?: number; kafkaPort?: number; dataFolder?: string } = {}

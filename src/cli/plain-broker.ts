@@ -1,6 +1,6 @@
 /**
- * `streambus broker`, as supervisors and `npm start` call it: without what only the other commands need, which takes as
- * long to load as the broker itself.
+ * `streambus broker`, as supervisors and `npm start` call it. It skips the other commands' code, which takes as long to
+ * load as the broker itself.
  * Runs on: main. Touches: stderr.
  */
 import type { MetadataHandle } from '#src/broker/threads/metadata-handle.js'
@@ -8,7 +8,7 @@ import { runBroker } from '#src/broker/run-broker.js'
 import { type BrokerOptions, overridesOf } from './plain-arguments.js'
 import { reportError } from './report-error.js'
 
-/** Resolves with the exit code. `typed`: how people call the command line. */
+/** Resolves with the exit code. `typed` is how the user invokes the command line. */
 export async function runPlainBroker(
   options: BrokerOptions,
   typed: string,
@@ -23,7 +23,7 @@ export async function runPlainBroker(
     })
   } catch (error) {
     const exitCode = reportError(error, false, typed)
-    // It has no broker, unless that failed later, and ended it.
+    // The thread has no broker to end it, unless the broker failed later and already did.
     await metadataThread.terminate()
     return exitCode
   }

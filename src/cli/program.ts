@@ -1,5 +1,5 @@
 /**
- * The commands with their arguments and options, as commander has them: one file a group in program/.
+ * Defines the commands, arguments and options for commander. Each group has a file in program/.
  * Runs on: main. Touches: nothing until a command is run.
  */
 import { Command } from 'commander'
@@ -44,14 +44,14 @@ export function buildProgram(environment: CliEnvironment): Command {
       getOutHasColors: () => wantsColour(process.stdout.isTTY, process.env),
       getErrHasColors: () => wantsColour(process.stderr.isTTY, process.env),
       writeOut: printText,
-      // Otherwise the error is printed as JSON.
+      // With --json, the error is printed as JSON instead.
       writeErr: isJson ? () => {} : writeError,
-      // The message quotes arguments, which a script may have from anywhere.
+      // The message quotes arguments, which a script may have taken from untrusted input.
       outputError: (text, write) => write(visible(text)),
     })
     .addHelpText('after', footer(name))
   addGlobalOptions(program)
-  // The order of help.
+  // Help lists the commands in this order.
   program.commandsGroup('Records:')
   addProduce(program, environment)
   addConsume(program, environment)
@@ -82,7 +82,7 @@ export function buildProgram(environment: CliEnvironment): Command {
   return program
 }
 
-/** Every command has --help, which its errors name; `help` is the program's alone. */
+/** Every command has --help, which its errors point to. Only the program itself has a `help` command. */
 function finish(command: Command, typed: string): void {
   const hint = `See ${typed} --help`
   command.showHelpAfterError(`  ${hint}`)

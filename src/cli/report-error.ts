@@ -1,5 +1,5 @@
 /**
- * Tells why a command failed, in the form that was asked for.
+ * Reports why a command failed, in the requested format.
  * Runs on: main. Touches: stderr.
  */
 import type { ErrorName } from '#core/base/errors/error-table.js'
@@ -9,7 +9,7 @@ import { commandLineRemedyOf } from './command-line-remedies.js'
 import { ExitCode } from './exit-code.js'
 import { writeError } from './write-error.js'
 
-/** Returns the exit code. `typed`: how the person calls this program. */
+/** Returns the exit code. `typed` is how the user invokes this program. */
 export function reportError(error: unknown, isJson: boolean, typed: string): number {
   if (isClosedPipe(error)) return ExitCode.done
   const reported = StreamBusError.from(error)
@@ -21,10 +21,10 @@ export function reportError(error: unknown, isJson: boolean, typed: string): num
   return exitCode ?? (usageErrors.includes(reported.name) ? ExitCode.usage : ExitCode.failed)
 }
 
-/** A person has to change something first: supervisors need not try again. */
+/** These errors need a person to change something, so supervisors need not retry. */
 const usageErrors: readonly string[] = ['USAGE', 'INSECURE_LISTENER', 'INVALID_CERTIFICATE'] satisfies ErrorName[]
 
-/** What an error may know better than the rule: its exit code, and how it looks on a terminal. */
+/** An error may override its exit code and its text on a terminal. */
 interface ErrorOverrides {
   readonly exitCode?: number
   readonly terminalText?: (isColoured: boolean) => string
@@ -40,7 +40,7 @@ export function reportJson(error: StreamBusError, typed: string): void {
   process.stderr.write(`${jsonText({ error: { name, code, message, remedy, retriable } })}\n`)
 }
 
-/** What is our own mistake comes with where it happened. */
+/** An internal error is printed with its stack trace. */
 function reportText(error: StreamBusError, thrown: unknown, typed: string): void {
   const { name, message } = error
   const remedy = commandLineRemedyOf(error, typed)

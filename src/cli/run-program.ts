@@ -38,7 +38,7 @@ function pathOf(command: Command): string {
   return command.parent === null ? '' : `${pathOf(command.parent)} ${command.name()}`.trim()
 }
 
-/** As text, commander has printed its own errors already. */
+/** In text mode, commander has already printed its own errors. */
 function reportUsage(error: CommanderError & { readonly hint?: string }, isJson: boolean, typed: string): number {
   if (error.exitCode === 0) return ExitCode.done
   if (isJson) {

@@ -2,8 +2,8 @@
  * The broker that a command talks to: from options, then the environment, then the context, then the default.
  * Runs on: main. Touches: the environment, the file of contexts, the files that these name.
  *
- * What a context holds belongs together: its token and certificates go to its own server only, never to one that was
- * named otherwise, unless the context was named as well.
+ * A context's token and certificates go only to its own server. They go to a server named elsewhere only if the context
+ * was named explicitly too.
  */
 import { readFileSync } from 'node:fs'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -16,7 +16,7 @@ export interface Target {
   /** HOST:PORT, at least one. */
   readonly servers: readonly string[]
   readonly token: string | undefined
-  /** What the files hold. */
+  /** The contents of the TLS files. */
   readonly tls: TargetTls | undefined
 }
 
@@ -35,7 +35,7 @@ export function resolveTarget(options: GlobalOptions, variables: Variables, type
   const server = options.server ?? fromVariables.server
   const context = contextOf(options.context ?? fromVariables.context, server !== undefined, variables, typed)
   const servers = serversOf(server ?? context?.server ?? defaultServer)
-  // A variable may be left over from another broker: by itself it turns no plain address into wss://.
+  // A TLS variable may be left over from another broker, so it doesn't turn a plain address into wss:// by itself.
   const wantsTls = servers.some((address) => /^wss:/i.test(address)) || [options, context].some(hasTlsOption)
   return {
     servers,
@@ -48,7 +48,7 @@ function hasTlsOption(source: GlobalOptions | Context | undefined): boolean {
   return (source?.tlsCa ?? source?.tlsCert ?? source?.tlsKey ?? source?.tlsServerName) !== undefined
 }
 
-/** The same by environment variable. */
+/** Reads the global options from environment variables. */
 function variableOptions(variables: Variables): GlobalOptions {
   const value = (name: string) => (variables[name] === '' ? undefined : variables[name])
   return {
@@ -86,7 +86,7 @@ export function givenToken({ token, tokenFile }: GlobalOptions): string | undefi
   return tokenFile === undefined ? token : readGiven('--token-file', tokenFile).trim()
 }
 
-/** Each option from the first that names it. */
+/** Takes each option from the first source that sets it. */
 export function tlsOf(...sources: readonly (GlobalOptions | Context | undefined)[]): TargetTls | undefined {
   const named = (field: 'tlsCa' | 'tlsCert' | 'tlsKey' | 'tlsServerName') =>
     sources.find((source) => source?.[field] !== undefined)?.[field]
@@ -115,7 +115,7 @@ function readBytes(option: string, path: string): Buffer {
   }
 }
 
-/** The fields of `connect()` that say where and as whom. */
+/** Returns the options of `connect()` for the address and the credentials. */
 export function connectOptionsOf(target: Target): Target {
   return target
 }

@@ -1,12 +1,14 @@
 /**
- * What to do when a command has timed out. The error's own advice is for producers.
+ * Remedies for a command that has timed out. The error's own remedy is meant for producers.
  * Runs on: main. Touches: nothing.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { quoted } from './command-line.js'
 
-/** By command that changes something: the command that shows whether it did. NAME is its first argument. */
+/**
+ * For each command that changes something, the command that shows whether it took effect. NAME is its first argument.
+ */
 const checks: readonly (readonly [command: RegExp, check: string])[] = [
   [/^topic delete$/, 'topic list'],
   [/^topic (?!list$|describe$)/, 'topic describe NAME'],
@@ -17,7 +19,7 @@ const checks: readonly (readonly [command: RegExp, check: string])[] = [
   [/^broker config set$/, 'broker config get'],
 ]
 
-/** `command`: such as "topic create". Other errors are returned as they are. */
+/** `command` is a path such as "topic create". Other errors are returned unchanged. */
 export function withTimeoutAdvice(error: unknown, command: string, name: string, typed: string): unknown {
   if (!StreamBusError.is(error) || error.name !== 'REQUEST_TIMED_OUT') return error
   if (error.remedy !== errorTable.REQUEST_TIMED_OUT.remedy) return error

@@ -16,7 +16,7 @@ export function nameOf({ transactionalId, producerId }: UnfinishedTransaction): 
 
 export const ageOf = ({ ageMs }: UnfinishedTransaction): string => spanText(ageMs)
 
-/** Where readers wait for it. Empty: nowhere. */
+/** Names the offsets at which readers wait for the transaction. Empty if there are none. */
 export function heldText({ partitions }: UnfinishedTransaction): string {
   const held = partitions.filter(({ firstOffset }) => firstOffset >= 0)
   const named = held
@@ -25,7 +25,7 @@ export function heldText({ partitions }: UnfinishedTransaction): string {
   return named.join(', ') + (held.length > maxNamed ? ` and ${held.length - maxNamed} more` : '')
 }
 
-/** What follows the program's name. */
+/** Returns the abort command, without the program's name. */
 export function abortCommand({ transactionalId, producerId }: UnfinishedTransaction): string {
   const isPlain = transactionalId !== null && !transactionalId.startsWith('-')
   return `transaction abort ${isPlain ? quoted(aliasOf(transactionalId)) : `--producer ${producerId}`}`

@@ -12,8 +12,8 @@ import { notice } from './output.js'
 import { connectOptionsOf } from './target.js'
 
 /**
- * Connects, runs `body`, closes. Reports a lost connection on stderr. `whenRefused`: the broker doesn't let the client
- * in again, for example because its token was revoked.
+ * Connects, runs `body`, and closes. Reports a lost connection on stderr. `whenRefused` is called if the broker refuses
+ * a reconnection, for example because the token was revoked.
  */
 export function withClient<Result>(
   invocation: Invocation,
@@ -23,7 +23,7 @@ export function withClient<Result>(
   return withOptions({}, invocation, body, whenRefused)
 }
 
-/** `withClient` for a command about one broker: no other broker of its cluster answers in its place. */
+/** `withClient` for a command about one broker. No other broker of its cluster answers in its place. */
 export function withBroker<Result>(invocation: Invocation, body: (client: Client) => Promise<Result>): Promise<Result> {
   return withOptions({ discover: false }, invocation, body)
 }
@@ -63,14 +63,14 @@ function stateReporter(
 }
 
 /**
- * Throws before anything else is done with the topic: UNKNOWN_TOPIC_OR_PARTITION that suggests the nearest name, or
- * TOPIC_AUTHORIZATION_FAILED. The broker is asked for the topic by name: lists leave out what the caller may not see.
+ * Checks a topic before it is used. Throws UNKNOWN_TOPIC_OR_PARTITION with the nearest name, or
+ * TOPIC_AUTHORIZATION_FAILED. It asks for the topic by name, because lists omit what the caller may not see.
  */
 export async function requireTopic(invocation: Invocation, client: Client, name: string): Promise<void> {
   await withSuggestion(invocation, client, name, client.admin().listOffsets(name, 'latest', { partitions: [] }))
 }
 
-/** Adds the nearest name to an error about a topic that is not there. */
+/** Adds the nearest name to an error about an unknown topic. */
 export async function withSuggestion<Result>(
   invocation: Invocation,
   client: Client,

@@ -1,10 +1,10 @@
 /**
- * Why a command failed, on standard error: under systemd with the priority that its journal sorts lines by.
+ * Writes a command's error to stderr. Under systemd, it adds the priority that journald sorts lines by.
  * Runs on: main. Touches: stderr.
  */
 import { isJournal, journaldLines } from '#src/broker/process/journald.js'
 
-/** Whole lines. */
+/** `text` must consist of whole lines. */
 export function writeError(text: string): void {
   const { isTTY, columns } = process.stderr
   process.stderr.write(isJournal() ? journaldLines('error', text) : isTTY ? fitted(text, columns) : text)
@@ -16,7 +16,7 @@ const command = /(?<=: )(?:npm start|npx --no -- streambus|streambus)\b.*/
 export function fitted(text: string, columns: number): string {
   const piece = new RegExp(`(.{1,${Math.max(20, columns - 2)}})(?: |$)`, 'g')
   const lines = text.split('\n').map((line) => {
-    // Stack traces and configuration files have lines of their own.
+    // Stack traces and configuration excerpts keep their own line breaks.
     if (line.length <= columns || !/^(error: | {2}\S)/.test(line)) return line
     const toType = command.exec(line)?.[0]
     const words = toType === undefined ? line : line.slice(0, -toType.length - 1)

@@ -8,8 +8,8 @@ const plainSparks = ['_', '.', '-', '=', '+', '*', '%', '#']
 const eighths = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉']
 
 /**
- * The last `columns` values, newest to the right, each as a height between 0 and the largest of them; spaces where
- * there are none yet. A value above 0 is never drawn as 0.
+ * Draws the last `columns` values, newest on the right, scaled from 0 to the largest of them. Missing values are
+ * spaces. A value above 0 is never drawn as 0.
  */
 export function sparkline(values: readonly number[], columns: number, withBlocks = true): string {
   const levels = withBlocks ? sparks : plainSparks
@@ -24,7 +24,7 @@ function levelOf(value: number, top: number, levels: number): number {
   return Math.min(levels - 1, Math.max(1, Math.round((value / top) * (levels - 1))))
 }
 
-/** A bar of `columns` characters, `share` (0 to 1) of it full. */
+/** Draws a bar of `columns` characters, filled to `share` (0 to 1). */
 export function bar(share: number, columns: number, withBlocks = true): string {
   const full = Math.min(1, Math.max(0, Number.isFinite(share) ? share : 0)) * columns
   if (!withBlocks) return '#'.repeat(Math.round(full)).padEnd(columns, '.')

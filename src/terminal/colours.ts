@@ -1,5 +1,5 @@
 /**
- * Colours, or none: for a stream, as NO_COLOR, FORCE_COLOR and the terminal want it.
+ * Decides whether a stream gets colours, from NO_COLOR, FORCE_COLOR and the terminal.
  * Runs on: main. Touches: nothing.
  */
 import picocolors from 'picocolors'
@@ -8,7 +8,7 @@ export type Colours = ReturnType<typeof picocolors.createColors>
 
 type Variables = Readonly<Record<string, string | undefined>>
 
-/** NO_COLOR (https://no-color.org) is stronger than FORCE_COLOR; without either a terminal gets colours. */
+/** NO_COLOR (https://no-color.org) overrides FORCE_COLOR. Without either, a terminal gets colours. */
 export function wantsColour(isTerminal: boolean, variables: Variables): boolean {
   if (isSet(variables['NO_COLOR'])) return false
   const forced = variables['FORCE_COLOR']
@@ -24,7 +24,7 @@ export function coloursFor(stream: { readonly isTTY?: boolean }, variables: Vari
   return picocolors.createColors(wantsColour(stream.isTTY === true, variables))
 }
 
-/** Whether the terminal is likely to draw block characters; a locale that says otherwise is believed. */
+/** Whether the terminal is likely to draw block characters. A non-UTF-8 locale means that it doesn't. */
 export function drawsBlocks(variables: Variables = process.env): boolean {
   if (variables['TERM'] === 'dumb' || variables['TERM'] === 'linux') return false
   const locale = [variables['LC_ALL'], variables['LC_CTYPE'], variables['LANG']].find(isSet)

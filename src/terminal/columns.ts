@@ -1,5 +1,5 @@
 /**
- * Tables of text: columns as wide as what stands in them, as a terminal counts width (CJK and emoji are two wide).
+ * Text tables whose columns fit their contents, by terminal width (CJK and emoji are two columns wide).
  * Runs on: main. Touches: nothing.
  */
 import { visibleInLine } from '#core/base/text/safe-text.js'
@@ -8,7 +8,7 @@ import { fit, widthOf } from './text-width.js'
 export type Cell = string | number
 
 export interface TableOptions {
-  /** Columns of the terminal; undefined: nothing is cut. */
+  /** The terminal's width. If undefined, nothing is truncated. */
   readonly widthColumns?: number | undefined
   readonly styleHead?: ((text: string) => string) | undefined
   /** Every column holds quantities. */
@@ -16,10 +16,12 @@ export interface TableOptions {
 }
 
 const gap = '  '
-/** A column is not cut below this. */
+/** A column is never narrowed below this width. */
 const minColumns = 8
 
-/** The lines of a table; numbers stand to the right. Cells are shown on one line each, without control characters. */
+/**
+ * Returns the lines of a table, with numbers right-aligned. Each cell is shown on one line, without control characters.
+ */
 export function tableLines(
   heads: readonly string[],
   rows: readonly (readonly Cell[])[],
@@ -41,7 +43,7 @@ export function tableLines(
   return [styleHead(line(heads)), ...texts.map(line)]
 }
 
-/** Takes from the widest column until all fit, or none can give more. */
+/** Narrows the widest column until all fit, or none can shrink further. */
 function narrowed(natural: readonly number[], widthColumns: number): number[] {
   const widths = [...natural]
   const sum = () => widths.reduce((total, width) => total + width, gap.length * (widths.length - 1))

@@ -1,6 +1,6 @@
 /**
- * What has to be written to a terminal so that it shows the next frame instead of the last one: only the lines that
- * differ, in one synchronised update, so that nothing flickers.
+ * Computes the output that takes a terminal from one frame to the next. It writes only the changed lines, in one
+ * synchronised update, so that nothing flickers.
  * Runs on: main. Touches: nothing.
  */
 
@@ -15,12 +15,12 @@ export class FrameDifference {
   private rows = 0
   private columns = 0
 
-  /** The screen holds something else: the next frame is written whole. */
+  /** Makes the next frame a full redraw. Call it when the screen holds something else. */
   forget(): void {
     this.rows = 0
   }
 
-  /** '' when nothing differs. `lines` are cut to `columns` already; those beyond `rows` are left out. */
+  /** Returns '' if nothing differs. `lines` must already be cut to `columns`. Lines beyond `rows` are omitted. */
   next(lines: readonly string[], rows: number, columns: number): string {
     const isWhole = rows !== this.rows || columns !== this.columns
     let text = ''
@@ -28,7 +28,7 @@ export class FrameDifference {
       const line = lines[row] ?? ''
       if (!isWhole && line === (this.last[row] ?? '')) continue
       if (isWhole && line === '') continue
-      // Cleared first: at the end of a full line the cursor stands on its last character.
+      // Clear the line first, because after a full line the cursor is still on its last character.
       text += `\x1b[${row + 1};1H${clearLine}${line}${plain}`
     }
     this.last = lines

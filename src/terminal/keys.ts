@@ -1,5 +1,5 @@
 /**
- * What a terminal sends for keys, as names.
+ * Translates the sequences that a terminal sends for keys into names.
  * Runs on: main. Touches: nothing.
  */
 
@@ -27,7 +27,7 @@ const names: Readonly<Record<string, string>> = {
 const escape = '\x1b'
 const onePress = new RegExp(`${escape}(?:\\[[0-9;?]*[ -/]*[@-~]|O[@-~])|[^]`, 'gu')
 
-/** Names of the keys in what came at once; a letter is its own name, other sequences are left out. */
+/** Returns the names of the keys in one chunk of input. A letter is its own name, and unknown sequences are ignored. */
 export function keysOf(text: string): string[] {
   return [...text.matchAll(onePress)].flatMap(([press]) => {
     const name = names[press] ?? (/^[!-~]$/.test(press) ? press : undefined)

@@ -22,22 +22,22 @@ export class Line {
     return this
   }
 
-  /** To the left in so many columns; longer text is cut. */
+  /** Adds text left-aligned in `columns`. Longer text is truncated. */
   left(text: string, columns: number, style?: Style): this {
     return this.add(padEnd(cut(text, columns), columns), style)
   }
 
-  /** To the right in so many columns; longer text is cut. */
+  /** Adds text right-aligned in `columns`. Longer text is truncated. */
   right(text: string, columns: number, style?: Style): this {
     return this.add(padStart(cut(text, columns), columns), style)
   }
 
-  /** Spaces up to this column. */
+  /** Pads with spaces up to this column. */
   to(column: number): this {
     return this.add(' '.repeat(Math.max(0, column - this.width)))
   }
 
-  /** What follows it stands at the right end, if there is room. */
+  /** Adds text at the right edge, if it fits. */
   end(text: string, style?: Style): this {
     const start = this.columns - widthOf(text)
     return start > this.width ? this.to(start).add(text, style) : this

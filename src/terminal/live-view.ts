@@ -1,5 +1,5 @@
 /**
- * Runs a view that is drawn again and again, until a key or a signal ends it.
+ * Redraws a view repeatedly until a key or a signal ends it.
  * Runs on: main. Touches: the terminal, a timer.
  */
 import { FrameDifference } from './frame-difference.js'
@@ -8,7 +8,7 @@ import { Terminal, type TerminalSize } from './terminal.js'
 export interface LiveView {
   /** The lines of the screen, each cut to the columns. Called for every frame, and after every key. */
   draw(size: TerminalSize): readonly string[]
-  /** Keys that the view's owner does not know. 'end' ends the view. */
+  /** Handles the keys that `runLiveView` doesn't handle itself. Returning 'end' ends the view. */
   key(name: string): 'end' | undefined
 }
 
@@ -18,7 +18,7 @@ export interface LiveViewOptions {
   readonly signal?: AbortSignal
 }
 
-/** How it ended: by a key, or by a signal that the caller should end with, too. */
+/** How the view ended: by a key, or by a signal with which the caller should also exit. */
 export type LiveEnd = 'key' | NodeJS.Signals
 
 export async function runLiveView(view: LiveView, options: LiveViewOptions): Promise<LiveEnd> {
@@ -38,7 +38,7 @@ export async function runLiveView(view: LiveView, options: LiveViewOptions): Pro
       frames.forget()
       draw()
     },
-    // Ctrl-C of a terminal that is not raw yet is a key all the same.
+    // Before the terminal is in raw mode, Ctrl-C arrives as SIGINT, but still counts as a key.
     end: (signal) => finish(signal === 'SIGINT' ? 'key' : signal),
   })
   const draw = () => {
@@ -60,7 +60,7 @@ export async function runLiveView(view: LiveView, options: LiveViewOptions): Pro
   }
 }
 
-/** Ends the process as a signal does that nobody listens to. */
+/** Ends the process as an unhandled signal would. */
 export function endBySignal(signal: NodeJS.Signals): void {
   process.removeAllListeners(signal)
   process.kill(process.pid, signal)

@@ -12,7 +12,7 @@ export function showsProgress(): boolean {
   return process.stderr.isTTY === true && process.env['TERM'] !== 'dumb'
 }
 
-/** Call it before other output to the terminal. The line comes back by itself. */
+/** Call this before other output to the terminal. The line reappears automatically. */
 export function hideProgress(): void {
   if (isShown) process.stderr.write(clearLine)
   isShown = false
@@ -45,7 +45,7 @@ function show(text: string): void {
 
 export interface Count {
   readonly done: number
-  /** Undefined: it isn't known. */
+  /** Undefined if unknown. */
   readonly total: number | undefined
   /** In the plural. */
   readonly unit: string

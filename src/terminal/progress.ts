@@ -1,14 +1,14 @@
 /**
- * How far long work has come, as a bar on stderr; nothing at all when stderr is no terminal.
+ * Shows the progress of long work as a bar on stderr. Prints nothing unless stderr is a terminal.
  * Runs on: main. Touches: stderr.
  */
 import { coloursFor, drawsBlocks } from './colours.js'
 import { countText } from '#core/base/text/quantities.js'
 
 export interface Progress {
-  /** `done` of the total so far. `note`: said after it. */
+  /** Sets how much of the total is done. `note` is shown after the figures. */
   update(done: number, note?: string): void
-  /** Takes the bar off the terminal; other output may follow. */
+  /** Removes the bar from the terminal, so that other output can follow. */
   end(): void
 }
 
@@ -16,14 +16,14 @@ export interface ProgressOptions {
   /** What is being done, in a word or two. */
   readonly title: string
   readonly total: number
-  /** Said after the numbers: `records`. Without it only percent are shown. */
+  /** Shown after the numbers, such as `records`. Without it, only the percentage is shown. */
   readonly unit?: string
 }
 
 const barColumns = 24
 const none: Progress = { update: () => {}, end: () => {} }
 
-/** Loads what draws it only when there is a terminal. */
+/** Loads the progress bar library only if there is a terminal. */
 export async function startProgress({ title, total, unit }: ProgressOptions): Promise<Progress> {
   if (process.stderr.isTTY !== true || process.env['TERM'] === 'dumb') return none
   const { default: cliProgress } = await import('cli-progress')
@@ -39,7 +39,7 @@ export async function startProgress({ title, total, unit }: ProgressOptions): Pr
     barIncompleteChar: withBlocks ? '░' : '.',
     fps: 10,
     clearOnComplete: true,
-    // Whatever ends the process, the terminal is as it was: nothing is changed that would have to be restored.
+    // Change no terminal settings, so that nothing needs restoring however the process ends.
     hideCursor: null,
     linewrap: null,
     gracefulExit: false,

@@ -1,6 +1,6 @@
 /**
- * The terminal that a live view draws on: the alternate screen while it runs, and what was there before afterwards,
- * whichever way the process ends (SIGKILL apart).
+ * The terminal that a live view draws on. It uses the alternate screen, and restores the previous one however the
+ * process ends (except on SIGKILL).
  * Runs on: main. Touches: stdin, stdout, signals.
  */
 import { keysOf } from './keys.js'
@@ -17,13 +17,13 @@ export interface TerminalSize {
 
 export interface TerminalEvents {
   key(name: string): void
-  /** Draw everything again: the size changed, or the screen was somebody else's for a while. */
+  /** Called when everything must be redrawn, because the size changed or another program used the screen. */
   redraw(): void
-  /** The process was told to end, or nobody sees the terminal any more. */
+  /** Called when the process gets a signal to end, or the terminal is gone. */
   end(signal: NodeJS.Signals): void
 }
 
-/** Longer than it takes to stop; does not pass while stopped. */
+/** Longer than the process takes to stop. The timer doesn't fire while it is stopped. */
 const stopMs = 50
 const endSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
@@ -41,7 +41,7 @@ export class Terminal {
     this.enter()
     this.events.redraw()
   }
-  /** Comes before Node.js prints what nobody caught, which so stays on the screen. */
+  /** Runs before Node.js prints an uncaught error, so that the error stays on the screen. */
   private readonly onExit = () => this.leave()
   private readonly onLost = () => this.events.end('SIGHUP')
 
@@ -90,7 +90,10 @@ export class Terminal {
     process.stdout.write(text)
   }
 
-  /** Ctrl-Z: gives the terminal back to the shell until it says that we go on; at once where no shell would. */
+  /**
+   * Handles Ctrl-Z: returns the terminal to the shell until the shell resumes the process. Without such a shell, it
+   * resumes at once.
+   */
   suspend(): void {
     this.leave()
     process.kill(0, 'SIGTSTP')
@@ -108,7 +111,7 @@ export class Terminal {
   private leave(): void {
     if (!this.isEntered) return
     this.isEntered = false
-    // Writing to a terminal is synchronous: it is done when the process ends.
+    // Writes to a terminal are synchronous, so this one completes before the process ends.
     this.write(leaveScreen)
     process.stdin.setRawMode(false)
   }

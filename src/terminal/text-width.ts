@@ -1,18 +1,18 @@
 /**
- * How many columns of a terminal a text takes, and texts made to take a number of them.
+ * Measures the width of text in terminal columns, and fits text to a width.
  * Runs on: main. Touches: nothing.
- * Texts are laid out first and coloured afterwards: none of these functions is given escape sequences.
+ * Text is laid out first and coloured afterwards, so these functions never receive escape sequences.
  */
 import { createRequire } from 'node:module'
 
 const oneColumnOnly = /^[\x20-\x7e\u2500-\u259f\u00b7]*$/
 const controls = /[\p{Cc}\u2028\u2029\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu
 
-/** Both load tables of Unicode, which would be a quarter of a short command's time. Few texts need them. */
+/** Both load Unicode tables, which would take a quarter of a short command's time. Few texts need them. */
 let graphemes: Intl.Segmenter | undefined
 let stringWidth: ((text: string) => number) | undefined
 
-/** Columns; wide characters (CJK, emoji) take two. */
+/** Returns the width in columns. Wide characters (CJK, emoji) take two. */
 export function widthOf(text: string): number {
   // Nearly all text is of this kind, and string-width takes a hundred times longer.
   if (oneColumnOnly.test(text)) return text.length
@@ -20,12 +20,12 @@ export function widthOf(text: string): number {
   return stringWidth(text)
 }
 
-/** What others wrote, without characters that would move the cursor or change the terminal. */
+/** Replaces the characters in untrusted text that would move the cursor or change the terminal. */
 export function printable(text: string): string {
   return text.replace(controls, '\ufffd')
 }
 
-/** At most `columns` wide; what is cut off is shown by an ellipsis. */
+/** Truncates text to at most `columns`, and marks the cut with an ellipsis. */
 export function cut(text: string, columns: number, ellipsis = '…'): string {
   if (widthOf(text) <= columns) return text
   if (columns <= 0) return ''
@@ -48,7 +48,7 @@ export function padStart(text: string, columns: number): string {
   return spaces(columns - widthOf(text)) + text
 }
 
-/** Lines of at most `columns`, broken at spaces; a word that is longer has a line of its own. */
+/** Wraps text at spaces into lines of at most `columns`. A longer word gets its own line. */
 export function wrap(text: string, columns: number): string[] {
   const lines: string[] = []
   let line = ''
@@ -61,7 +61,7 @@ export function wrap(text: string, columns: number): string[] {
   return [...lines, line]
 }
 
-/** Exactly `columns` wide. */
+/** Pads or truncates text to exactly `columns`. */
 export function fit(text: string, columns: number, side: 'left' | 'right' = 'left'): string {
   const short = cut(text, columns)
   return side === 'left' ? padEnd(short, columns) : padStart(short, columns)

@@ -1,5 +1,5 @@
 /**
- * What `group describe` shows: how far behind in a sentence, why, then a line for each partition; 80 columns.
+ * The output of `group describe`, in 80 columns: a sentence on the lag, its cause, and a line for each partition.
  * Runs on: main. Touches: nothing.
  */
 import { type LagSentence, lagSentence, type LagTrack, plainWords } from '#core/client/lag-track.js'
@@ -14,15 +14,15 @@ import { padStart, printable, widthOf } from '#src/terminal/text-width.js'
 
 export interface GroupRenderOptions {
   readonly colours: Colours
-  /** Undefined: nothing is cut. */
+  /** If undefined, nothing is truncated. */
   readonly columns: number | undefined
-  /** Of partitions; the others are counted. */
+  /** The most partitions to list. The rest are only counted. */
   readonly maxRows: number
-  /** How the program is called, for commands to type. */
+  /** How the program is invoked, for suggested commands. */
   readonly typed: string
 }
 
-/** A program that works longer on one record is the reason if its partitions are behind. */
+/** A member that spends longer than this on one record is reported as the cause if its partitions lag. */
 const longMs = 5000
 const keepsUpMs = 1000
 /** A remedy for each would fill the screen. */
@@ -51,7 +51,7 @@ function headline({ members, partitions }: GroupDescription, track: LagTrack): L
   return { tone: 'warn', text: `${countText(count)} ${count === 1 ? 'partition has' : 'partitions have'} stopped` }
 }
 
-/** What people know it by: its fixed name, or its program, with enough of the id to tell several apart. */
+/** Returns a member's static name, or else its client name plus enough of its id to distinguish it. */
 export function memberName({ instanceId, clientName, memberId }: GroupMemberDescription): string {
   const isNamed = instanceId !== '' && !instanceId.startsWith('@')
   return isNamed ? aliasOf(instanceId) : `${clientName && aliasOf(clientName)} ${memberTag(memberId)}`.trim()
@@ -68,7 +68,7 @@ function busyLines({ members, partitions }: GroupDescription): string[] {
   return [`${printable(memberName(longest))} has not finished a record for ${plainWords.span(longest.busyMs)}${others}`]
 }
 
-/** What to type so that the group goes on. */
+/** Lists the stopped partitions, with the commands that let the group resume. */
 function stoppedLines({ group, partitions }: GroupDescription, { colours, typed }: GroupRenderOptions): string[] {
   const stopped = partitions.filter((one) => one.stopped !== undefined)
   const lines = stopped.slice(0, maxStopped).flatMap((one) => {
@@ -101,7 +101,7 @@ function remedyLines(group: string, stopped: GroupPartitionDescription, typed: s
   ]
 }
 
-/** `12 s`; `0` where nothing waits. */
+/** Formats a lag such as `12 s`, or `0` if no records are waiting. */
 export function behindText(lagMs: number | undefined, lagRecords: number | undefined): string {
   if (lagMs === undefined || lagRecords === undefined) return '-'
   if (lagRecords === 0) return '0'
@@ -109,7 +109,7 @@ export function behindText(lagMs: number | undefined, lagRecords: number | undef
   return lagMs < keepsUpMs ? '<1 s' : plainWords.span(lagMs)
 }
 
-/** Texts to the right, as the table does with numbers. */
+/** Right-aligns texts, as the table does with numbers. */
 export function toTheRight(head: string, texts: readonly string[]): string[] {
   const width = Math.max(widthOf(head), ...texts.map(widthOf))
   return texts.map((text) => padStart(text, width))
@@ -151,7 +151,7 @@ function byLag(a: GroupPartitionDescription, b: GroupPartitionDescription): numb
   return b.lagMs - a.lagMs || b.lagRecords - a.lagRecords
 }
 
-/** There are more members than partitions. */
+/** Names the members without a partition, which happens when there are more members than partitions. */
 function idleLine({ members }: GroupDescription): string[] {
   const idle = members.filter(({ partitions }) => partitions.length === 0)
   if (idle.length === 0) return []

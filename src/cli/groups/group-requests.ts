@@ -1,5 +1,5 @@
 /**
- * What the command line asks about groups beside what `client.admin()` has, and better errors for names that are wrong.
+ * Group requests that `client.admin()` lacks, and better errors for wrong group names.
  * Runs on: main. Touches: the client.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -33,17 +33,17 @@ export async function worstGroups(
 }
 
 export interface GroupRow extends GroupInfo {
-  /** Undefined: the broker has not looked at this group yet. */
+  /** Undefined if the broker has not sampled this group yet. */
   readonly lagRecords: number | undefined
   readonly lagMs: number | undefined
 }
 
-/** Each of them costs a question of its own; for the others the broker's own look has to do. */
+/** Each group costs a request of its own. With more groups than this, the broker's own samples are used. */
 const maxAsked = 100
 const maxAtOnce = 10
 const maxWorst = 1000
 
-/** The one that is furthest behind first. */
+/** Returns the groups, furthest behind first. */
 export async function groupRows(client: Client, prefix: string): Promise<GroupRow[]> {
   const groups = await client.admin().listGroups({ prefix })
   const rows: GroupRow[] = []
@@ -95,7 +95,7 @@ export async function requireGroup(client: Client, group: string, otherwise = ''
   }
 }
 
-/** Adds to an error about a group what the person can do. */
+/** Adds a remedy to an error about a group. */
 export async function explained<Result>(client: Client, group: string, body: Promise<Result>): Promise<Result> {
   try {
     return await body

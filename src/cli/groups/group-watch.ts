@@ -1,5 +1,5 @@
 /**
- * Looks at a group again and again: for a trend, and for `group describe --watch`.
+ * Samples a group repeatedly, for a trend and for `group describe --watch`.
  * Runs on: main. Touches: the client, the terminal.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -14,7 +14,7 @@ import { groupLines } from './group-lines.js'
 
 const intervalMs = 1000
 const framesPerSecond = 4
-/** Long enough to see which way it goes, and no longer than somebody waits for a command. */
+/** Long enough to show a trend, and short enough to wait for in a command. */
 const shortLookMs = 2000
 const keepsUpMs = 1000
 
@@ -29,7 +29,7 @@ async function look(client: Client, name: string, track: LagTrack, signal?: Abor
   return group
 }
 
-/** Looks a second time if the group is behind: one look does not show which way it goes. */
+/** Takes a second sample if the group is behind, because one doesn't show a trend. */
 export async function sampleGroup(client: Client, name: string): Promise<GroupView> {
   const track = new LagTrack()
   const group = await look(client, name, track)
@@ -38,7 +38,7 @@ export async function sampleGroup(client: Client, name: string): Promise<GroupVi
   return { group: await look(client, name, track), track }
 }
 
-/** A view for each look, until the signal. Throws what does not pass by itself. */
+/** Yields a view for each sample until the signal aborts. Throws errors that aren't retriable. */
 export async function* groupSamples(client: Client, name: string, signal: AbortSignal): AsyncGenerator<GroupView> {
   const track = new LagTrack()
   while (!signal.aborted) {
@@ -71,7 +71,7 @@ class GroupScreen implements LiveView {
     const last = colours.dim('q quit')
     if (view === undefined) return ['', last]
     const wanted = { colours, columns, typed }
-    // What is above the table and below it stays; the table takes the rest.
+    // The lines above and below the table are always shown, and the table gets the remaining rows.
     const around = groupLines(view.group, view.track, { ...wanted, maxRows: 1 }).length + 1
     const maxRows = Math.max(1, rows - around - 1)
     const lines = groupLines(view.group, view.track, { ...wanted, maxRows }).slice(0, rows - 2)
@@ -79,12 +79,12 @@ class GroupScreen implements LiveView {
   }
 }
 
-/** Lines with colours are short, or cut already. */
+/** Coloured lines are left alone, because they are short or already truncated. */
 function fitted(line: string, columns: number): string {
   return printable(line) === line ? cut(line, columns) : line
 }
 
-/** How it ended, as `runLiveView` says. */
+/** Resolves with how the view ended, as `runLiveView` does. */
 export async function showGroup(client: Client, name: string, typed: string): ReturnType<typeof runLiveView> {
   const screen = new GroupScreen(typed)
   const ending = new AbortController()

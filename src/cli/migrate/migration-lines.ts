@@ -13,7 +13,7 @@ import { bytesText, countText, spanText } from '#core/base/text/quantities.js'
 
 export interface Rates {
   readonly bytesPerSecond: number
-  /** How fast the distance shrinks. */
+  /** How fast the backlog shrinks. */
   readonly gainPerSecond: number
 }
 
@@ -61,7 +61,7 @@ export function behindOf({ topics }: Progress): number {
   return topics.reduce((sum, { behind }) => sum + behind, 0)
 }
 
-/** What still uses the source, or otherwise keeps the migration from being ready. */
+/** Lists what still uses the source, or otherwise keeps the migration from being ready. */
 export function usesOf({ source, target }: Route, { topics, groups }: Progress): string[] {
   const topicsThat = (field: 'isWritten' | 'hasOpenTransaction') =>
     topics.filter((one) => one[field]).map(({ name }) => name)
@@ -135,7 +135,7 @@ export function verdictTable({ source, target }: Route, verdicts: readonly Topic
       ] as const
       const rest = remarks.flatMap(([count, what]) => (count === 0 ? [] : [`${countText(count)} ${what}`]))
       const result = differences.length > 0 ? 'DIFFERENT' : ['equal', ...rest].join('; ')
-      // They cover only the records that both sides have, so they may be equal in spite of a difference.
+      // Checksums cover only the records that both sides have, so they may be equal despite a difference.
       const isMisleading = differences.length > 0 && sourceChecksum === targetChecksum
       const checksums = [sourceChecksum, targetChecksum].map((checksum) => (isMisleading ? '-' : checksum.slice(0, 16)))
       return [topic, records, ...checksums, result]

@@ -1,6 +1,6 @@
 /**
- * Shows a running migration: what happens scrolls by, and whether to switch stays at the bottom of a terminal.
- * Elsewhere the verdict is printed when it changes, and every ten seconds while the figures in it do.
+ * Shows a running migration. On a terminal, events scroll by and the verdict on switching stays at the bottom.
+ * Elsewhere the verdict is printed when it changes, and every ten seconds while its figures change.
  * Runs on: main. Touches: stderr.
  */
 import { jsonText, visibleInLine } from '#core/base/text/safe-text.js'
@@ -14,7 +14,7 @@ import { behindOf, problemText, type Rates, verdictLines } from './migration-lin
 
 const repeatMs = 10_000
 const rateWindowMs = 10_000
-/** A change of leader is over by then, and not worth a line. */
+/** A leader change ends within this time, and is not worth reporting. */
 const passingMs = 2000
 const maxProblems = 10_000
 
@@ -24,14 +24,14 @@ export class MigrationScreen {
   private readonly finishCommand: string | undefined
   private readonly isLive: boolean
   private readonly samples: { readonly atMs: number; readonly bytes: number; readonly behind: number }[] = []
-  /** Since when each message is there; infinity once it is printed. */
+  /** When each problem's message first appeared, or Infinity once it has been printed. */
   private problems = new Map<string, number>()
   private copiedBytes = 0
   private moved = new Set<string>()
   private footer: readonly string[] = []
   private printed = { phase: '', text: '', atMs: 0 }
 
-  /** `finishCommand`: undefined in the command that finishes. */
+  /** `finishCommand` is undefined in `migrate finish` itself. */
   constructor(invocation: Invocation, route: Route, finishCommand?: string) {
     this.invocation = invocation
     this.route = route

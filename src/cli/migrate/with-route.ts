@@ -1,5 +1,5 @@
 /**
- * Connects to both clusters of a migration. StreamBus is found as in any command, and names its own Kafka listener.
+ * Connects to both clusters of a migration. StreamBus is located as in any command, and reports its own Kafka listener.
  * Runs on: main. Touches: the client, and the file of --kafka-config.
  */
 import { uuidToBase64 } from '#core/base/bytes/uuid.js'
@@ -31,7 +31,7 @@ interface Status {
   readonly kafkaAddresses?: readonly string[]
 }
 
-/** More than a request adds to a batch. */
+/** An upper bound on what a request adds to a batch. */
 const headBytes = 1024
 
 export async function withRoute<Result>(
@@ -52,7 +52,7 @@ export async function withRoute<Result>(
   const kafka = new KafkaCluster(serversOf((from ?? to)!).map(addressOf), accessOf(options.kafkaConfig))
   const { own, batchBytes } = await withClient(invocation, (client) => listenerOf(invocation, client))
   try {
-    // A wrong address fails here, at once. Later on, a broker that doesn't answer is waited for.
+    // Fail at once on a wrong address. Later, the migration waits for a broker that doesn't answer.
     await kafka.refresh()
     await own.refresh()
     return await body({
@@ -94,7 +94,7 @@ async function listenerOf(invocation: Invocation, client: Client): Promise<{ own
   return { own, batchBytes: Math.min(largestBatchBytes, requestBytes - headBytes) }
 }
 
-/** A step of the same migration, for a person to type. */
+/** Returns the command that runs another step of the same migration. */
 export function commandFor({ typed }: Invocation, step: 'copy' | 'verify' | 'finish', options: RouteOptions): string {
   const ofCopy = step === 'copy' ? options : {}
   const flags = [

@@ -99,7 +99,7 @@ interface CliOptions extends Omit<LoadOptions, 'kind' | 'lingerMs' | 'stepMs' | 
   readonly maxLateness?: number
 }
 
-/** Options have the names of the library's, with their units. */
+/** Maps the options to the library's names, which include their units. */
 function loadOptions(kind: LoadOptions['kind'], options: CliOptions): LoadOptions {
   const { linger, step, warmUp, maxLateness, ...same } = options
   return { kind, ...same, lingerMs: linger, stepMs: step, warmUpSeconds: warmUp, maxLatenessMs: maxLateness }

@@ -1,5 +1,5 @@
 /**
- * `broker`, and `broker config` for one that runs.
+ * `broker`, and `broker config` for a running broker.
  * Runs on: main. Touches: nothing until it is run.
  */
 import { type Command, InvalidArgumentError } from 'commander'

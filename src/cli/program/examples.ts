@@ -1,11 +1,11 @@
 /**
- * Examples below a command's help, with the name that it was called by.
+ * Adds examples to a command's help, using the name by which the program was invoked.
  * Runs on: main. Touches: nothing.
  */
 import type { Command } from 'commander'
 import type { CliEnvironment } from '../environment.js'
 
-/** PROGRAM after a pipe stands for the name, too. */
+/** PROGRAM after a pipe is replaced by the program's name too. */
 export type Example = readonly [line: string, meaning?: string]
 
 export function examples(command: Command, { name }: CliEnvironment, list: readonly Example[]): void {

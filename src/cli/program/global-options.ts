@@ -29,7 +29,7 @@ export function addGlobalOptions(program: Command): void {
     .option('--json', 'print results and errors as JSON')
 }
 
-/** The value of `--json` before anything is parsed: errors of parsing are printed in that form too. */
+/** Detects `--json` before parsing, so that parse errors are printed as JSON too. */
 export function asksForJson(argv: readonly string[]): boolean {
   const end = argv.indexOf('--')
   return (end < 0 ? argv : argv.slice(0, end)).includes('--json')

@@ -59,7 +59,7 @@ function formatHelp(command: Command, help: Help): string {
   ].join('\n')
 }
 
-/** Their descriptions begin in one column. */
+/** Formats the sections so that all descriptions start in the same column. */
 function sections(groups: ReadonlyMap<string, readonly Item[]>, help: Help): string[] {
   const width = Math.max(0, ...[...groups.values()].flat().map(([term]) => help.displayWidth(term)))
   return [...groups].flatMap(([title, items]) => [
@@ -69,14 +69,14 @@ function sections(groups: ReadonlyMap<string, readonly Item[]>, help: Help): str
   ])
 }
 
-/** In the order in which the groups first appear. */
+/** Groups items by title, in order of first appearance. */
 function groupsOf<One>(list: readonly One[], titleOf: (one: One) => string, itemOf: (one: One) => Item) {
   const groups = new Map<string, Item[]>()
   for (const one of list) groups.set(titleOf(one), [...(groups.get(titleOf(one)) ?? []), itemOf(one)])
   return groups
 }
 
-/** The program's own help has room for names only. */
+/** The program's own help has space only for command names. */
 function termOf(command: Command): string {
   if (command.parent?.parent === null) return command.name()
   return [command.name(), ...argumentsOf(command)].join(' ')
@@ -97,12 +97,12 @@ function argumentsOf(command: Command): string[] {
   })
 }
 
-/** Lists begin with a small letter; a command's own help is a sentence. */
+/** A description is lowercase in lists, but a sentence in the command's own help. */
 function sentence(text: string): string {
   return text === '' ? '' : `${text[0]!.toUpperCase()}${text.slice(1).replace(/\.$/, '')}.`
 }
 
-/** With the choices, unless the words name them, and the default, unless it is nothing. */
+/** Appends the choices unless the description names them, and the default if there is one. */
 function descriptionOf({ description, argChoices = [], defaultValue, defaultValueDescription }: Option): string {
   const isNamed = argChoices.every((choice) => description.includes(choice))
   const text = isNamed ? description : `${description}: ${argChoices.join(', ')}`
@@ -116,12 +116,12 @@ function globalOptions(command: Command): Option[] {
   return help.visibleGlobalOptions(command).filter(({ long }) => long !== '--version')
 }
 
-/** For commands that talk to no broker: its options say nothing to them. */
+/** Hides the global options, for commands that contact no broker. */
 export function localHelp(command: Command): Command {
   return command.configureHelp({ ...helpStyle(), visibleGlobalOptions: () => [] })
 }
 
-/** For commands to which all of them matter. */
+/** Shows all global options, for commands that use all of them. */
 export function fullHelp(command: Command): Command {
   return command.configureHelp({ ...helpStyle(), visibleGlobalOptions: globalOptions })
 }

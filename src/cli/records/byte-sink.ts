@@ -1,5 +1,5 @@
 /**
- * Bytes to be printed, collected in one buffer that is used again.
+ * Collects output bytes in one reusable buffer.
  * Runs on: main. Touches: its buffer.
  */
 
@@ -12,7 +12,7 @@ export class ByteSink {
   append(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const count = end - start
     this.reserve(count)
-    // Small pieces are most of them: a loop beats the call of `set` on a new view.
+    // Most pieces are small, and for those a loop is faster than `set` with a new view.
     if (count < 32) for (let at = 0; at < count; at++) this.buffer[this.lengthBytes + at] = bytes[start + at]!
     else this.buffer.set(bytes.subarray(start, end), this.lengthBytes)
     this.lengthBytes += count

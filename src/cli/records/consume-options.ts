@@ -1,5 +1,5 @@
 /**
- * The options of `consume`, and the form in which it prints records by them.
+ * The options of `consume`, and the record format that they select.
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -21,14 +21,14 @@ export interface ConsumeOptions extends FilterOptions {
   readonly keyFormat: ValueFormat
   readonly valueFormat: ValueFormat
   readonly skipUnreadable?: boolean
-  /** The name that kafka-console-consumer has for it. */
+  /** kafka-console-consumer's name for `skipUnreadable`. */
   readonly skipMessageOnError?: boolean
   readonly quiet?: boolean
-  /** Several commands share the partitions, and the broker keeps the positions. */
+  /** In a group, several commands share the partitions, and the broker stores the offsets. */
   readonly group?: string
 }
 
-/** Made before anything is connected: what is wrong with a template is told at once. */
+/** Called before connecting, so that an invalid template is reported at once. */
 export function writerOf(options: ConsumeOptions, isJson: boolean, isForTerminal: boolean): WriteRecord {
   const { keyFormat, valueFormat, keySeparator } = options
   if (isJson) refuseForms(options)

@@ -65,13 +65,13 @@ export class CsvRecords implements RecordParser {
   }
 }
 
-/** Case counts only where two columns differ in nothing else. */
+/** Finds a column ignoring case, unless two columns differ only in case. */
 function indexOf(wanted: string, names: readonly string[]): number {
   const alike = names.filter((name) => name.toLowerCase() === wanted.trim().toLowerCase())
   return names.indexOf(alike.length === 1 ? alike[0]! : wanted)
 }
 
-/** Spreadsheets add empty cells without a heading. They are left out. */
+/** Omits the empty cells without a heading that spreadsheets add. */
 function valueOf(row: Row, labels: readonly string[]): Buffer {
   const { cells, line } = row
   if (cells.length !== labels.length) checkLength(row, labels)

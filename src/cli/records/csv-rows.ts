@@ -1,5 +1,5 @@
 /**
- * Cuts CSV into rows of cells, and finds its separator. The parsing is csv-parse's.
+ * Splits CSV into rows of cells, and detects its separator. csv-parse does the parsing.
  * Runs on: main. Touches: the bytes it is given.
  *
  * Cells are strings with one character for each byte of UTF-8. Decoding them here would hide bytes that aren't UTF-8.
@@ -18,12 +18,12 @@ export interface CsvOptions {
 
 export interface Row {
   readonly cells: readonly string[]
-  /** Where it begins, from 1. */
+  /** The line on which the row starts, counted from 1. */
   readonly line: number
 }
 
 const usualSeparators = [',', ';', '\t', '|']
-/** If the header has several of them, the rows in so much of the input decide. */
+/** If the header contains several separators, the rows in this much of the input decide. */
 const sampleBytes = 64 * 1024
 /** csv-parse completes a row only when it has seen a few bytes of the next. */
 const lookaheadBytes = 16
@@ -32,7 +32,7 @@ const lineEnd = /\r\n?|\n/g
 
 export class CsvRows {
   private readonly options: CsvOptions
-  /** The input so far, until its separator is known. */
+  /** Buffers the input until its separator is known. */
   private head = ''
   private skippedLines = 0
   private parser: RowParser | undefined
@@ -45,7 +45,7 @@ export class CsvRows {
     return this.parser?.isInsideRow ?? this.head !== ''
   }
 
-  /** The rows that the chunk completes, except empty ones. A loop over them throws at a malformed one. */
+  /** Returns the non-empty rows that the chunk completes. Iterating them throws at a malformed row. */
   async read(chunk: Buffer, isLast: boolean): Promise<Iterable<Row>> {
     if (this.parser !== undefined) return this.parser.read(chunk, isLast)
     this.head += chunk.toString('latin1')
@@ -59,7 +59,7 @@ export class CsvRows {
     return this.parser.read(head, isLast)
   }
 
-  /** Undefined: it takes more input to know the separator. */
+  /** Returns undefined if more input is needed to determine the separator. */
   private async begin(isLast: boolean): Promise<RowParser | undefined> {
     while (this.skippedLines < (this.options.skipLines ?? 0)) if (!this.skip(/^[^\r\n]*/, isLast)) return undefined
     let isBlank = true
@@ -69,12 +69,12 @@ export class CsvRows {
     if (declared !== undefined && !this.skip(/^[^\r\n]*/, isLast)) return undefined
     const given = this.options.separator ?? declared
     const separators = given === undefined ? await this.detect(isLast) : [given]
-    // With a separator given, a "sep=" line may still be on its way.
+    // Even with a given separator, a "sep=" line may still arrive.
     if (separators === undefined || (declared === undefined && !isLast && !/[\r\n]./s.test(this.head))) return undefined
     return new RowParser(separators, this.skippedLines + 1)
   }
 
-  /** Drops the first line if it is complete, and all of it matches. */
+  /** Drops the first line if it is complete and matches the pattern entirely. */
   private skip(pattern: RegExp, isLast: boolean): boolean {
     const start = pattern.exec(this.head)![0].length
     // An LF may follow a CR at the end of the chunk.
@@ -89,7 +89,7 @@ export class CsvRows {
     const [header, end] = /^[^\r\n]*(?=(.?))/s.exec(this.head.replace(/"[^"]*("|$)/g, ''))!
     if (end === '' && !isLast) return undefined
     const found = usualSeparators.filter((separator) => header.includes(separator))
-    // In a file of one column, any separator in a later row is then an error: its first line may be a title.
+    // With a single column, treat any separator in a later row as an error, because the first line may be a title.
     if (found.length === 0) return usualSeparators
     if (found.length === 1) return spellingsOf(found[0]!, header)
     if (this.head.length < sampleBytes && !isLast) return undefined
@@ -124,7 +124,7 @@ interface RawRow {
 class RowParser {
   private readonly parser: Parser
   private readonly parsed: RawRow[] = []
-  /** Of the next row. */
+  /** The line number of the next row. */
   private line: number
   private fedBytes = 0
   /** Where the last complete row ends. */

@@ -1,24 +1,24 @@
 /**
- * The filter that the options of `consume` amount to, in the one language that there is: docs/using/filters.md.
+ * Translates the options of `consume` into a filter, in the language of docs/using/filters.md.
  * Runs on: main. Touches: nothing.
  */
 export interface HeaderFilter {
   readonly name: string
-  /** Undefined: any. Of several headers with the name, one must have it. */
+  /** Undefined matches any value. If several headers have the name, one must have this value. */
   readonly value: string | undefined
 }
 
 export interface FilterOptions {
-  /** Words or an expression. No other option is given with it. */
+  /** Words or an expression. It excludes all the other options. */
   readonly filter?: string | undefined
-  /** One of these. */
+  /** The key must be one of these. */
   readonly key?: readonly string[] | undefined
   readonly keyRegex?: string | undefined
-  /** All of these. */
+  /** All of these must match. */
   readonly header?: readonly HeaderFilter[] | undefined
-  /** In the value. */
+  /** A regular expression to find in the value. */
   readonly grep?: string | undefined
-  /** Of both regular expressions. */
+  /** Applies to both regular expressions. */
   readonly ignoreCase?: boolean | undefined
 }
 

@@ -1,5 +1,5 @@
 /**
- * How far `produce` has come in a file, on a terminal.
+ * Shows the progress of `produce` through a file, on a terminal.
  * Runs on: main. Touches: the file, which it reads a second time to count its lines; stderr.
  */
 import { createReadStream, fstatSync, statSync } from 'node:fs'
@@ -8,13 +8,15 @@ import { ProgressLine, progressText, showsProgress } from '#src/terminal/progres
 
 const lineFeed = 10
 
-/** `path` is undefined for standard input. A pipe gets no line, because its writer may use the terminal too. */
+/**
+ * `path` is undefined for standard input. A pipe gets no progress line, because its writer may use the terminal too.
+ */
 export function showInputProgress(path: string | undefined, doneLines: () => number): () => void {
   if (!showsProgress() || !(path === undefined ? fstatSync(0) : statSync(path)).isFile()) return () => {}
   let total: number | undefined
   const ending = new AbortController()
   const line = new ProgressLine((seconds) => progressText({ done: doneLines(), total, unit: 'lines' }, seconds))
-  // Whatever is wrong with the file, the reader of its records reports it.
+  // Ignore errors here, because the record reader reports any problem with the file.
   lineCountOf(path, ending.signal).then(
     (count) => (total = count),
     () => {},
@@ -25,7 +27,7 @@ export function showInputProgress(path: string | undefined, doneLines: () => num
   }
 }
 
-/** Undefined: the file has no line feeds to count. */
+/** Returns undefined if the file has no line feeds to count. */
 async function lineCountOf(path: string | undefined, signal: AbortSignal): Promise<number | undefined> {
   const text = new TextReader({ what: 'the input' })
   let count = 0

@@ -10,7 +10,7 @@ const maxLevels = 100_000
 const scanner = new JsonScanner(maxLevels)
 const quote = 34
 const backslash = 92
-/** Only null begins with it. */
+/** Only null begins with this letter. */
 const letterN = 110
 
 export type JsonField = readonly [name: string, value: JsonPart]
@@ -26,7 +26,7 @@ export class JsonPart {
     this.end = end
   }
 
-  /** As it was written. */
+  /** The value exactly as it was written. */
   get bytes(): Buffer {
     return this.line.subarray(this.start, this.end)
   }
@@ -43,7 +43,7 @@ export class JsonPart {
     return this.line[this.start] === quote
   }
 
-  /** What a string means; undefined for any other value. */
+  /** The decoded string, or undefined for any other value. */
   get string(): string | undefined {
     if (!this.isString) return undefined
     const plain = this.line.toString('utf8', this.start + 1, this.end - 1)
@@ -57,7 +57,7 @@ export class JsonPart {
     return bytes.includes(backslash) ? undefined : bytes
   }
 
-  /** For messages. */
+  /** A shortened form for error messages. */
   get shown(): string {
     const text = visibleInLine(this.line.toString('utf8', this.start, Math.min(this.end, this.start + 250)))
     return text.length > 60 ? `${text.slice(0, 57)}...` : text

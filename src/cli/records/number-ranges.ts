@@ -1,5 +1,5 @@
 /**
- * Numbers as people read them: 3, 5 to 9, 12.
+ * Formats numbers as readable ranges: 3, 5 to 9, 12.
  * Runs on: main. Touches: nothing.
  */
 
@@ -15,7 +15,7 @@ export class NumberRanges {
     else this.ranges.push({ first: number, last: number })
   }
 
-  /** Sorted, neighbours joined; at most so many are named. */
+  /** Lists at most `maxRanges` ranges, sorted and with neighbours merged. */
   text(maxRanges = 10): string {
     const joined = this.joined()
     const shown = joined

@@ -1,5 +1,5 @@
 /**
- * How far `consume --until-end` has come, on a terminal.
+ * Shows the progress of `consume --until-end` on a terminal.
  * Runs on: main. Touches: stderr.
  */
 import { fstatSync } from 'node:fs'
@@ -15,7 +15,10 @@ export function isToFile(): boolean {
   return fstatSync(1).isFile()
 }
 
-/** A search always gets a line. Other reading gets one if it goes to a file: a pipe's reader may use the terminal. */
+/**
+ * A search always gets a progress line. Other reads get one only when the output is a file, because a pipe's reader may
+ * use the terminal.
+ */
 export function outputProgress(
   { isJson }: Invocation,
   options: ConsumeOptions,
@@ -35,7 +38,7 @@ export function outputProgress(
   })
 }
 
-/** `scanned 3.10 M of 8.00 M, 1,204 found`; empty: nothing is known yet. */
+/** Returns `scanned 3.10 M of 8.00 M, 1,204 found`, or an empty string if nothing is known yet. */
 function searchText(consumer: Consumer, { printedCount }: RecordPrinter): string {
   const { scanned, total } = consumer.progress()
   if (total === 0) return ''

@@ -1,11 +1,11 @@
 /**
- * Keeps to a number of records a second, on average and not in bursts.
+ * Limits the record rate evenly, without bursts.
  * Runs on: main. Touches: a timer.
  */
 
 const maxLateMs = 100
 
-/** Lets so many records a second pass, evenly; of what was late at most `maxLateMs` are caught up. */
+/** Lets records pass at an even rate. After a delay, it catches up by at most `maxLateMs`. */
 export class Pace {
   private readonly intervalMs: number
   private dueMs = performance.now()

@@ -1,5 +1,5 @@
 /**
- * Stores how far a group has read: what was printed counts, not what has arrived.
+ * Commits a group's offsets, based on what was printed rather than what has arrived.
  * Runs on: main. Touches: the consumer, a timer.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -30,7 +30,7 @@ export class PrintedPositions {
     this.printed.set(keyOf(place), place)
   }
 
-  /** Another consumer continues with these, or they are new and may begin anywhere. */
+  /** Drops the positions of partitions that moved to another consumer, or are newly assigned and may start anywhere. */
   forget(partitions: readonly TopicPartition[]): void {
     for (const one of partitions) {
       this.printed.delete(keyOf(one))
@@ -50,7 +50,7 @@ export class PrintedPositions {
     this.isStoring = false
   }
 
-  /** With a filter, the consumer gets ahead without anything to print. */
+  /** With a filter, the consumer's position can advance without anything being printed. */
   private places(): ConsumedPlace[] {
     const places = new Map(this.printed)
     for (const { topic, partition } of this.consumer.assigned()) {

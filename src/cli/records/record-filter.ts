@@ -46,12 +46,15 @@ async function isRefused(
     for await (const _ of consumer) break
     return false
   } catch (error) {
-    // The reading itself reports other errors.
+    // Other errors are reported by the actual read.
     return StreamBusError.is(error) && error.name === 'INVALID_FILTER'
   }
 }
 
-/** Tests regular expressions, and the values of headers for brokers before 0.10. Undefined: there are none. */
+/**
+ * Returns a test for the regular expressions and, for brokers before 0.10, the header values. Undefined if there are
+ * none.
+ */
 export function recordTest({ keyRegex, header = [], grep, ignoreCase }: FilterOptions): RecordTest | undefined {
   const flags = ignoreCase ? 'iu' : 'u'
   const tests = header.filter(({ value }) => value !== undefined).map(headerTest)

@@ -1,6 +1,6 @@
 /**
- * A record as one line of JSON, and back: what `consume --json` prints and `produce --format ndjson` reads. Nothing is
- * lost between them: bytes that are no UTF-8 are base64.
+ * Converts a record to one line of JSON and back, for `consume --json` and `produce --format ndjson`. The round trip is
+ * lossless, because bytes that aren't UTF-8 become base64.
  * Runs on: main. Touches: the bytes it is given.
  *
  * {"topic":"t","partition":0,"offset":7,"timestamp":1795432009330,"key":"k","value":"v","encoding":"text",
@@ -16,7 +16,7 @@ import type { ValueFormat } from './formats.js'
 import { type JsonField, JsonPart } from './json-part.js'
 import { bufferOf, embeddableJson, textOf } from './value-format.js'
 
-/** `valueFormat`: json puts a value that is JSON in as it is; base64 takes every value so. */
+/** With `valueFormat` json, a JSON value is embedded unchanged. With base64, every value is encoded. */
 export function recordJsonWriter(valueFormat: ValueFormat): WriteRecord {
   return (sink, topic, partition, record) => {
     const fields = [
@@ -86,7 +86,7 @@ const recordFields = [
 ]
 const plainHint = 'To store each line as it is, leave out --format ndjson.'
 
-/** The record may hold views of the line. Throws INVALID_RECORD that names the field; topic and offset are ignored. */
+/** The record may hold views of the line. Topic and offset are ignored. Throws INVALID_RECORD with the field's name. */
 export function parseRecordJson(line: Buffer): InputRecord {
   if (!isUtf8(line)) throw notUtf8()
   const fields = recordFieldsOf(new JsonPart(line, 0, line.length))
@@ -145,7 +145,7 @@ function valueOf(fields: Fields): Buffer | null {
   return isJson ? value.bytes : bytesOf(value, 'value', encoding, 'encoding is')
 }
 
-/** A list, as `consume` prints it, or an object, as HTTP does. */
+/** Accepts a list, as `consume` prints, or an object, as HTTP does. */
 function headersOf(fields: Fields): InputHeader[] {
   const headers = fields.get('headers')
   if (headers === undefined || headers.isNull) return []

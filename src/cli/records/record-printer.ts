@@ -1,5 +1,5 @@
 /**
- * Prints batches of records, in which form and how many; keeps count and place.
+ * Prints batches of records in a given format up to a limit, and tracks the count and position.
  * Runs on: main. Touches: its buffer.
  */
 import type { RecordReader } from '#core/storage/log/record-batch.js'
@@ -17,9 +17,9 @@ export interface PrinterOptions {
 
 export class RecordPrinter {
   printedCount = 0
-  /** Of the keys and values that were printed. */
+  /** The total size of the keys and values printed. */
   printedBytes = 0
-  /** Where it stopped within a batch: by partition, the offset after the last record that was printed or left out. */
+  /** If printing stopped within a batch, the offset after the last printed or filtered record, by partition. */
   readonly positions = new Map<number, number>()
   private isStopped = false
   private readonly options: PrinterOptions
@@ -37,12 +37,12 @@ export class RecordPrinter {
     return this.isStopped || this.printedCount >= this.options.maxCount
   }
 
-  /** Prints no further record, not even of the batch at hand. */
+  /** Stops printing, even within the current batch. */
   stop(): void {
     this.isStopped = true
   }
 
-  /** The text of a batch; a view that is valid until the next call. Throws as `ConsumedBatch.forEach` does. */
+  /** Returns the batch's text as a view that is valid until the next call. Throws as `ConsumedBatch.forEach` does. */
   print(batch: ConsumedBatch): Uint8Array {
     this.sink.reset()
     const { topic, partition } = batch

@@ -19,15 +19,15 @@ import { bufferOf } from './value-format.js'
 export interface SourceOptions extends CsvOptions {
   readonly topic: string
   readonly format: InputFormat
-  /** Of the input's text. With `binary`, lines end at LF, and no other byte is dropped or converted. */
+  /** The input's text encoding. With `binary`, lines end at LF, and no other byte is dropped or converted. */
   readonly encoding?: string | undefined
   readonly keySeparator?: string | undefined
   readonly key?: string | undefined
   readonly headers: readonly HeaderArgument[]
   readonly partition?: number | undefined
-  /** An empty value is sent as null: it deletes a key where topics are compacted. */
+  /** Sends an empty value as null, which deletes the key in a compacted topic. */
   readonly nullIfEmpty: boolean
-  /** The partition of a line of JSON is read over. */
+  /** Ignores the partition in a line of JSON. */
   readonly ignorePartition: boolean
 }
 
@@ -35,13 +35,13 @@ const maxRecordBytes = inputLimits.lineBytes
 const carriageReturn = 13
 
 export interface RecordTaker {
-  /** `number`: from 1. What it returns is waited for. */
+  /** `number` counts from 1. A returned promise is awaited. */
   record(record: ProducerRecord, number: number): Promise<void> | undefined
-  /** After the records of each chunk of the input; waited for: a wait for each record takes as long as sending it. */
+  /** Awaited after the records of each input chunk, because an await per record would take as long as sending it. */
   chunk(): Promise<void>
 }
 
-/** Makes records of UTF-8 that arrives in chunks. It yields the records before a wrong line, and then throws. */
+/** Parses chunks of UTF-8 into records. It yields the records before an invalid line, and then throws. */
 export interface RecordParser {
   read(chunk: Buffer, isLast: boolean): Iterable<ProducerRecord> | Promise<Iterable<ProducerRecord>>
   /** The line of the record that was yielded last. */
@@ -49,7 +49,7 @@ export interface RecordParser {
   readonly isInsideLine: boolean
 }
 
-/** Returns whether the input was interrupted inside a line, which is then no record: half of it may be missing. */
+/** Returns whether the input was interrupted inside a line. That line is not sent, because it may be incomplete. */
 export async function readRecords(input: Readable, options: SourceOptions, taker: RecordTaker): Promise<boolean> {
   const { format, encoding } = options
   if (format === 'raw') {
@@ -140,7 +140,7 @@ function refuseBareReturns(input: Buffer): void {
   })
 }
 
-/** Ctrl-C destroys the stream: whole lines that were read so far count. */
+/** Ctrl-C destroys the stream. The complete lines read so far still count. */
 async function* untilInterrupted(input: Readable): AsyncGenerator<Buffer> {
   try {
     for await (const chunk of input) yield chunk as Buffer
@@ -184,10 +184,10 @@ function plainRecord(value: Buffer, { topic, key, headers, partition, nullIfEmpt
   return { topic, key, value: nullIfEmpty && value.length === 0 ? null : value, headers, partition }
 }
 
-/** What options say holds where the line says nothing; headers are added. Empty lines are read over. */
+/** Options supply the fields that the line omits, and their headers are appended. Empty lines are skipped. */
 function jsonRecord(line: Buffer, number: number, options: SourceOptions): ProducerRecord | undefined {
   if (line[0] !== openBrace && line.toString().trim() === '') return undefined
-  // Files that were joined have a byte order mark at the start of each.
+  // Concatenated files have a byte order mark at the start of each.
   const given = parsed(line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? line.subarray(3) : line, number)
   const headers = given.headers.map(({ name, value }) => [name, value] as const)
   return {

@@ -35,7 +35,7 @@ function valueBytes({ valueStart, valueEnd }: RecordReader): number {
   return valueStart < 0 ? -1 : valueEnd - valueStart
 }
 
-/** kcat's letters mean what they mean there; v and d are ours. */
+/** kcat's letters have the same meaning here. v and d are our own. */
 const letters: Readonly<Record<string, Letter>> = {
   v: { meaning: 'value', writer: value },
   s: { meaning: 'value, too', writer: value },
@@ -91,7 +91,7 @@ export const templateLetters = [
 
 const escapes: Readonly<Record<string, number>> = { n: 10, r: 13, t: 9, '0': 0, '\\': 0x5c }
 
-/** Times far from ours are what some producers send: they have no calendar date. */
+/** Some producers send timestamps too extreme for a calendar date, which are printed as numbers. */
 export function isoTime(timestampMs: number): string {
   return Math.abs(timestampMs) <= 8.64e15 ? new Date(timestampMs).toISOString() : String(timestampMs)
 }
@@ -108,7 +108,7 @@ function headers(sink: ByteSink, record: RecordReader, isForTerminal: boolean): 
   }
 }
 
-/** Throws USAGE for a letter or an escape that means nothing. */
+/** Throws USAGE for an unknown letter or escape. */
 export function recordTemplate(template: string, options: TemplateOptions): WriteRecord {
   const writers: WriteRecord[] = []
   let literal: Buffer[] = []
@@ -118,7 +118,7 @@ export function recordTemplate(template: string, options: TemplateOptions): Writ
     literal = []
     writers.push((sink) => sink.append(bytes))
   }
-  // A piece: a letter, an escape, or text up to the next of them.
+  // Each piece is a letter, an escape, or the text up to the next one.
   for (const [piece] of template.matchAll(/%[^]?|\\x[0-9a-fA-F]{1,2}|\\[^]?|[^%\\]+/gu)) {
     if (piece.startsWith('%') && piece !== '%%') {
       flush()

@@ -10,7 +10,7 @@ import type { ValueFormat } from './formats.js'
 /** Prints bytes[start, end). */
 export type WriteValue = (sink: ByteSink, bytes: Uint8Array, start: number, end: number) => void
 
-/** `isForTerminal`: what would steer a terminal is shown instead. */
+/** With `isForTerminal`, control characters are made visible. */
 export function valueWriter(format: ValueFormat, isForTerminal: boolean): WriteValue {
   switch (format) {
     case 'text':
@@ -29,25 +29,27 @@ export function bufferOf(bytes: Uint8Array, start: number, end: number): Buffer 
   return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start)
 }
 
-/** The text, if the bytes are one: then it stands for exactly these bytes. */
+/** Returns the text if the bytes are valid UTF-8, so that it represents them exactly. */
 export function textOf(bytes: Buffer): string | undefined {
   return isUtf8(bytes) ? bytes.toString() : undefined
 }
 
-/** One line of JSON for any bytes: JSON as it is, other text as a JSON text, the rest as {"base64":"..."}. */
+/**
+ * Formats any bytes as one line of JSON: JSON unchanged, other text as a JSON string, and the rest as {"base64":"..."}.
+ */
 function asJson(bytes: Buffer): string {
   const text = textOf(bytes)
   if (text === undefined) return `{"base64":"${bytes.toString('base64')}"}`
   return embeddableJson(text) ?? jsonText(text)
 }
 
-/** JSON text with its digits as they are, on one line; undefined if it is none. */
+/** Returns JSON text on one line with its digits unchanged, or undefined if it is not JSON. */
 export function embeddableJson(text: string): string | undefined {
   try {
     JSON.parse(text)
   } catch {
     return undefined
   }
-  // Raw line breaks stand only between tokens, where a space means the same.
+  // Raw line breaks occur only between tokens, where a space is equivalent.
   return jsonSafe(text.trim().replace(/[\r\n]+\s*/g, ' '))
 }

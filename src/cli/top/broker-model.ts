@@ -1,13 +1,13 @@
 /**
- * What `top` shows of a broker: answers of ClusterStatus made rates, latencies and their history.
+ * Turns ClusterStatus responses into the rates, latencies and histories that `top` shows for a broker.
  * Runs on: main. Touches: nothing.
  */
 import { countsBetween, percentileMs } from '#core/threads/metrics/histogram.js'
 import type { ShardSample, StatusSample } from './status-sample.js'
 
-/** Shards publish ten times a second: over two seconds a rate is right to 5 %. */
+/** Shards publish ten times a second, so a rate over two seconds is accurate to 5 %. */
 const rateWindowMs = 2000
-/** Enough requests for a P99 that is more than one of them. */
+/** Long enough that the P99 depends on more than one request. */
 const latencyWindowMs = 5000
 const historyStepMs = 1000
 const historyLength = 240
@@ -22,7 +22,7 @@ export interface Flow {
 export interface Latency {
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Of P99, one value a second, newest last. */
+  /** The P99, one value a second, newest last. */
   readonly history: readonly number[]
 }
 
@@ -30,7 +30,7 @@ export interface ShardView extends ShardSample {
   readonly recordsPerSecond: number
 }
 
-/** A snapshot: it does not change when more answers come. */
+/** A snapshot, which doesn't change when more responses arrive. */
 export interface BrokerView {
   readonly status: StatusSample
   readonly in: Flow
@@ -40,9 +40,9 @@ export interface BrokerView {
   readonly commitsPerSecond: number
   readonly errorsPerSecond: number
   readonly throttledPerSecond: number
-  /** Of one core. */
+  /** A share of one core. */
   readonly cpuShare: number
-  /** Of the time, over all threads. */
+  /** A share of the time, over all threads. */
   readonly gcShare: number
   readonly shards: readonly ShardView[]
 }
@@ -68,14 +68,14 @@ export class BrokerModel {
   private historyAtMs = Number.NEGATIVE_INFINITY
   private histories = newHistories()
 
-  /** Whether there are two answers to make rates of. */
+  /** Whether there are two samples to compute rates from. */
   get hasRates(): boolean {
     return this.samples.length > 1
   }
 
   add(sample: StatusSample): void {
     const last = this.samples.at(-1)
-    // A broker that was started again counts from 0, on a clock that does as well.
+    // A restarted broker's counters and clock both start again from 0.
     const isAnother = last !== undefined && (sample.pid !== last.pid || !(sample.atMs > last.atMs))
     if (isAnother) {
       this.samples = []
@@ -98,7 +98,7 @@ export class BrokerModel {
     histories.commit.push(this.percentile(before, commitTime, 99))
   }
 
-  /** What is known now; undefined before the first answer. */
+  /** Returns the current view, or undefined before the first sample. */
   view(): BrokerView | undefined {
     const status = this.samples.at(-1)
     if (status === undefined) return undefined
@@ -128,7 +128,7 @@ export class BrokerModel {
     }
   }
 
-  /** The newest answer that is at least so much older than the last one, or the oldest. */
+  /** Returns the newest sample that is at least `windowMs` older than the last one, or else the oldest. */
   private sampleBefore(windowMs: number): StatusSample {
     const { samples } = this
     const last = samples.at(-1)!

@@ -1,5 +1,5 @@
 /**
- * The lines of `top` about a cluster: how it is, its problems, its totals, and a line for each broker.
+ * The lines of `top` about a cluster: its health, its problems, its totals, and a line for each broker.
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerStatus, ClusterDocument } from '#core/cluster/status/cluster-document.js'
@@ -63,7 +63,7 @@ function problemLines({ problems }: ClusterDocument, maxLines: number, { columns
   return [...lines, new Line(columns).to(labelColumns).add(rest, colours.dim).toString()]
 }
 
-/** Blank, unless the totals above it lack something. */
+/** Blank, unless the totals above it are incomplete. */
 function gapLine({ totals }: ClusterView, { columns, colours }: RenderOptions): string {
   const missing = totals?.brokers.filter((broker) => broker.missing !== '')
   if (missing?.length === 0) return ''
@@ -80,7 +80,7 @@ function stateText({ state, fault, forMs, clockAheadMs }: BrokerStatus): string 
   return `clock ${spanText(Math.abs(clockAheadMs))} ${clockAheadMs > 0 ? 'ahead' : 'behind'}`
 }
 
-/** Those in trouble first when not all have room. */
+/** If not all brokers fit, those with problems come first. */
 function brokerTable({ document, totals }: ClusterView, maxLines: number, renderOptions: RenderOptions): string[] {
   const { columns, colours } = renderOptions
   const isWide = columns >= 100

@@ -16,11 +16,11 @@ export interface ClusterTotals extends Pick<BrokerView, 'in' | 'out' | 'produce'
 
 export interface ClusterView {
   readonly document: ClusterDocument
-  /** Undefined: the broker is older than 0.11, and has only its own figures. */
+  /** Undefined if the broker is older than 0.11, and has only its own figures. */
   readonly totals: ClusterTotals | undefined
 }
 
-/** Curves have one value a second, however often the broker is asked. */
+/** Curves have one value a second, however often the broker is polled. */
 const minStepMs = 900
 
 /** The protocol's -1 as NaN. */
@@ -30,7 +30,7 @@ export class ClusterModel {
   private readonly histories = { in: new History(), out: new History(), produce: new History(), commit: new History() }
   private rememberedMs = Number.NEGATIVE_INFINITY
 
-  /** Throws what may pass, such as a lost connection. */
+  /** Throws retriable errors, such as a lost connection. */
   async poll(client: Client, document: ClusterDocument, signal: AbortSignal | undefined): Promise<ClusterView> {
     if (isOlderThan(client, '0.11')) return { document, totals: undefined }
     const { connection } = client
@@ -82,7 +82,7 @@ export class ClusterModel {
   }
 }
 
-/** Of all partitions that have more than one copy. */
+/** Counts the copies of all partitions that have more than one. */
 export function copiesOf({ sets }: ClusterDocument): { readonly inSync: number; readonly all: number } {
   let [inSync, all] = [0, 0]
   for (const { partitions, copies } of sets) {

@@ -1,5 +1,6 @@
 /**
- * Asks the broker, at its own pace, and keeps what is known: the screen is drawn more often than the broker is asked.
+ * Polls the broker at its own pace and keeps the results, because the screen is drawn more often than the broker is
+ * polled.
  * Runs on: main. Touches: the client.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -13,21 +14,21 @@ import { ClusterModel, type ClusterView } from './cluster-model.js'
 import { clusterOf, readStatus, type StatusSample } from './status-sample.js'
 import { TopicModel, type TopicView } from './topic-model.js'
 
-/** Topics are asked once a second, and which there are every five. */
+/** Topics are described once a second, and listed every five seconds. */
 const topicIntervalMs = 1000
 const namesIntervalMs = 5000
-/** More would leave no room for the topics. */
+/** More would leave no space for the topics. */
 const maxGroups = 3
 const keepsUpMs = 1000
-/** In a cluster, topics and groups may depend on a broker that is away. The brokers' lines don't wait for them. */
+/** In a cluster, topics and groups may depend on an unreachable broker. The brokers' lines must not wait for them. */
 const clusterTimeoutMs = 1000
 
 export interface TopView {
   readonly broker: BrokerView
-  /** Absent: the broker runs on its own. */
+  /** Absent for a standalone broker. */
   readonly cluster?: ClusterView | undefined
   readonly topics: readonly TopicView[]
-  /** The consumer groups that are furthest behind; without those that keep up. */
+  /** The consumer groups that are furthest behind, excluding those that keep up. */
   readonly groups: readonly GroupLagSummary[]
   /** When the broker answered, on performance.now(). */
   readonly receivedMs: number
@@ -42,19 +43,19 @@ export class Poller {
   private topicsAskedMs = Number.NEGATIVE_INFINITY
   private namesAskedMs = Number.NEGATIVE_INFINITY
   private groups: readonly GroupLagSummary[] = []
-  /** Not everybody may see them. */
+  /** Becomes false if the user may not see groups. */
   private hasGroups = true
 
   constructor(client: Client) {
     this.client = client
   }
 
-  /** Whether rates are known: after the second answer. */
+  /** Whether rates are known, which takes two responses. */
   get hasRates(): boolean {
     return this.broker.hasRates
   }
 
-  /** Asks once. Throws what the client throws, and UNSUPPORTED_VERSION for a broker that is too old. */
+  /** Polls once. Throws the client's errors, and UNSUPPORTED_VERSION for a broker that is too old. */
   async poll(signal?: AbortSignal): Promise<TopView> {
     this.isInCluster ??= clusterOf(await this.client.admin().clusterStatus({ signal })) !== undefined
     const startMs = performance.now()
@@ -68,7 +69,10 @@ export class Poller {
     return { broker, cluster, topics: this.topics.view(), groups, receivedMs: performance.now() }
   }
 
-  /** Polls until the signal: `onView` hears of each answer, `onError` of what may pass. Throws what will not. */
+  /**
+   * Polls until the signal aborts. `onView` receives each result, and `onError` each retriable error. Other errors are
+   * thrown.
+   */
   async run(
     intervalMs: number,
     signal: AbortSignal,
@@ -93,7 +97,7 @@ export class Poller {
     return readStatus(await this.client.admin().clusterStatus({ signal }))
   }
 
-  /** Never rejects: what ails the connection shows at the other questions. */
+  /** Never rejects, because connection problems surface in the other requests. */
   private async pollGroups(signal: AbortSignal | undefined): Promise<void> {
     if (!this.hasGroups || isOlderThan(this.client, '0.6')) return
     try {
@@ -135,7 +139,7 @@ export class Poller {
     return { signal: patience.signal }
   }
 
-  /** A topic that is gone, or that we may not see, is left out. One that lacks a leader has no rate. */
+  /** Drops a topic that is gone or that the user may not see. A topic without a leader only loses its rate. */
   private withoutTopic(name: string, error: unknown): undefined {
     const { name: errorName, retriable } = StreamBusError.from(error)
     if (errorName === 'UNKNOWN_TOPIC_OR_PARTITION' || errorName === 'TOPIC_AUTHORIZATION_FAILED')

@@ -1,5 +1,5 @@
 /**
- * The document of ClusterStatus as `top` uses it: what is not there, or of another kind, is NaN or empty.
+ * The ClusterStatus document as `top` uses it. Missing or mistyped fields become NaN or empty.
  * Runs on: main. Touches: nothing.
  */
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
@@ -25,7 +25,7 @@ export interface StatusSample {
   readonly cluster: ClusterDocument | undefined
   readonly pid: number
   readonly uptimeMs: number
-  /** The broker's clock for rates; it starts anew with the broker. */
+  /** The broker's clock for rates, which restarts with the broker. */
   readonly atMs: number
   readonly cpuSeconds: number
   readonly eventLoopDelayP99Ms: number
@@ -38,7 +38,7 @@ export interface StatusSample {
   readonly topics: number
   readonly partitions: number
   readonly shards: readonly ShardSample[]
-  /** By partition id; undefined: there are too many subscriptions for the broker to tell. */
+  /** Keyed by partition id. Undefined if there are too many subscriptions for the broker to report. */
   readonly subscribed:
     | ReadonlyMap<number, { readonly subscriptions: number; readonly slowestOffset: number }>
     | undefined
@@ -80,7 +80,7 @@ export function readStatus(document: Json): StatusSample {
   }
 }
 
-/** Undefined: the broker runs on its own. */
+/** Returns undefined for a standalone broker. */
 export function clusterOf(document: Json): ClusterDocument | undefined {
   const cluster = objectAt(document, 'cluster')
   const isThere = ['brokers', 'sets', 'problems'].every((key) => Array.isArray(cluster[key]))

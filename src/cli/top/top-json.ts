@@ -1,12 +1,12 @@
 /**
- * What `top --json` prints: a line for each look at the broker. docs/using/cli.md describes the fields.
+ * The output of `top --json`: a line for each poll of the broker. docs/using/cli.md describes the fields.
  * Runs on: main. Touches: nothing.
  */
 import type { Flow, Latency } from './broker-model.js'
 import { type ClusterView, copiesOf, known } from './cluster-model.js'
 import type { TopView } from './poller.js'
 
-/** NaN, which JSON does not have, becomes null: not known. */
+/** JSON has no NaN, so unknown values become null. */
 export function topDocument({ broker, cluster, topics, groups }: TopView, server: string, timeMs: number): object {
   const { status } = broker
   return {

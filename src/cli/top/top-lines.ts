@@ -17,7 +17,7 @@ export interface RenderOptions {
   readonly columns: number
   readonly colours: Colours
   readonly withBlocks: boolean
-  /** Of what was before; without them there is nothing to show yet. */
+  /** Whether to draw history curves. False when there is no history to show. */
   readonly withCurves: boolean
 }
 
@@ -27,11 +27,11 @@ export type Sort = (typeof sorts)[number]
 export const labelColumns = 9
 const sparkColumn = 42
 const barColumns = 8
-/** From this share on a shard, or a journal, is worth a look; and from this on it is short of room. */
+/** From `highShare` a shard or journal needs attention, and from `fullShare` it is short of capacity. */
 const highShare = 0.75
 const fullShare = 0.9
 
-/** Of a broker, or of its cluster. */
+/** Formats the traffic of a broker or of its cluster. */
 export function trafficLines(
   traffic: Pick<BrokerView, 'in' | 'out' | 'produce' | 'commit'>,
   renderOptions: RenderOptions,
@@ -111,7 +111,7 @@ function sparks(history: readonly number[], { columns, withBlocks, withCurves }:
   return sparkline(history, Math.max(0, columns - sparkColumn), withBlocks)
 }
 
-/** The busiest first when not all have room. */
+/** If not all shards fit, the busiest come first. */
 export function shardLines(shards: readonly ShardView[], maxLines: number, renderOptions: RenderOptions): string[] {
   const withPartitions = renderOptions.columns >= 92
   const head = new Line(renderOptions.columns)
@@ -151,7 +151,7 @@ function shareStyle(share: number, { colours }: RenderOptions): Style {
   return share >= highShare ? colours.yellow : colours.green
 }
 
-/** Nothing while all keep up. */
+/** Returns nothing while all groups keep up. */
 export function groupLines(groups: readonly GroupLagSummary[], renderOptions: RenderOptions): string[] {
   if (groups.length === 0) return []
   const nameColumns = nameColumnsOf(renderOptions)
@@ -190,7 +190,7 @@ const gap = 2
 const columnsBesideName = topicColumns.reduce((sum, { columns }) => sum + gap + columns, 0)
 const minNameColumns = 12
 
-/** Columns with which no name of a topic is cut. */
+/** Returns the width at which no topic name is truncated. */
 export function columnsFor(topics: readonly TopicView[]): number {
   return columnsBesideName + Math.max(minNameColumns, ...topics.map(({ name }) => name.length))
 }

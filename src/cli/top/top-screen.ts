@@ -1,5 +1,5 @@
 /**
- * The screen of `top`: what is shown, and what keys change about it.
+ * The screen of `top`: what it shows, and how keys change that.
  * Runs on: main. Touches: nothing.
  */
 import type { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -33,9 +33,9 @@ export interface ScreenOptions {
   readonly withBlocks: boolean
 }
 
-/** Shards may take a share of the screen, and at least two lines. */
+/** Shards may take this share of the screen, and at least two lines. */
 const shardShare = 0.25
-/** In a cluster, this broker's threads and shards are shown only if so many rows stay for groups and topics. */
+/** In a cluster, this broker's threads and shards are shown only if this many rows remain for groups and topics. */
 const minRowsBelow = 8
 
 const ageColumns = 20
@@ -51,7 +51,7 @@ export class TopScreen implements LiveView {
   private isReversed = false
   private firstTopic = 0
   private pageRows = 1
-  // What is between the first line and the last changes only with the answers and with keys.
+  // Caches the lines between the first and the last, which change only with responses and keys.
   private body: string[] | undefined
   private keys = ''
   private first = ''
@@ -69,7 +69,7 @@ export class TopScreen implements LiveView {
     this.body = undefined
   }
 
-  /** Something is wrong that may pass. */
+  /** Shows an error that may be temporary. */
   showError(error: StreamBusError): void {
     this.trouble = printable(error.message)
     this.body = undefined
@@ -149,7 +149,7 @@ export class TopScreen implements LiveView {
     return `up ${uptimeText(broker.status.uptimeMs + (this.isPaused ? 0 : nowMs - receivedMs))}`
   }
 
-  /** The last line without its end. */
+  /** The last line, without the age at its right end. */
   private keysLine(columns: number): string {
     const { colours } = this.options
     const line = new Line(Math.max(0, columns - ageColumns))
@@ -227,7 +227,7 @@ export class TopScreen implements LiveView {
   }
 }
 
-/** The threads and shards of the broker that is asked. */
+/** The threads and shards of the broker that is polled. */
 function ownLines({ broker, cluster }: TopView, maxShards: number, renderOptions: RenderOptions): string[] {
   const head = cluster === undefined ? [] : [renderOptions.colours.bold(`broker ${broker.status.brokerId}`)]
   return [
@@ -239,7 +239,7 @@ function ownLines({ broker, cluster }: TopView, maxShards: number, renderOptions
   ]
 }
 
-/** One table with everything, for `--once` and where there is no terminal. */
+/** One table with everything, for `--once` and when there is no terminal. */
 export function wholeTable(view: TopView, server: string, given: Omit<RenderOptions, 'withCurves'>): string[] {
   const { broker, cluster, topics, groups } = view
   const renderOptions: RenderOptions = {

@@ -8,17 +8,20 @@ import type { StatusSample } from './status-sample.js'
 export interface TopicView {
   readonly name: string
   readonly partitions: number
-  /** NaN before the second look. */
+  /** NaN before the second sample. */
   readonly recordsPerSecond: number
-  /** That can be read. */
+  /** The number of readable records. */
   readonly records: number
   readonly sizeBytes: number
   readonly subscriptions: number
-  /** Records that the slowest subscription of each partition has not got yet; NaN: nobody subscribed, or unknown. */
+  /**
+   * The records that the slowest subscription of each partition has not received yet. NaN if there is no subscription,
+   * or it is unknown.
+   */
   readonly lag: number
 }
 
-/** How much may be asked in a second, so that a broker with many topics is not busy with being looked at. */
+/** Limits per second, so that monitoring doesn't keep a broker with many topics busy. */
 const maxTopicsAtOnce = 16
 const maxPartitionsAtOnce = 1000
 
@@ -33,7 +36,7 @@ export class TopicModel {
   private readonly known = new Map<string, Known>()
   private turn: string[] = []
 
-  /** The topics that there are. */
+  /** Sets the list of existing topics. */
   setNames(topics: readonly { readonly name: string; readonly partitionCount: number }[]): void {
     const names = new Set(topics.map(({ name }) => name))
     for (const name of this.known.keys()) if (!names.has(name)) this.known.delete(name)
@@ -43,7 +46,7 @@ export class TopicModel {
     }
   }
 
-  /** Whose turn it is to be described: all of them when they are few, else in rotation. */
+  /** Returns the topics to describe next: all of them if there are few, or else a rotating subset. */
   nextNames(): string[] {
     if (this.turn.length === 0) this.turn = [...this.known.keys()]
     const names: string[] = []
@@ -60,7 +63,7 @@ export class TopicModel {
     return names
   }
 
-  /** `status` came after the description: no subscription is then ahead of its watermark by mistake. */
+  /** `status` must be newer than the description, so that no subscription is wrongly ahead of its watermark. */
   add({ name, partitions }: TopicDescription, { subscribed }: StatusSample, nowMs: number): void {
     const known = this.known.get(name)
     if (known === undefined) return
@@ -88,7 +91,7 @@ export class TopicModel {
     }
   }
 
-  /** It could not be described. */
+  /** Clears the rate and lag of a topic that could not be described. */
   forgetRate(name: string): void {
     const known = this.known.get(name)
     if (known === undefined) return
@@ -97,7 +100,7 @@ export class TopicModel {
     known.view = { ...before, recordsPerSecond: unknown, lag: unknown }
   }
 
-  /** It was deleted meanwhile. */
+  /** Removes a topic that has been deleted. */
   remove(name: string): void {
     this.known.delete(name)
   }
