@@ -1,5 +1,5 @@
 /**
- * The table of `npm run bench -- against`: the figures of two brokers, and whether they differ by more than their noise.
+ * The table of `npm run bench -- against`: two brokers' figures, and whether they differ by more than their noise.
  * Runs on: main, and tests. Touches: nothing.
  */
 import { ratio } from '#src/tools/bench/statistics.js'

@@ -61,7 +61,8 @@ function verdictOf(aim: Aim, values: readonly number[], runs: readonly Sample[])
   if (result.verdict === 'held') return 'met'
   if (result.marginPercent === undefined) return 'missed'
   const percent = -result.marginPercent
-  return `missed by ${percent > 100 ? `a factor of ${numberText(result.measured / bound)}` : `${numberText(percent)} %`}`
+  if (percent > 100) return `missed by a factor of ${numberText(result.measured / bound)}`
+  return `missed by ${numberText(percent)} %`
 }
 
 function wantedText(row: Row, aim: Aim, subjects: Results['subjects']): string {
