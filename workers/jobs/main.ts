@@ -1,5 +1,5 @@
 /**
- * Entry of the job pool's threads (piscina): what is long and not bound by latency.
+ * The entry point of the job pool's threads (piscina), for long work that is not sensitive to latency.
  * Runs on: job workers. Touches: segment files (reads), temporary files.
  */
 import { createDisk } from '../shared/disk.js'

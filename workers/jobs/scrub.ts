@@ -2,8 +2,8 @@
  * The scrubber: reads every sealed segment and its indexes, so that damage is found before somebody needs the data.
  * Runs on: job workers. Touches: segment files, reading; goes easy on the disk.
  *
- * The shards go on meanwhile: what retention or a deletion took away is left out, and what looks damaged is looked at
- * once more, if it is still there as it was.
+ * The shards keep running during a scrub. Segments that retention or a deletion has removed are skipped. A segment that
+ * looks damaged is checked again if it is still there unchanged.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { parseSegmentFileName, segmentFileName } from '#core/storage/log/index-format.js'
@@ -40,7 +40,7 @@ export function scrub(disk: Disk, dataFolder: string, bytesPerSecond: number): S
   return { segments, bytes, damages }
 }
 
-/** Undefined when the segment went away meanwhile. */
+/** Returns undefined if the segment has disappeared in the meantime. */
 function verify(disk: Disk, segment: SegmentToVerify, pause: Pause): Damage[] | undefined {
   const first = damagesOf(disk, segment, pause)
   if (first.length === 0) return first
@@ -49,7 +49,10 @@ function verify(disk: Disk, segment: SegmentToVerify, pause: Pause): Damage[] | 
   return isThere(disk, segment) ? second : undefined
 }
 
-/** As it was: compaction, or a topic made anew, may have put another segment under its name. */
+/**
+ * Whether the segment is still there unchanged. Compaction or a recreated topic may have put another one under its
+ * name.
+ */
 function isThere(disk: Disk, { folder, baseOffset, endOffset, sizeBytes }: SegmentToVerify): boolean {
   if (isSwapping(unlessGone(() => disk.list(folder)) ?? [])) return false
   return sealedSegments(disk, folder).some(
@@ -57,7 +60,7 @@ function isThere(disk: Disk, { folder, baseOffset, endOffset, sizeBytes }: Segme
   )
 }
 
-/** What can't be read is damaged, too. */
+/** An unreadable file also counts as damage. */
 function damagesOf(disk: Disk, segment: SegmentToVerify, pause: Pause): Damage[] {
   const pathOf = (kind: 'log' | 'index' | 'timeindex'): string =>
     `${segment.folder}/${segmentFileName(segment.baseOffset, kind)}`
@@ -71,7 +74,7 @@ function damagesOf(disk: Disk, segment: SegmentToVerify, pause: Pause): Damage[]
   }
 }
 
-/** All but the last: that one is still written to. None of a folder that is gone. */
+/** Returns all segments but the last, which is still being written. Returns none if the folder is gone. */
 function sealedSegments(disk: Disk, folder: string): SegmentToVerify[] {
   const bases: number[] = []
   for (const name of unlessGone(() => disk.list(folder)) ?? []) {
@@ -87,7 +90,7 @@ function sealedSegments(disk: Disk, folder: string): SegmentToVerify[] {
   })
 }
 
-/** Undefined for what was removed just now. */
+/** Returns undefined if the file or folder has just been removed. */
 function unlessGone<T>(call: () => T): T | undefined {
   try {
     return call()

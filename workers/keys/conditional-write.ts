@@ -1,6 +1,6 @@
 /**
- * Writes a record if its key is as expected. The index decides that up to some offset, and the leader's shard appends
- * the record only if the key has none from that offset on. If the shard can't be sure, both try again.
+ * Writes a record if its key is in the expected state. The index checks that up to some offset, and the leader's shard
+ * appends only if the key has no record from that offset on. If the shard can't be sure, both steps are retried.
  * Runs on: keys worker. Touches: the index, the log.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -14,7 +14,7 @@ import type { Appended } from './logs.js'
 import type { Queries } from './queries.js'
 import type { RunningQuery } from './waiters.js'
 
-/** After so many attempts, other writers of the partition have to wait: a little longer with each further one. */
+/** After this many attempts, the partition's other writers are held back, a little longer with each further attempt. */
 const politeAttempts = 2
 const holdStepMs = 20
 

@@ -1,5 +1,6 @@
 /**
- * Decides when entries leave memory and when runs are merged, for all partitions together, and reports how it goes.
+ * Decides when entries are written out of memory and when runs are merged, across all partitions, and reports metrics
+ * and failures.
  * Runs on: keys worker. Touches: the indexes, metrics.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -17,7 +18,7 @@ export const defaultBudget = {
   partitionBytes: 2 << 20,
   /** How much of a partition's log is read again after a restart. */
   unstoredLogBytes: 8 << 20,
-  /** Free disk space that runs leave alone. */
+  /** Free disk space that runs must not use. */
   reserveBytes: 0,
 }
 export type Budget = Readonly<typeof defaultBudget>
@@ -30,7 +31,7 @@ export interface IndexMaintenanceOptions {
   warn(message: string): void
 }
 
-/** No entry takes more memory, besides its name. */
+/** An upper bound on an entry's memory, not counting its name. */
 const entryBytes = 192
 const mergeTurnMs = 2
 const warningIntervalMs = 60_000
@@ -41,7 +42,7 @@ export class IndexMaintenance {
   private readonly options: IndexMaintenanceOptions
   private readonly untidy = new Set<Indexer>()
   private readonly unstoredBytes = new WeakMap<Indexer, number>()
-  /** At least what all partitions have in memory. */
+  /** An upper bound on the memory of all partitions. */
   private memoryBytes = 0
   private addedCount = 0
   private nextWarningMs = Number.NEGATIVE_INFINITY
@@ -50,7 +51,7 @@ export class IndexMaintenance {
     this.options = options
   }
 
-  /** Call it before each entry. Throws if the disk fails: the index then stops instead of growing. */
+  /** Call this before adding each entry. Throws if the disk fails, so that the index stops instead of growing. */
   makeRoom(indexer: Indexer, name: string): void {
     const { budget } = this.options
     if (memoryOf(indexer) >= budget.partitionBytes) this.store(indexer)
@@ -76,7 +77,7 @@ export class IndexMaintenance {
     this.options.warn(`rebuilding the key index of ${name} from its log: ${reason}`)
   }
 
-  /** For work that no answer depends on. */
+  /** Runs work that no answer depends on, and only logs a failure. */
   attempt(partition: IndexedPartition, work: () => void): void {
     try {
       work()
@@ -122,7 +123,10 @@ export class IndexMaintenance {
     this.tidySoon(indexer)
   }
 
-  /** One partition's folder may be gone or failing; that stops the others only if no room can be made at all. */
+  /**
+   * One partition's folder may be gone or failing. That stops the others only if not enough memory can be freed without
+   * it.
+   */
   private storeLargest(): void {
     const { budget, indexers } = this.options
     this.memoryBytes = this.sum(memoryOf)
@@ -136,7 +140,7 @@ export class IndexMaintenance {
     throw new StreamBusError('KAFKA_STORAGE_ERROR', "the key index is full and can't write its files")
   }
 
-  /** One merge at a time, with queries in between. */
+  /** Runs one merge at a time, and yields to queries in between. */
   private tidy(): void {
     const { loop } = this.options
     const untilMs = loop.nowMs() + mergeTurnMs

@@ -1,5 +1,5 @@
 /**
- * Keeps the index of one partition up with its log, and lets queries wait until it has read far enough.
+ * Keeps one partition's index up to date with its log, and lets queries wait until it has read far enough.
  * Runs on: keys worker. Touches: the partition's index, its log (reads).
  *
  * Whenever the index is in doubt, it is closed and opened again, as after a restart.
@@ -25,13 +25,16 @@ export interface IndexerContext {
   readonly loop: EventLoop
   readonly cache: RunCache
   readonly maintenance: IndexMaintenance
-  /** For partitions that are behind: the reads of queries queue behind theirs. */
+  /** Limits the reads of lagging partitions, because the reads of queries queue behind them. */
   readonly catchingUp: FairSemaphore
 }
 
 const fetchBytes = 128 * 1024
 const fetchWaitMs = 30_000
-/** While no query waits, records may gather for so long: a fetch for each commit would cost more than indexing it. */
+/**
+ * While no query is waiting, records accumulate for this long, because a fetch per commit would cost more than indexing
+ * it.
+ */
 const gatherMs = 50
 const retryMs = 1000
 /** The shard hasn't opened the partition yet, or has just given it up, or the log start has passed the index. */
@@ -46,7 +49,10 @@ export class Indexer {
   private readonly context: IndexerContext
   private readonly forOffsets = new Waiters<number>()
   private readonly forChanges = new Waiters<string>()
-  /** Nothing is answered before this. It starts as the log's end, because a run may end within a batch. */
+  /**
+   * No query is answered until the index reaches this offset. It starts at the log's end, because a run may end within
+   * a batch.
+   */
   private readyOffset = 0
   private failure: StreamBusError | undefined
   private closedBy: StreamBusError | undefined
@@ -81,7 +87,7 @@ export class Indexer {
     }
   }
 
-  /** Resolves at the key's next record, or earlier. */
+  /** Resolves when the key's next record arrives, or possibly earlier. */
   nextChange(runningQuery: RunningQuery, name: string, waitMs: number): Promise<void> {
     this.endRest?.()
     return this.forChanges.wait(name, runningQuery, this.context.loop.nowMs() + waitMs)
@@ -92,14 +98,14 @@ export class Indexer {
     this.forChanges.expire(nowMs)
   }
 
-  /** The log is read again from where the damaged run began. */
+  /** Deletes the damaged run. The log is read again from where that run began. */
   repair(damage: DamagedRun): void {
     this.reportDamage(damage)
     this.reopen()
     deleteRun(this.context.cache.disk, damage.path)
   }
 
-  /** The index has contradicted the log. */
+  /** Discards the whole index, because it has contradicted the log. */
   rebuild(reason: Error): void {
     this.reportDamage(reason)
     this.reopen()
@@ -114,7 +120,7 @@ export class Indexer {
 
   private reportDamage({ message }: Error): void {
     const { cache, maintenance } = this.context
-    // The folder of a deleted topic may go before this thread learns of it.
+    // A deleted topic's folder may disappear before this thread learns of the deletion.
     if (cache.disk.exists(this.partition.folder)) maintenance.damaged(this.partition, message)
   }
 

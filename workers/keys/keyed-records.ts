@@ -1,5 +1,5 @@
 /**
- * Walks the records of a stored batch that have a key.
+ * Iterates over those records of a stored batch that have a key.
  * Runs on: keys worker. Touches: the bytes it is given.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -10,7 +10,9 @@ import { unpack } from '../shared/unpack.js'
 export class KeyedRecords extends RecordReader {
   private buffer: Buffer | undefined
 
-  /** Throws SEGMENT_DAMAGED and UNSUPPORTED_COMPRESSION_TYPE: such a batch may hold the latest value of any key. */
+  /**
+   * Throws SEGMENT_DAMAGED or UNSUPPORTED_COMPRESSION_TYPE, because such a batch may hold the latest value of any key.
+   */
   constructor(batch: RecordBatchView) {
     super()
     if (!batch.crcMatches()) {
@@ -33,7 +35,7 @@ export class KeyedRecords extends RecordReader {
     try {
       while (this.buffer !== undefined && super.next()) if (this.keyStart >= 0) return true
     } catch {
-      // The producer sent it malformed. No consumer can read it either, and it must not stop the index.
+      // The producer sent a malformed batch. No consumer can read it either, and it must not stop the index.
       this.buffer = undefined
     }
     return false

@@ -1,5 +1,5 @@
 /**
- * What the keys worker does with the messages of main.
+ * Handles the main thread's messages in the keys worker.
  * Runs on: keys worker. Touches: the indexes of all partitions.
  */
 import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
@@ -94,7 +94,7 @@ export class KeysThread {
     }
   }
 
-  /** A query that was waiting for an index goes on with the one that replaces it. */
+  /** A query that was waiting for an index continues with the index that replaces it. */
   private async run(indexer: Indexer, runningQuery: RunningQuery, query: KeyQuery): Promise<KeyAnswer> {
     try {
       return await this.runOnce(indexer, runningQuery, query)

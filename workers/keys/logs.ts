@@ -16,7 +16,7 @@ import type { RingConsumer } from '#core/threads/ring/ring.js'
 
 export interface PendingFetch {
   readonly result: Promise<FetchResult>
-  /** Makes the result come now, without batches. */
+  /** Resolves `result` immediately, without batches. */
   cancel(): void
 }
 
@@ -28,9 +28,12 @@ export interface Appended {
 }
 
 export interface Logs {
-  /** Like fetches, it gives the last stable offset as the high watermark: the index holds only committed records. */
+  /**
+   * Like fetches, this reports the last stable offset as the high watermark, because the index holds only committed
+   * records.
+   */
   describe(partitionId: number): Promise<{ readonly logStartOffset: number; readonly highWatermark: number }>
-  /** The end of all that was acknowledged. Rejects unless this broker leads the partition. */
+  /** Returns the end offset of all acknowledged records. Rejects unless this broker leads the partition. */
   agreedEnd(partitionId: number): Promise<number>
   fetch(partitionId: number, offset: number, maxBytes: number, maxWaitMs: number): PendingFetch
   /** See ProduceIfRequest. */

@@ -1,5 +1,5 @@
 /**
- * Entry of the keys worker. It has an event loop, like every front end.
+ * The entry point of the keys worker. Like every front end, it has an event loop.
  * Runs on: keys worker. Touches: its port.
  */
 import { parentPort, workerData } from 'node:worker_threads'
@@ -24,7 +24,7 @@ const thread = new KeysThread({
   disk: createDisk(),
   loop: eventLoop,
   metrics: metrics.writer,
-  // What the journals hold must always fit into segments. Producers are stopped well before that.
+  // The disk must always have space to settle the journals into segments. Producers are stopped well before that limit.
   budget: { ...defaultBudget, reserveBytes: settings.journalMemoryBytes },
   send: (message: FromKeys) => port.postMessage(message),
 })

@@ -15,7 +15,7 @@ import { RunWriter } from '../shared/key-runs/run-writer.js'
 import { Run } from '../shared/key-runs/run.js'
 import { type Coverage, deleteRun, noteOf, pathOf, type StoredRun } from './stored-runs.js'
 
-/** A run is merged with the newer ones when together they are so many times its size. */
+/** A run is merged with the newer ones once their total size is this many times its own. */
 const mergeRatio = 3
 const maxMerged = 16
 const entriesPerStep = 2048
@@ -48,7 +48,7 @@ export class PartitionIndex {
     this.lastBatchCrc = batchCrc
   }
 
-  /** The key's highest mark below an offset. */
+  /** Returns the key's highest mark below `offset`. */
   markBelow(name: string, offset: number): number | undefined {
     let mark = this.memory.markBelow(name, markOf(offset))
     for (let index = this.runs.length - 1; mark === undefined && index >= 0; index--) {
@@ -78,7 +78,7 @@ export class PartitionIndex {
     }
   }
 
-  /** Turns what is in memory into a run. */
+  /** Writes the in-memory entries to a new run. */
   store(reserveBytes: number): void {
     const { storedOffset: startOffset, endOffset, lastBatchCrc } = this
     if (startOffset === endOffset) return
@@ -95,7 +95,7 @@ export class PartitionIndex {
     this.storedOffset = endOffset
   }
 
-  /** Deletes runs below the log start, and merges for about a millisecond. False: there is nothing more to do. */
+  /** Deletes runs below the log start, and merges for about a millisecond. Returns false if nothing is left to do. */
   tidy(logStartOffset: number, reserveBytes: number): boolean {
     if (this.merging === undefined) {
       while (this.runs.length > 0 && this.runs[0]!.endOffset <= logStartOffset) this.delete(this.runs.shift()!)

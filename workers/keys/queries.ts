@@ -1,5 +1,5 @@
 /**
- * Answers the queries that read: the index names offsets, and the log has the last word on what is there.
+ * Answers read queries. The index supplies offsets, but the log is the authority on what is stored there.
  * Runs on: keys worker. Touches: indexes, logs (reads).
  */
 import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
@@ -14,7 +14,7 @@ import type { PartitionIndex } from './partition-index.js'
 import { type Found, RecordFinder, type WantedRecord, WrongEntry } from './record-finder.js'
 import type { RunningQuery } from './waiters.js'
 
-/** The entries of a page, and the first one that it had no room for. */
+/** The entries of a page, and the first entry that didn't fit. */
 interface Selection {
   readonly wanted: readonly WantedRecord[]
   readonly next?: WantedRecord | undefined
@@ -29,13 +29,13 @@ export const emptyAnswer: KeyAnswer = {
   cursor: noBytes,
 }
 
-/** A page ends after so many keys, even if all of them were deleted. */
+/** A page ends after this many keys, even if all of them were deleted. */
 const maxKeysSeen = 4 * fixedLimits.keyPageRecords
 const maxAttempts = 3
 
 export class Queries {
   private readonly logs: Logs
-  /** They bound the records in memory, and keep look-ups from queueing behind pages. */
+  /** These semaphores bound the records in memory, and keep look-ups from queueing behind pages. */
   private readonly slots = { single: new FairSemaphore(32), range: new FairSemaphore(8), list: new FairSemaphore(2) }
 
   constructor(logs: Logs) {
@@ -49,7 +49,7 @@ export class Queries {
       this.logs.describe(partitionId),
       query.coverOffset < 0 ? this.logs.agreedEnd(partitionId) : query.coverOffset,
     ])
-    // A partition that is being indexed must not take up the slots.
+    // Wait for the index first, so that a partition that is still being indexed doesn't take up the slots.
     await indexer.search(runningQuery, coverOffset, () => undefined)
     const { single, range, list } = this.slots
     const slots = query.kind === 'list' ? list : query.kind === 'latest' || query.limit === 1 ? single : range
@@ -156,7 +156,7 @@ function answerOf(
     return { ...answer, names, cursor: Buffer.from(next?.name ?? '', 'latin1') }
   }
   if (next === undefined) return answer
-  // The last batch may reach beyond the records that were asked for, and must not come twice.
+  // The last batch may extend beyond the requested records, and must not be returned twice.
   const last = found.length > 0 ? new RecordBatchView(found.at(-1)!.batch) : undefined
   if (query.isBackward) return { ...answer, offset: Math.min(next.offset + 1, last?.baseOffset ?? endOffset) }
   return { ...answer, offset: Math.max(next.offset, (last?.lastOffset ?? 0) + 1) }

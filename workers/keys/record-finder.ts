@@ -1,6 +1,6 @@
 /**
- * Reads the records that the index has named for one page. It goes through the log once, in the order of the offsets,
- * and fetches neighbours together.
+ * Reads the records that the index selected for one page. It makes one pass over the log in offset order, and fetches
+ * neighbouring records together.
  * Runs on: keys worker. Touches: the log (reads).
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -19,7 +19,7 @@ export interface WantedRecord {
 }
 
 export interface Found extends WantedRecord {
-  /** Undefined: retention or compaction has removed the record. Empty: an earlier one has the same batch. */
+  /** Undefined if retention or compaction has removed the record. Empty if an earlier record has the same batch. */
   batch: Uint8Array | undefined
 }
 
@@ -27,10 +27,10 @@ interface Ranked extends Found {
   readonly rank: number
 }
 
-/** The log has another key at an offset than the index says. */
+/** Thrown if the key at an offset in the log differs from the index's. */
 export class WrongEntry extends Error {}
 
-/** Reading over such a gap is cheaper than another fetch. */
+/** Reading across a gap up to this size is cheaper than another fetch. */
 const gapBytes = 32 * 1024
 const spanBytes = 256 * 1024
 const smallRecordBytes = 16 * 1024
@@ -41,7 +41,7 @@ export class RecordFinder {
   readonly page: Ranked[]
   highWatermark = 0
   private readonly query: KeyQuery
-  /** The lowest offset last. */
+  /** In descending order, so the lowest offset is last. */
   private readonly unread: Ranked[]
   private sizeBytes = 0
   private bytesPerOffset = Number.POSITIVE_INFINITY

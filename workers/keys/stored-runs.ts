@@ -2,8 +2,8 @@
  * The runs in a partition's folder: their names, and which of them can be trusted after a restart.
  * Runs on: keys worker. Touches: the folder's .keys files.
  *
- * A log can lose an unsynced end and get other records at the same offsets. So each run notes the CRC of the last batch
- * that it covers. If the log still has that batch, it also has what came before.
+ * A log can lose its unsynced tail and then get different records at the same offsets. So each run stores the CRC of
+ * the last batch that it covers. If the log still has that batch, it also has everything before it.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
@@ -41,7 +41,7 @@ export function noteOf({ partitionId, mode }: IndexedPartition, coverage: Covera
   return note
 }
 
-/** The longest row of runs that begins at the log start and has no gap. */
+/** Returns the longest sequence of runs that begins at the log start and has no gap. */
 export function findRuns(
   cache: RunCache,
   partition: IndexedPartition,
@@ -57,7 +57,7 @@ export function findRuns(
       return []
     }
   })
-  // A crash may leave the runs that were merged beside the result.
+  // A crash may leave a merge's input runs next to its result.
   found.sort((one, other) => other.endOffset - one.endOffset)
   const runs: StoredRun[] = []
   let next = found.find(({ startOffset, endOffset }) => startOffset <= logStartOffset && logStartOffset < endOffset)
@@ -85,7 +85,7 @@ export async function matchesLog(logs: Logs, partitionId: number, run: Coverage)
   return bytes.length > 0 && new RecordBatchView(bytes).crc === run.lastBatchCrc
 }
 
-/** The folder is synced, so that no power cut brings a stale run back among newer ones. */
+/** Syncs the folder, so that a power cut can't bring back a stale run among newer ones. */
 export function deleteRunsExcept(disk: Disk, folder: string, kept: readonly StoredRun[]): void {
   const paths = disk.list(folder).flatMap((name) => (/\.keys(\.tmp)?$/.test(name) ? `${folder}/${name}` : []))
   const stale = paths.filter((path) => !kept.some(({ run }) => run.path === path))

@@ -1,11 +1,11 @@
 /**
- * Queries that wait for something, each until its deadline at most.
+ * Queries that wait for an event, each no longer than its deadline.
  * Runs on: keys worker. Touches: nothing.
  */
 
-/** One query, for as long as it runs. */
+/** The state of one query while it runs. */
 export interface RunningQuery {
-  /** After this it doesn't wait for the index any more. */
+  /** After this time, the query stops waiting for the index. */
   readonly deadlineMs: number
   isCancelled: boolean
   /** Ends its current wait. */
@@ -13,7 +13,7 @@ export interface RunningQuery {
 }
 
 export class Waiters<Subject> {
-  /** By subject: how to wake each waiter, and its deadline. */
+  /** For each subject, every waiter's wake function and deadline. */
   private readonly all = new Map<Subject, Map<() => void, number>>()
 
   get isEmpty(): boolean {

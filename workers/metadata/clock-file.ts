@@ -1,5 +1,5 @@
 /**
- * Keeps the time that the broker trusts in the data folder, and runs the hold on expiry that rests on it.
+ * Stores the time that the broker trusts in the data folder, and drives the expiry hold that depends on it.
  * Runs on: metadata worker. Touches: broker.clock, the broker's clock, the times of the journals (reads).
  */
 import type { BrokerClock } from '#core/base/clock/broker-clock.js'
@@ -10,7 +10,7 @@ import type { Disk } from '../shared/disk.js'
 import { publishFile } from '../shared/publish-file.js'
 import { readIfThere, writeText } from '../shared/small-files.js'
 
-/** After a crash, the stop looks up to this much longer than it was. */
+/** After a crash, the downtime appears up to this much longer than it was. */
 const saveIntervalMs = 300_000
 
 export interface ClockFileOptions {
@@ -35,7 +35,8 @@ export class ClockFile {
     const mark = stored ?? lastWriteOf(options)
     this.hold = new ExpiryHold(options.clock, mark)
     this.stepHold()
-    // The next write to a journal destroys the only evidence. Any other mark can wait until the broker has started.
+    // Save a mark derived from the journals now, because the next journal write destroys the only evidence. A stored
+    // mark can wait until the broker has started.
     if (mark !== stored) this.save()
   }
 
@@ -45,7 +46,7 @@ export class ClockFile {
     if (this.options.clock.machine.steadyMs() >= this.nextSaveMs) this.save()
   }
 
-  /** An older mark only makes the next start more careful, so a failure ends nothing. */
+  /** A failure is not fatal, because an older mark only makes the next start more cautious. */
   save(): void {
     const { disk, clock, log } = this.options
     const { mark } = this.hold
@@ -83,7 +84,10 @@ function parseMark(text: string | undefined): ClockMark | undefined {
   }
 }
 
-/** For a folder without a mark, such as one of a release before 0.11. Undefined: the folder is new. */
+/**
+ * Derives a mark for a folder without one, such as a folder from a release before 0.11. Returns undefined if the folder
+ * is new.
+ */
 function lastWriteOf({ disk, dataFolder }: ClockFileOptions): ClockMark | undefined {
   const journals = `${dataFolder}/journals`
   const times = disk.list(journals).map((name) => disk.timesOf(`${journals}/${name}`).modifiedMs)

@@ -1,5 +1,5 @@
 /**
- * A data folder on its way into a cluster: broker.meta and the metadata log, changed in an order that survives a crash.
+ * Converts a data folder for use in a cluster, changing broker.meta and the metadata log in a crash-safe order.
  * Runs on: the metadata worker. Touches: broker.meta, data/metadata.
  *
  *   founding:  a log of its own -> the cluster's format -> the first snapshot -> the raft id
@@ -114,7 +114,10 @@ export class ClusterFolder {
   }
 }
 
-/** A leader's snapshot, the entries after it and the hard state may take several writes, and a crash may part them. */
+/**
+ * A leader's snapshot, the entries after it and the hard state may take several writes, so a crash may leave them
+ * inconsistent.
+ */
 function fittingHardState(restored: RestoredRaft): HardState | undefined {
   const { hardState, snapshot } = restored
   const { index, term } = lastEntryOf(restored)

@@ -22,7 +22,7 @@ import { MetadataLoop } from './metadata-loop.js'
 import type { QuorumAdapter } from './quorum-adapter.js'
 import { loadRaftModule } from '../shared/raft-module.js'
 
-/** Raft's unit of time: heartbeats every one, elections after ten to twenty. */
+/** Raft's tick. Heartbeats are sent every tick, and elections start after 10 to 20 ticks. */
 const tickMs = 100
 
 assert(parentPort !== null, 'the metadata worker runs as a worker')
@@ -42,7 +42,7 @@ function say(message: FromMetadata): void {
   port.postMessage(message)
 }
 
-/** The thread can neither vote nor apply any more. */
+/** Reports a fatal error and ends the thread, which can no longer vote or apply entries. */
 function die(error: unknown): void {
   if (ended) return
   const { code, message, remedy } = StreamBusError.from(error)
@@ -69,7 +69,7 @@ const host: RaftHost = {
   log: (_nodeId, level, text) => say({ kind: 'log', level: levels[level] ?? 'error', message: `raft: ${text}` }),
 }
 
-/** For a broker on its own. */
+/** Opens the loop of a standalone broker. */
 function openLoop(disk: Disk, settings: MetadataSettings, { clusterId }: OpenDataFolder): MetadataLoop {
   const { brokerId } = settings
   const runId = randomBytes(8).toString('hex')
@@ -90,7 +90,10 @@ function openLoop(disk: Disk, settings: MetadataSettings, { clusterId }: OpenDat
   return new MetadataLoop(node, opened.log, say)
 }
 
-/** Made before it is known what for: half of what this thread does until it is ready. What it throws is told later. */
+/**
+ * Creates the raft instance before its use is known, because that is half of this thread's start-up work. Any error is
+ * thrown later, on first use.
+ */
 function makeRaft(): () => RaftInstance {
   try {
     const instance = new RaftInstance(loadRaftModule(), host)
@@ -112,7 +115,7 @@ function guarded(act: () => void): void {
   }
 }
 
-/** Starts the timer again whenever the quorum goes quiet or wakes. */
+/** Restarts the timer whenever the quorum goes quiet or wakes up. */
 function setTimer(): void {
   const wantedMs = loop?.quietMs ?? usualTickMs
   if (ended || loop === undefined || wantedMs === timerMs) return
@@ -148,7 +151,7 @@ function stop(): void {
   end()
 }
 
-/** A broker that has lost its lock ends, even if nobody writes to it. */
+/** A broker that has lost its lock must exit, even if nobody writes to it. */
 function keepLock(disk: Disk): void {
   disk.fence?.()
   dataFolder?.renew()
@@ -159,7 +162,7 @@ async function open(settings: MetadataSettings): Promise<void> {
   const disk = await loadDisk(settings)
   const inCluster = settings.cluster === undefined ? undefined : await import('./quorum-adapter.js')
   if (ended) return
-  // The folder is this broker's alone before anything is read in it.
+  // Lock the folder before reading anything in it.
   dataFolder = openDataFolder(disk, settings.dataFolder, settings)
   fenceDisk(disk, settings.dataFolder)
   const log = (level: 'info' | 'warn', message: string): void => say({ kind: 'log', level, message })
@@ -170,7 +173,7 @@ async function open(settings: MetadataSettings): Promise<void> {
   waitForDescriptors(disk, (message) => say({ kind: 'log', level: 'warn', message }))
 }
 
-/** The first is `open`; main proposes nothing before this thread is ready. */
+/** The first message is `open`. The main thread proposes nothing until this thread is ready. */
 function take(message: ToMetadata): void {
   if (message.kind === 'open') open(message.settings).catch(die)
   else if (message.kind === 'ping') say({ kind: 'pong', token: message.token })

@@ -8,7 +8,8 @@
  *   the entries after it and the hard state, then the superblock. Nothing is ever found nowhere.
  * - Entries that a new leader contradicts are taken away by a record of their own, before those that replace them.
  * - Each start writes what it found into a new file and renames it over the old: a run has its own chain.
- * Damage below the last commit, and a missing snapshot, refuse the start: a node that forgot its vote must not vote.
+ * Damage below the last commit, or a missing snapshot, prevents the start, because a node that has lost its vote must
+ * not vote.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { assert } from '#core/base/errors/assert.js'
@@ -53,7 +54,7 @@ import {
 } from '../shared/journal-file.js'
 
 export const raftJournalName = 'raft.journal'
-/** Its memory costs nothing before the first lap has come there. */
+/** The journal's memory costs nothing until the first lap reaches it. */
 export const raftJournalBytes = 4 << 20
 const temporarySuffix = '.tmp'
 
@@ -64,9 +65,9 @@ export interface MetadataLogOptions {
   readonly clusterId: Uuid
   readonly brokerId: number
   readonly crc: Crc32c
-  /** Of this run: random. */
+  /** A random id for this run. */
   readonly runId: RunId
-  /** True when the data folder holds topics: then the metadata must be there too. */
+  /** True if the data folder holds topics, in which case the metadata must exist too. */
   readonly mustExist: boolean
   /** The brokers that vote in a new cluster; by default this one alone. */
   readonly voters?: readonly number[]
@@ -77,7 +78,7 @@ export interface OpenedMetadataLog {
   readonly log: MetadataLog
   readonly restored: RestoredRaft
   readonly isNew: boolean
-  /** The last write of the run before was cut off; nothing in it had been answered. */
+  /** Whether the previous run's last write was torn. Nothing in that write had been acknowledged. */
   readonly wasTorn: boolean
 }
 
@@ -93,7 +94,7 @@ export class MetadataLog {
   private filledBytes: number
   private snapshotAt: { readonly index: number; readonly term: number }
   private hardState: HardState | undefined
-  /** The entries after the snapshot, as they stand on disk. */
+  /** The entries after the snapshot, as stored on disk. */
   private tail: RaftEntry[]
 
   private constructor(options: MetadataLogOptions, journal: Journal, restored: RestoredRaft) {
@@ -106,7 +107,7 @@ export class MetadataLog {
     this.tail = [...restored.entries]
   }
 
-  /** Throws JOURNAL_DAMAGED when this node may have forgotten something that it promised. */
+  /** Throws JOURNAL_DAMAGED if this node may have lost something that it promised. */
   static open(options: MetadataLogOptions): OpenedMetadataLog {
     const { disk, folder } = options
     disk.makeFolder(folder)
@@ -123,7 +124,7 @@ export class MetadataLog {
     return { log, isNew, ...found }
   }
 
-  /** Bytes between the head and the end: what a restart reads. */
+  /** The bytes between the head and the end, which a restart has to read. */
   get usedBytes(): number {
     return this.journal.usedBytes
   }
@@ -132,26 +133,29 @@ export class MetadataLog {
     return this.snapshotAt.index
   }
 
-  /** Time for a snapshot: a quarter of the journal is in use. */
+  /** A snapshot is due when a quarter of the journal is in use. */
   get isSnapshotDue(): boolean {
     return this.journal.usedBytes > this.journal.capacityBytes / 4
   }
 
-  /** Half is in use though there is nothing new to snapshot: many small commits wait for the quorum. */
+  /**
+   * Whether half of the journal is in use. With nothing new to snapshot, that means many small commits are waiting for
+   * the quorum.
+   */
   get isCrowded(): boolean {
     return this.journal.usedBytes > this.journal.capacityBytes / 2
   }
 
-  /** Persists one round's work; when it returns, the answers that depend on it may be sent. */
+  /** Persists one round's work. When it returns, the responses that depend on it may be sent. */
   persist({ snapshot, entries, hardState, mustSync }: MetadataWork): void {
     if (hardState !== undefined) this.hardState = hardState
     if (snapshot !== undefined) this.install(snapshot)
     if (entries.length > 0) this.append(entries)
-    // A higher commit index alone can wait: after a crash the quorum tells it again.
+    // A higher commit index alone needn't be written yet, because the quorum supplies it again after a crash.
     else if (mustSync && snapshot === undefined) this.writeAll(this.hardStateRecords())
   }
 
-  /** Writes the snapshot's file, then lets the head pass the entries that it holds. */
+  /** Writes the snapshot's file, then advances the head past the entries that the snapshot covers. */
   saveSnapshot(snapshot: RaftSnapshot): void {
     this.writeSnapshotFile(snapshot)
     this.tail = this.tail.filter((entry) => entry.index > snapshot.index)
@@ -160,7 +164,7 @@ export class MetadataLog {
     this.removeOtherSnapshots()
   }
 
-  /** Writes all that counts again at the end, and lets the head pass the rest. */
+  /** Rewrites all live records at the end of the journal, and advances the head past the rest. */
   moveUp(): void {
     const start = this.journal.committedPosition
     this.writeAll(this.everything())
@@ -187,7 +191,7 @@ export class MetadataLog {
     this.writeAll([...records, ...entries.map(entryRecord), ...this.hardStateRecords()])
   }
 
-  /** From the leader: it replaces everything. */
+  /** Installs a snapshot from the leader, which replaces the whole log. */
   private install(snapshot: RaftSnapshot): void {
     this.writeSnapshotFile(snapshot)
     this.tail = []
@@ -204,7 +208,7 @@ export class MetadataLog {
     return this.hardState === undefined ? [] : [hardStateRecord(this.hardState)]
   }
 
-  /** One synced write, two where the ring's lap ends in between. */
+  /** Takes one synced write, or two if the ring wraps around in between. */
   private writeAll(records: readonly RaftRecord[]): void {
     for (const record of records) this.write(record)
     this.journal.commit()
@@ -225,7 +229,9 @@ export class MetadataLog {
     writeRaftRecord(journal.bytes, journal.view, journal.indexOf(position), record)
   }
 
-  /** In the first lap the file is allocated before it is written, so that commits overwrite. */
+  /**
+   * During the first lap, fills the file with zeros ahead of the writes, so that commits overwrite allocated blocks.
+   */
   private fillAhead(lengthBytes: number): void {
     const { journal } = this
     const end = journal.committedPosition + journal.openBytes + 2 * lengthBytes + initialFillBytes / 4
@@ -253,7 +259,7 @@ function nextPath(path: string): string {
   return `${path}${temporarySuffix}`
 }
 
-/** A journal of this run, not yet under its name. */
+/** Creates this run's journal under a temporary name. */
 function createNext(options: MetadataLogOptions, path: string): Journal {
   const { disk, clusterId, brokerId, crc, runId } = options
   const capacityBytes = options.capacityBytes ?? raftJournalBytes
@@ -265,7 +271,7 @@ function createNext(options: MetadataLogOptions, path: string): Journal {
   return new Journal({ crc, memory, positions: undefined, store: { disk, path: next, superblock, runId } })
 }
 
-/** The first start: an empty image, and the voters. */
+/** Initializes the first start with an empty image and the voters. */
 function begin(options: MetadataLogOptions): Found {
   const { disk, folder, clusterId, brokerId, mustExist } = options
   const later = disk.list(folder).filter((name) => (snapshotIndexOf(name) ?? 0) > 0)
@@ -326,7 +332,7 @@ function loadSnapshot(options: MetadataLogOptions, place: { index: number; term:
   }
 }
 
-/** The name appears only when the content is whole and on disk. */
+/** The file gets its name only once its content is complete and on disk. */
 function writeSnapshotFile({ disk, folder, crc }: MetadataLogOptions, snapshot: RaftSnapshot): void {
   const path = `${folder}/${snapshotFileName(snapshot.index)}`
   const temporary = `${path}${temporarySuffix}`

@@ -1,5 +1,5 @@
 /**
- * What the metadata worker does with ticks, proposals and the end: one round after the other until nothing waits.
+ * Handles the metadata worker's ticks, proposals and shutdown, running rounds until no work is pending.
  * Runs on: the metadata worker. Touches: the node, the log, main's port.
  */
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
@@ -13,9 +13,9 @@ import type { Contact, QuorumProgress } from '#core/cluster/quorum/quorum-progre
 import { systemErrorCode } from '../shared/disk.js'
 import type { MetadataLog } from './metadata-log.js'
 
-/** Entries in memory for brokers that lag a little; those that lag more get a snapshot. */
+/** Entries kept in memory for brokers that lag slightly. Brokers that lag more get a snapshot. */
 const keptEntries = 256
-/** Beyond so many entries a restart would take long. */
+/** With more entries than this, a restart would be slow. */
 const maxEntriesBetweenSnapshots = 4096
 
 /** What the loop calls in a cluster. */
@@ -61,7 +61,7 @@ export class MetadataLoop {
     return { leader: brokerOf(ownId), term, commitIndex: commit, members }
   }
 
-  /** A command that is wrong by itself is answered at once; any other with the round that applies it. */
+  /** An invalid command is rejected immediately. Any other is answered in the round that applies it. */
   propose(token: number, command: MetadataCommand): void {
     try {
       this.node.propose(token, command)
@@ -81,7 +81,7 @@ export class MetadataLoop {
     this.run()
   }
 
-  /** Persists, applies and answers all that waits. Throws when the disk fails: nothing may be promised after that. */
+  /** Persists, applies and answers all pending work. Throws if the disk fails, after which nothing may be promised. */
   run(): void {
     for (let work = this.node.takeWork(); work !== undefined; work = this.node.takeWork()) {
       this.cluster?.send(work.messages)
@@ -95,7 +95,7 @@ export class MetadataLoop {
     this.answer()
   }
 
-  /** Answers what waits with SHUTTING_DOWN, and closes the log. */
+  /** Fails pending proposals with SHUTTING_DOWN, and closes the log. */
   stop(): void {
     this.run()
     this.node.abandon()
@@ -110,7 +110,7 @@ export class MetadataLoop {
     else if (log.isCrowded) log.moveUp()
   }
 
-  /** A full disk does not stop metadata while the journal, which is allocated, has room. */
+  /** A full disk doesn't stop metadata changes as long as the preallocated journal has space. */
   private snapshot(): void {
     try {
       this.log.saveSnapshot(this.node.makeSnapshot())
@@ -130,7 +130,8 @@ export class MetadataLoop {
     const changes = node.takeChanges()
     if (version === publishedVersion) return
     if (publishedVersion === undefined) {
-      // A member of a cluster starts from its own image: its sets may have a majority when the metadata has none.
+      // A cluster member starts from its local image, because its replica sets may have a majority even when the
+      // metadata has none.
       if (this.cluster === undefined ? !node.isCaughtUp : image.cluster === undefined) return
       this.say({ kind: 'ready', image: image.share(), version, clusterId })
     } else if (changes[0]?.previousVersion === publishedVersion) {

@@ -1,6 +1,6 @@
 /**
- * The metadata worker in a cluster: takes main's orders and the other brokers' messages, and starts the loop as soon as
- * the data folder has a raft id.
+ * The metadata worker in a cluster: handles commands from the main thread and messages from other brokers, and starts
+ * the loop as soon as the data folder has a raft id.
  * Runs on: the metadata worker. Touches: the data folder, the ports to main and to the peer worker.
  */
 import type { MessagePort } from 'node:worker_threads'
@@ -22,7 +22,7 @@ export interface QuorumHost {
   readonly instance: RaftInstance
   say(message: FromMetadata): void
   begin(loop: MetadataLoop, tickMs: number): void
-  /** Does `act` now and runs the loop soon. An error ends the thread. */
+  /** Runs `act` now and schedules the loop. An error ends the thread. */
   work(act: () => void): void
 }
 
@@ -92,7 +92,7 @@ export class QuorumAdapter implements LoopCluster {
     this.host.say({ kind: 'quorum', message })
   }
 
-  /** A full disk must not end the broker: the generation then stays as it is. */
+  /** A full disk must not stop the broker, so on failure the generation stays unchanged. */
   private nextGeneration(): void {
     try {
       this.folder.nextGeneration()
@@ -113,7 +113,7 @@ export class QuorumAdapter implements LoopCluster {
     )
   }
 
-  /** Raft panics when the leader knows of entries that this log once confirmed and now lacks. */
+  /** Raft panics if the leader knows that this log once acknowledged entries that it now lacks. */
   private receive(brokerId: number, bytes: Uint8Array): void {
     try {
       this.quorum?.receive(brokerId, bytes)

@@ -17,7 +17,7 @@ export class Admission implements HandshakeHost {
   readonly secret: string
   readonly warnings: Warnings
   self: Introduction
-  /** Apart, so that strangers can't crowd out what is said about brokers. */
+  /** Kept separate, so that unauthenticated peers can't crowd out warnings about brokers. */
   private readonly strangerWarnings: Warnings
   private readonly peers: ReadonlyMap<number, Peer>
   private readonly say: (message: FromPeerWorker) => void
@@ -44,7 +44,7 @@ export class Admission implements HandshakeHost {
     return this.conflictOf(other) ?? (await this.askMain(other)) ?? this.conflictOf(other)
   }
 
-  /** Of two processes with one id, the first stays for as long as it answers. */
+  /** If two processes have the same broker id, the first keeps it for as long as it responds. */
   conflictOf({ brokerId, processId }: Introduction): string | undefined {
     const known = this.peers.get(brokerId)
     const isTaken = brokerId === this.self.brokerId || (known?.isUp && known.introduction.processId !== processId)

@@ -2,8 +2,8 @@
  * Moves packets of forwarded requests between main and the sockets. Each connection of that lane is one channel.
  * Runs on: peer worker. Touches: main's port, connections.
  *
- * A tunnel's channel can take over a direct connection without main noticing. Each side holds its packets until the
- * other has read all that went through the tunnel. The direct connection's own channel, which is unused, ends.
+ * A tunnel's channel can move to a direct connection without the main thread noticing. Each side holds its packets
+ * until the other has read everything sent through the tunnel. The direct connection's own unused channel is closed.
  *
  *   through the tunnel:  the dialler sends `move`, and the other side answers `move`
  *   directly:            the dialler sends `resume`, and the other side answers `resume`
@@ -22,13 +22,13 @@ interface Channel {
   readonly number: number
   readonly peer: Peer
   connection: Connection
-  /** Packets that wait for a move. The channel's own flow control bounds them. */
+  /** Packets held back during a move. The channel's own flow control bounds them. */
   held?: Uint8Array[] | undefined
-  /** On the side that began the move, until the other side has resumed. */
+  /** Set on the side that started the move, until the other side has resumed. */
   move?: { readonly target: Connection; readonly onDone: () => void } | undefined
 }
 
-/** A move that takes longer ends its channel. */
+/** If a move takes longer than this, its channel is closed. */
 const moveMs = 2000
 
 export class ChannelRelay {
@@ -58,13 +58,13 @@ export class ChannelRelay {
     else channel?.peer.sendOn(channel.connection, Kind.packet, packet)
   }
 
-  /** Takes a frame of the kinds packet, move and resume. */
+  /** Handles a `packet`, `move` or `resume` frame. */
   received(connection: Connection, kind: number, body: Buffer): void {
     const channel = this.byConnection.get(connection)
     if (channel === undefined) return connection.close('MALFORMED')
     if (kind === Kind.move) return this.takeMove(channel)
     if (kind === Kind.resume) return this.takeResume(channel, objectIn(body).id)
-    // Until the other side resumes, its packets here belong to the channel that has ended.
+    // Until the other side resumes, its packets on this connection belong to the closed channel.
     if (channel.move?.target === connection) return
     const packet = new Uint8Array(body)
     this.say({ kind: 'packet', channel: channel.number, packet }, [packet.buffer])
@@ -78,12 +78,12 @@ export class ChannelRelay {
   }
 
   /**
-   * Moves a tunnel's channel to one of `candidates`, unless that has an older channel: main uses the oldest. `onDone`
-   * is called once or more when the tunnel can be closed.
+   * Moves a tunnel's channel to one of `candidates`, unless that one has an older channel, because the main thread uses
+   * the oldest. `onDone` is called at least once when the tunnel can be closed.
    */
   move(tunnel: Connection, candidates: readonly Connection[], onDone: () => void): void {
     const channel = this.byConnection.get(tunnel)
-    // Each side takes the connection that it has dialled, so that two moves don't meet.
+    // Each side picks the connection that it dialled, so that two moves don't collide.
     const target = candidates.find(({ isDialled }) => isDialled) ?? candidates[0]
     const replaced = target && this.byConnection.get(target)
     if (channel === undefined || replaced === undefined || replaced.number < channel.number) return onDone()
@@ -116,7 +116,7 @@ export class ChannelRelay {
     else this.resume(moving, connection, connection.id)
   }
 
-  /** `id` names the tunnel in the request, and the direct connection in the answer. */
+  /** `id` identifies the tunnel in the request, and the direct connection in the response. */
   private resume(channel: Channel, target: Connection, id = channel.connection.id): void {
     const { peer, held = [] } = channel
     this.byConnection.delete(channel.connection)

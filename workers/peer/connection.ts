@@ -1,5 +1,5 @@
 /**
- * One socket between two brokers. Frames gather in one buffer while the socket writes the other.
+ * One socket between two brokers. Frames accumulate in one buffer while the socket writes the other.
  * Runs on: peer worker. Touches: its socket.
  */
 import type { OnReadOpts, Socket } from 'node:net'
@@ -7,9 +7,9 @@ import { peerLimits } from '#core/base/config/peer-limits.js'
 import { FrameReader } from './frame-reader.js'
 import { noBytes, wireBytesOf, wireHeadBytes } from './wire.js'
 
-/** How long last words may take to leave. */
+/** How long the final frames may take to be sent. */
 const lingerMs = 500
-/** TCP probes a connection that has been idle for this long, so that firewalls don't forget it. */
+/** TCP probes a connection that has been idle for this long, so that firewalls don't drop it. */
 const idleMs = 30_000
 /** Spliced connections read into this. Their bytes are copied at once. */
 const spliceBuffer = Buffer.allocUnsafeSlow(64 * 1024)
@@ -19,11 +19,11 @@ export class Connection {
   /** The address that was dialled, or the one that the connection came from. */
   readonly address: string
   readonly isDialled: boolean
-  /** The body is valid during the call. */
+  /** The body is valid only during the call. */
   onFrame: (kind: number, body: Buffer) => void = () => undefined
-  /** Set on the third broker of a tunnel, which reads no frames. The bytes are valid during the call. */
+  /** Set on the third broker of a tunnel, which doesn't parse frames. The bytes are valid only during the call. */
   onBytes: ((bytes: Uint8Array) => void) | undefined
-  /** The queue has become empty. */
+  /** Called when the send queue has become empty. */
   onRoom: (() => void) | undefined
   /** The third broker, if this is an end of a tunnel. */
   via: number | undefined
@@ -43,10 +43,10 @@ export class Connection {
   private filling: Buffer = noBytes
   private writing: Buffer = noBytes
   private filledBytes = 0
-  /** A write is scheduled or under way. */
+  /** Whether a write is scheduled or in flight. */
   private isBusy = false
 
-  /** `socket`: one that was accepted, or how to dial. */
+  /** `socket` is an accepted socket, or a function that dials one. */
   constructor(address: string, socket: Socket | ((onread: OnReadOpts) => Socket)) {
     const { reader } = this
     this.address = address
@@ -69,12 +69,12 @@ export class Connection {
     this.socket.on('close', () => this.close('ENDED'))
   }
 
-  /** `code`: the system's, or the argument of `close`. */
+  /** The listener's `code` is the system's error code, or the argument of `close`. */
   onClose(listener: (code: string) => void): void {
     this.closeListeners.push(listener)
   }
 
-  /** The other side is admitted. */
+  /** Called once the other side is admitted. */
   admit(id: number): void {
     this.id = id
     this.sentFrames = 0
@@ -83,19 +83,19 @@ export class Connection {
     this.reader.maxBodyBytes = peerLimits.frameBytes
   }
 
-  /** Returns how many ticks have passed since the last byte came. */
+  /** Returns the number of ticks since the last byte was received. */
   tick(): number {
     return ++this.silentTicks
   }
 
-  /** Copies the body. All frames of a turn leave in one write. False: it was dropped. */
+  /** Copies the body. All frames of one turn are sent in one write. Returns false if the frame was dropped. */
   send(kind: number, body: Uint8Array): boolean {
     const at = this.filledBytes
     const end = at + wireBytesOf(body.length)
     if (this.isClosed || body.length > peerLimits.frameBytes || at >= this.queueBytes) return false
     if (end > this.filling.length) this.grow(end)
     const { filling } = this
-    // The padding, before the body covers most of it.
+    // Zero the padding first. The body then overwrites most of these bytes.
     filling.writeDoubleLE(0, end - 8)
     filling.writeUInt32LE(body.length, at)
     filling.writeUInt32LE(kind, at + 4)
@@ -105,7 +105,7 @@ export class Connection {
     return true
   }
 
-  /** Copies bytes that another connection has read. Returns how many wait. */
+  /** Queues a copy of bytes that another connection has read. Returns the number of queued bytes. */
   sendBytes(bytes: Uint8Array): number {
     if (this.isClosed) return 0
     const end = this.filledBytes + bytes.length

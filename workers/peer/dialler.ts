@@ -1,5 +1,5 @@
 /**
- * Keeps one connection for each lane to one address. The control lane goes first and finds out who is there.
+ * Keeps one connection per lane to one address. The control lane connects first, and identifies the broker there.
  * Runs on: peer worker. Touches: timers, the resolver, its connections.
  */
 import { isIP } from 'node:net'
@@ -12,9 +12,11 @@ import type { Endpoint } from './sockets.js'
 import { Lane, lanes } from './wire.js'
 
 export interface DiallerHost {
-  /** `onFound` is also called if the address leads to this very broker. The connection is closed by then. */
+  /**
+   * `onFound` is also called if the address leads to this broker itself. The connection is already closed in that case.
+   */
   connect(endpoint: Endpoint, lane: number, onFound: (other: Introduction) => void): Connection
-  /** The process that was at the address has ended. */
+  /** Called when the process that was at the address has exited. */
   ended(other: Introduction): void
   faultChanged(address: string, fault: LinkFault | undefined): void
   warn(message: string): void
@@ -37,10 +39,10 @@ export class Dialler {
   private readonly port: number
   private readonly host: DiallerHost
   private readonly plan = new DialPlan()
-  /** Undefined: the address is an IP address. */
+  /** Undefined if the host is an IP address. */
   private readonly lookup: NameLookup | undefined
   private readonly connections = new Map<number, Connection>()
-  /** The process that answered last, and where. */
+  /** The process that responded last, and its endpoint. */
   private found: { readonly other: Introduction; readonly endpoint: Endpoint } | undefined
   private hasControl = false
   private fault: LinkFault | undefined
@@ -49,7 +51,7 @@ export class Dialler {
   private dueMs = 0
   private isStopped = false
 
-  /** `address`: HOST:PORT. It begins with the first call of `expect`. */
+  /** `address` is HOST:PORT. Dialling starts with the first call of `expect`. */
   constructor(address: string, host: DiallerHost) {
     const colon = address.lastIndexOf(':')
     const name = address.slice(0, colon).replace(/^\[|\]$/g, '')
@@ -66,7 +68,7 @@ export class Dialler {
     if (this.timer === undefined) this.dial()
   }
 
-  /** Dials no more. Open connections stay, because the broker may have another address in the list. */
+  /** Stops dialling. Open connections are kept, because the broker may have another address in the list. */
   stop(): void {
     this.isStopped = true
     clearTimeout(this.timer)
@@ -137,14 +139,16 @@ export class Dialler {
     this.dial()
   }
 
-  /** A broker's own address rests until `expect` is called again. Any other one may lead elsewhere later. */
+  /**
+   * This broker's own address isn't dialled again until `expect` is called. Any other address may lead elsewhere later.
+   */
   private foundSelf({ brokerId }: Introduction): void {
     if (this.plan.expected.length !== 1 || this.plan.doubts(brokerId)) return
     clearTimeout(this.timer)
     this.timer = undefined
   }
 
-  /** A refusal at another address of the name says nothing about the process. */
+  /** A refused connection at another IP address of the same name says nothing about the process. */
   private noteEnd({ ip }: Endpoint): void {
     if (this.found?.endpoint.ip !== ip) return
     this.host.ended(this.found.other)

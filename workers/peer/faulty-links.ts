@@ -1,5 +1,5 @@
 /**
- * Injected faults between two brokers: in each direction, frames are dropped, or delayed in their order.
+ * Injected faults between two brokers. In each direction, frames are either dropped or delayed in order.
  * Runs on: peer worker. Touches: a timer.
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
@@ -14,12 +14,12 @@ interface Delayed {
 const overheadBytes = 256
 
 export class FaultyDirection {
-  /** Their ends are on the steady clock. */
+  /** Their end times are on the monotonic clock. */
   private faults: readonly NetworkFault[] = []
   private readonly delayed: Delayed[] = []
   private delayedBytes = 0
 
-  /** Frames have to go through `pass`. */
+  /** Whether frames must go through `pass`. */
   get isActive(): boolean {
     if (this.faults.length > 0) this.faults = this.faults.filter(({ untilMs }) => untilMs > performance.now())
     return this.faults.length > 0 || this.delayed.length > 0
@@ -33,7 +33,7 @@ export class FaultyDirection {
     this.faults = faults.map((fault) => ({ ...fault, untilMs: fault.untilMs - Date.now() + performance.now() }))
   }
 
-  /** False: the frame is dropped. */
+  /** Returns false if the frame is dropped. */
   pass(body: Uint8Array, deliver: (body: Buffer) => void): boolean {
     if (this.isCut || this.delayedBytes > 2 * peerLimits.queueBytes) return false
     const nowMs = performance.now()

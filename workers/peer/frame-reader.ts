@@ -1,14 +1,14 @@
 /**
- * Cuts a socket's bytes into frames. The socket reads straight into this memory where Node.js allows it.
+ * Splits a socket's bytes into frames. The socket reads straight into this buffer where Node.js allows it.
  * Runs on: peer worker. Touches: its buffer.
  */
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { wireBytesOf, wireHeadBytes } from './wire.js'
 
 const minBytes = 4096
-/** A buffer that reads keep filling grows to this size. */
+/** If reads keep filling the buffer, it grows up to this size. */
 const busyBytes = 1 << 20
-/** A larger one is given back after its frame. */
+/** A larger buffer is released after its frame. */
 const keptBytes = 10 << 20
 
 export class FrameReader {
@@ -17,17 +17,20 @@ export class FrameReader {
   private end = 0
   private readonly onFrame: (kind: number, body: Buffer) => void
 
-  /** A body is valid during the call. */
+  /** A body is valid only during the call of `onFrame`. */
   constructor(onFrame: (kind: number, body: Buffer) => void) {
     this.onFrame = onFrame
   }
 
-  /** Where the next bytes go. Never empty. */
+  /** Returns the space for the next read, which is never empty. */
   space(): Buffer {
     return this.end === 0 ? this.buffer : this.buffer.subarray(this.end)
   }
 
-  /** Bytes were put into `space()`. False: a frame is too long, and nothing more can be read. */
+  /**
+   * Processes `count` bytes that were read into `space()`. Returns false if a frame is too long, after which nothing
+   * more can be read.
+   */
   filled(count: number): boolean {
     const { buffer } = this
     const end = this.end + count
@@ -49,7 +52,7 @@ export class FrameReader {
     return true
   }
 
-  /** The same for bytes that were read elsewhere. */
+  /** Like `filled`, for bytes that were read into another buffer. */
   push(chunk: Buffer): boolean {
     for (let at = 0; at < chunk.length; ) {
       const count = chunk.copy(this.buffer, this.end, at)
@@ -59,7 +62,7 @@ export class FrameReader {
     return true
   }
 
-  /** Moves the beginning of a frame to the start of a buffer that can hold all of it. */
+  /** Moves a partial frame to the start of a buffer that can hold the whole frame. */
   private keep(start: number, end: number, neededBytes: number): void {
     const old = this.buffer
     if (neededBytes > old.length) this.buffer = Buffer.allocUnsafeSlow(neededBytes + (neededBytes >> 3))

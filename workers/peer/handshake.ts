@@ -5,9 +5,9 @@
  *   dialler:   greeting             proof          welcome or refusal
  *   listener:            greeting          proof   welcome or refusal
  *
- * A proof is an HMAC over its sender's role, the TLS channel, and everything that both have said. The listener proves
- * second, so a stranger who connects gets nothing to guess the secret with. The ends of a tunnel share no TLS
- * channel. Each has authenticated the third broker, so their proofs cover its id instead.
+ * A proof is an HMAC over its sender's role, the TLS channel, and the transcript so far. The listener proves second, so
+ * an unauthenticated dialler gets nothing from which to guess the secret. The ends of a tunnel share no TLS channel.
+ * Each has authenticated the third broker, so their proofs cover its id instead.
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
@@ -17,24 +17,24 @@ import type { Connection } from './connection.js'
 import { jsonBytes, Kind, lanes, noBytes, objectIn, peerProtocol, tunnelLane } from './wire.js'
 
 export interface Introduction extends PeerIdentity {
-  /** Random, for each start of a broker. */
+  /** A new random id for each start of a broker. */
   readonly processId: string
-  /** Rises with each change of the identity. */
+  /** Increases with each change of the identity. */
   readonly revision: number
-  /** It knows heartbeats and tunnels, as releases do from 0.11 on. */
+  /** Whether the broker supports heartbeats and tunnels, as releases from 0.11 on do. */
   readonly canRelay: boolean
 }
 
 export interface HandshakeHost {
   readonly secret: string
   readonly self: Introduction
-  /** Resolves with the reason for a refusal. */
+  /** Resolves with the reason for a refusal, or with undefined to admit the broker. */
   check(other: Introduction): Promise<string | undefined>
   refuse(connection: Connection, other: Introduction | undefined, reason: string): void
   wasRefused(connection: Connection, other: Introduction | undefined, reason: Buffer): void
 }
 
-/** `other` is this very broker if it has dialled its own address. */
+/** `other` is this broker itself if it dialled its own address. */
 export type OnAdmitted = (other: Introduction, lane: number) => void
 
 const macBytes = 32

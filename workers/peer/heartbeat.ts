@@ -1,20 +1,20 @@
 /**
- * What a broker sends on each route's control lane, two and a half times a second. It needs no answer.
+ * The message that a broker sends on each route's control lane, 2.5 times a second. It needs no response.
  * Runs on: peer worker. Touches: nothing.
  */
 import { isCount, isFlag, listOf, maybe, objectOf } from '#core/base/text/json-shape.js'
 import { objectIn } from './wire.js'
 
 export interface Heartbeat {
-  /** The sender's verdict on the route. */
+  /** Whether the sender considers the route sound. */
   readonly isSound: boolean
-  /** How many frames it has sent, by the connection's id. */
+  /** The number of frames that the sender has sent, by connection id. */
   readonly sent: readonly (readonly [id: number, frames: number])[]
-  /** The brokers to which it can pass traffic on. Absent: the same as before. */
+  /** The brokers to which the sender can relay traffic. Absent if unchanged. */
   readonly reaches?: readonly number[] | undefined
 }
 
-// The shape checks what the interface promises; a missing count only disables the check of its connection.
+// Validates the shape that the interface declares. A missing count only disables the check of its connection.
 const isHeartbeat = objectOf({ isSound: isFlag, sent: listOf(listOf(isCount)), reaches: maybe(listOf(isCount)) }) as (
   value: unknown,
 ) => value is Heartbeat

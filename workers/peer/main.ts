@@ -1,5 +1,5 @@
 /**
- * Entry of the peer worker. Only a broker in a cluster starts it.
+ * The entry point of the peer worker. Only a broker in a cluster starts it.
  * Runs on: peer worker. Touches: its port.
  */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'

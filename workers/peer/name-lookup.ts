@@ -1,6 +1,6 @@
 /**
- * Resolves one name, with at most one call under way. A call can hang for many seconds and can't be cancelled, so more
- * of them would only queue in libuv's pool.
+ * Resolves one name, with at most one call in flight. A call can hang for many seconds and can't be cancelled, so
+ * further calls would only queue in libuv's pool.
  * Runs on: peer worker. Touches: the system's resolver.
  */
 import { lookup } from 'node:dns'
@@ -15,7 +15,7 @@ export class NameLookup {
   private startedMs = Number.NEGATIVE_INFINITY
   private isBusy = false
 
-  /** `onResult` gets no address if the name doesn't resolve. */
+  /** `onResult` receives an empty list if the name doesn't resolve. */
   constructor(name: string, onResult: (addresses: readonly string[]) => void) {
     this.name = name
     this.onResult = onResult

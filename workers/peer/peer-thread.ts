@@ -27,14 +27,14 @@ import { type Endpoint, Sockets } from './sockets.js'
 import { Tunnels } from './tunnels.js'
 import { jsonBytes, Kind, Lane, objectIn, tunnelLane } from './wire.js'
 
-/** Larger messages of the metadata are snapshots, which heartbeats must not queue behind. */
+/** Larger metadata messages are snapshots, and heartbeats must not queue behind them. */
 const bulkyBytes = 256 * 1024
 const minSilenceMs = 3000
 
 export class PeerThread implements DiallerHost, PeerHost {
   readonly faults = new FaultyLinks()
   readonly silenceMs: number
-  /** Counted in ticks, so that a broker that was frozen itself doesn't blame the others. */
+  /** Advanced by ticks, so that a broker that was itself frozen doesn't blame the others. */
   nowMs = 0
   private readonly say: SendToMain
   private readonly metadataPort: MessagePort
@@ -135,7 +135,7 @@ export class PeerThread implements DiallerHost, PeerHost {
 
   ended({ brokerId, processId }: Introduction): void {
     const peer = this.peers.get(brokerId)
-    // While a tunnel works, the refusal may be a firewall's. The third broker reports a real end.
+    // While a tunnel works, the refusal may come from a firewall. The third broker reports a real exit.
     if (peer?.introduction.processId !== processId || peer.via !== undefined) return
     this.reportEnd(brokerId)
     const body = jsonBytes({ processId })
@@ -154,7 +154,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     this.say({ kind: 'link', link })
   }
 
-  /** Kinds of later releases are ignored. */
+  /** Frame kinds from later releases are ignored. */
   received(peer: Peer, connection: Connection, lane: number, kind: number, body: Buffer): void {
     const { brokerId } = peer
     if (kind === Kind.shard) {
@@ -256,7 +256,7 @@ export class PeerThread implements DiallerHost, PeerHost {
     this.pump.kick()
   }
 
-  /** The listener closes first: the others then find at once that this broker is down. */
+  /** The listener closes first, so that the other brokers notice immediately that this one is down. */
   private stop(): void {
     this.isStopped = true
     this.dial([], [])

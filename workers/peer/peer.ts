@@ -13,12 +13,12 @@ import type { Endpoint } from './sockets.js'
 
 export interface PeerHost extends RouteHost {
   readonly faults: FaultyLinks
-  /** The body is valid during the call. */
+  /** The body is valid only during the call. */
   received(peer: Peer, connection: Connection, lane: number, kind: number, body: Buffer): void
   linkChanged(link: PeerLink): void
 }
 
-/** Main gets a new round trip at most this often. */
+/** A new round-trip time is reported to the main thread at most this often. */
 const reportMs = 2000
 
 export class Peer implements RouteOwner {
@@ -26,13 +26,13 @@ export class Peer implements RouteOwner {
   readonly canRelay: boolean
   readonly direct: Route
   introduction: Introduction
-  /** Where this broker last dialled it with success. */
+  /** The endpoint at which this broker last dialled the peer successfully. */
   endpoint: Endpoint | undefined
   isUp = false
   /** The third broker that was in use last, unless the direct route has worked since. */
   lastVia: number | undefined
   private readonly host: PeerHost
-  /** By third broker. */
+  /** Keyed by the id of the third broker. */
   private readonly tunnels = new Map<number, Route>()
   private readonly choice = new RouteChoice()
   private inUse: Route
@@ -51,7 +51,7 @@ export class Peer implements RouteOwner {
     return this.inUse.via
   }
 
-  /** Since the last frame on the route in use. */
+  /** The time since the last frame on the route in use. */
   get silentMs(): number {
     return this.inUse.silentMs
   }
@@ -71,7 +71,7 @@ export class Peer implements RouteOwner {
   add(connection: Connection, lane: number): void {
     const { via } = connection
     if (via !== undefined && !this.tunnels.has(via)) {
-      // An injected fault hits a tunnel where it hits the link to the third broker.
+      // A tunnel is subject to the injected faults of the link to its third broker.
       this.tunnels.set(via, new Route(via, this, this.host, this.host.faults.of(via)))
     }
     this.routeOf(connection)!.add(connection, lane)
@@ -103,7 +103,7 @@ export class Peer implements RouteOwner {
 
   healthChanged(route: Route): void {
     this.choose()
-    // Forwarded requests must not wait on it. A tunnel that is still needed is dialled again.
+    // Forwarded requests must not wait on a failed tunnel. If it is still needed, it is dialled again.
     if (route !== this.direct && route.health === 'failed') route.close('STUCK')
   }
 
@@ -126,7 +126,7 @@ export class Peer implements RouteOwner {
     if (this.inUse === before && this.isUp === wasUp) return
     this.measuredMs = Number.NEGATIVE_INFINITY
     this.report()
-    // Main stays on a channel for as long as it is open.
+    // Close the old route, because the main thread keeps using a channel for as long as it is open.
     if (this.inUse !== before && before.health !== 'good') before.close('STUCK')
   }
 

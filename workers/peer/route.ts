@@ -1,6 +1,6 @@
 /**
- * The connections to another broker that take one way: directly, or through one third broker. It finds out whether
- * they work, with probes, heartbeats and counts of frames.
+ * The connections to another broker over one path: direct, or through one third broker. The route checks their health
+ * with probes, heartbeats and frame counts.
  * Runs on: peer worker. Touches: its connections.
  *
  * Both brokers may dial, so a lane can have two connections. Both stay open, and frames are accepted from either.
@@ -15,16 +15,16 @@ import { jsonBytes, Kind, Lane, lanes, noBytes } from './wire.js'
 export interface RouteHost {
   /** Advances by `tickMs` with each tick. */
   readonly nowMs: number
-  /** After so long without an answer, connections are closed. */
+  /** Connections are closed after this long without a response. */
   readonly silenceMs: number
-  /** The brokers to which this one can pass traffic on. A new array for each change. */
+  /** The brokers to which this one can relay traffic. The array is replaced on each change. */
   readonly reaches: readonly number[]
 }
 
 export interface RouteOwner {
-  /** False: a release before 0.11, which answers pings and expects keep-alives instead of heartbeats. */
+  /** False for a release before 0.11, which answers pings and expects keep-alives instead of heartbeats. */
   readonly canRelay: boolean
-  /** The body is valid during the call. */
+  /** The body is valid only during the call. */
   received(connection: Connection, lane: number, kind: number, body: Buffer): void
   healthChanged(route: Route): void
   measured(route: Route): void
@@ -35,11 +35,11 @@ interface LaneConnection {
   readonly lane: number
   isProved: boolean
   probedMs: number
-  /** When a heartbeat last named it, or when it was proved. */
+  /** When a heartbeat last listed this connection, or when it was proved. */
   listedMs: number
   /** Frames that the other broker says it has sent. */
   owedFrames: number
-  /** The connection's count of reads at the last tick. */
+  /** The connection's read count at the last tick. */
   reads: number
   stalledMs: number
 }
@@ -47,29 +47,29 @@ interface LaneConnection {
 export const tickMs = 200
 const keepAliveMs = 1000
 const measureMs = 4000
-/** More than a jumbo frame, so that it needs packets of the full size. */
+/** Larger than a jumbo frame, so that a probe needs full-size packets. */
 const probeBytes = 10 * 1024
 const pingBytes = 8
 const unproved = { isProved: false, probedMs: 0, listedMs: 0, owedFrames: 0, reads: 0, stalledMs: 0 }
 
 export class Route {
-  /** The third broker. Undefined: the direct route. */
+  /** The third broker, or undefined for the direct route. */
   readonly via: number | undefined
   health: Health = 'failed'
   roundTripMs = Number.NaN
-  /** The brokers to which the other broker can pass traffic on. */
+  /** The brokers to which the other broker can relay traffic. */
   reaches: readonly number[] = []
   private readonly owner: RouteOwner
   private readonly host: RouteHost
   private readonly faults: FaultyLink
   private readonly verdict: RouteHealth
-  /** The oldest first. Replaced with each change, because a loop over it may close connections. */
+  /** Oldest first. The array is replaced on each change, because a loop over it may close connections. */
   private laneConnections: readonly LaneConnection[] = []
   private chosen: readonly (Connection | undefined)[] = []
   /** Connections for forwarding that lost a frame to an injected fault. As with TCP, nothing may follow the gap. */
   private readonly broken = new Set<Connection>()
   private sentReaches: readonly number[] | undefined
-  /** On the clock of pings. Older probes prove nothing. */
+  /** When the route last failed, on the clock that pings use. Probes sent before then prove nothing. */
   private failedAtMs = 0
   private lastReceivedMs = 0
 
@@ -85,7 +85,9 @@ export class Route {
     return this.laneConnections.map(({ connection }) => connection)
   }
 
-  /** Since the last frame. It grows by no more than a tick with each tick: this process may have been paused. */
+  /**
+   * The time since the last frame. It grows by at most `tickMs` per tick, because this process may have been paused.
+   */
   get silentMs(): number {
     return Math.min(this.host.nowMs - this.verdict.heardMs, performance.now() - this.lastReceivedMs)
   }
@@ -157,7 +159,7 @@ export class Route {
     laneConnection.reads = connection.reads
     // Heartbeats vouch for a proved connection, so it may be silent.
     const isVouchedFor = canRelay && laneConnection.isProved
-    // The count begins when it loses its proof, which takes a second of silence.
+    // Counting starts only when the connection loses its proof, which already takes a second of silence.
     const limitMs = canRelay ? silenceMs - downAfterMs : silenceMs
     if (!isVouchedFor && connection.tick() * tickMs > limitMs) return connection.close('SILENT')
     const isAwaited = !isVouchedFor || this.health === 'failed'
@@ -184,7 +186,10 @@ export class Route {
     for (const connection of stuck) connection.close('STUCK')
   }
 
-  /** Returns the connections that have stalled. A new one is quicker than TCP's ever longer pauses. */
+  /**
+   * Probes every connection again, and returns those that have stalled. Reconnecting is quicker than waiting out TCP's
+   * backoff.
+   */
   private doubtAll(): Connection[] {
     const stuck = this.laneConnections
       .filter(({ stalledMs }) => stalledMs >= downAfterMs)
@@ -199,7 +204,7 @@ export class Route {
   }
 
   /**
-   * The oldest connection that is proved, which keeps frames in order. Records prefer one that the other broker has
+   * Picks the oldest proved connection, which keeps frames in order. Record lanes prefer one that the other broker
    * dialled, because only a dialler reads without allocating.
    */
   private choose(lane: number): Connection | undefined {
@@ -231,7 +236,8 @@ export class Route {
   }
 
   private takePing({ connection, lane }: LaneConnection, body: Buffer): void {
-    // A probe precedes the route's return. This ping is answered first, so the link comes up with a fresh round trip.
+    // A probe precedes the route's recovery. This ping is answered first, so the link comes up with a fresh round-trip
+    // time.
     if (lane === Lane.control && body.length === probeBytes) this.sendOn(connection, Kind.ping, pingOf(pingBytes))
     this.sendOn(connection, Kind.pong, body)
   }
@@ -258,7 +264,7 @@ export class Route {
     for (const laneConnection of this.laneConnections) {
       laneConnection.owedFrames = sent.get(laneConnection.connection.id) ?? 0
       if (sent.has(laneConnection.connection.id) || !this.owner.canRelay) laneConnection.listedMs = nowMs
-      // The other broker has closed it, and the news got lost.
+      // The other broker has closed this connection, but the close never arrived.
       else if (laneConnection.isProved && nowMs - laneConnection.listedMs > suspectAfterMs)
         laneConnection.connection.close('STUCK')
       // A full queue or an injected fault may have dropped the probe.

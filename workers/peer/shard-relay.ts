@@ -16,7 +16,7 @@ export class ShardRelay implements ReplySource {
   private readonly doorbell: Doorbell
   private readonly peers: ReadonlyMap<number, Peer>
   private willRing = false
-  /** Since the last look, the shard was neither found asleep, nor has it sent anything. */
+  /** True if the shard has neither been seen asleep nor sent anything since the last check. */
   private isUnheard = false
 
   constructor(rings: PeerRings, peers: ReadonlyMap<number, Peer>) {
@@ -35,12 +35,12 @@ export class ShardRelay implements ReplySource {
     incoming.bytes.set(frame, at)
     incoming.view.setUint32(at + PeerFrame.brokerAt, brokerId, true)
     incoming.publish()
-    // Once for all frames of a read, so that the shard writes them in one commit.
+    // Ring once for all frames of a read, so that the shard writes them in one commit.
     if (!this.willRing) process.nextTick(this.ring)
     this.willRing = true
   }
 
-  /** Call it regularly. True: the shard seems to have been in one step since the last call. */
+  /** Call this regularly. Returns true if the shard seems to have been stuck in one step since the last call. */
   lookForStall(): boolean {
     const { isUnheard } = this
     this.isUnheard = !this.doorbell.isParked

@@ -1,5 +1,5 @@
 /**
- * Tells quiet raft groups when a sign of life is missing: that of another broker, or that of a shard which hangs.
+ * Notifies quiet raft groups when another broker goes silent or a shard hangs.
  * Runs on: peer worker, at each tick. Touches: the shards' peer rings, the metadata worker's port, the control lanes.
  */
 import type { MessagePort } from 'node:worker_threads'
@@ -12,14 +12,14 @@ import { Kind, Lane, noBytes } from './wire.js'
 
 /** A running broker sends a frame with each tick. */
 const lateMs = 1.5 * tickMs
-/** A group that was told stays awake, so later notices would only wake threads. */
+/** A notified group stays awake, so later notices would only wake threads needlessly. */
 const lastNoticeMs = 10 * tickMs
 
 export class SilenceNotices {
   private readonly peers: ReadonlyMap<number, Peer>
   private readonly metadataPort: MessagePort
   private readonly relays: () => readonly ShardRelay[]
-  /** By broker: for how many ticks in a row it has been silent or down. */
+  /** For each broker, the number of consecutive ticks for which it has been silent or down. */
   private readonly silentTicks = new Map<number, number>()
 
   constructor(peers: ReadonlyMap<number, Peer>, metadataPort: MessagePort, relays: () => readonly ShardRelay[]) {
@@ -43,7 +43,7 @@ export class SilenceNotices {
     }
   }
 
-  /** That broker says that one of its shards has been in one step since its last tick. */
+  /** Handles a broker's report that one of its shards has been stuck in one step since its last tick. */
   stalled(brokerId: number): void {
     this.notifyShards(brokerId, tickMs)
   }

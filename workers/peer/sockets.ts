@@ -1,5 +1,5 @@
 /**
- * Listens and connects, with TLS or without, and limits the connections that have not proved anything yet.
+ * Listens and connects, with or without TLS, and limits the number of unauthenticated connections.
  * Runs on: peer worker. Touches: the listener, new sockets.
  */
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
@@ -16,13 +16,13 @@ export interface Endpoint {
   readonly port: number
 }
 
-/** The kernel repeats a lost SYN ever more slowly, so a new attempt notices a healed network sooner. */
+/** The kernel retransmits a lost SYN with growing delays, so a new attempt notices a repaired network sooner. */
 const minConnectMs = 1000
 
 export class Sockets {
   private readonly settings: PeerSettings
   private readonly server = createServer({ noDelay: true })
-  /** The oldest first, with their networks. */
+  /** Oldest first, each with its network. */
   private readonly pendingConnections = new Map<Connection, string>()
   private secureContext: SecureContext | undefined
 
@@ -53,7 +53,8 @@ export class Sockets {
     const { secureContext } = this
     const connection = new Connection(address, (onread) => {
       const options = { host, port, onread }
-      // The proofs of the handshake authenticate the channel, so the certificate needs no name and no authority.
+      // The handshake's proofs authenticate the channel, so the certificate needs no matching name or trusted
+      // authority.
       if (secureContext !== undefined) return connectTls({ ...options, secureContext, rejectUnauthorized: false })
       return connect(options)
     })
@@ -87,7 +88,9 @@ export class Sockets {
     return connection
   }
 
-  /** The oldest goes: a broker needs milliseconds, so idle strangers can't keep it out. */
+  /**
+   * Evicts the oldest. A real broker needs only milliseconds, so idle unauthenticated connections can't lock it out.
+   */
   private evictIfFull(network: string): void {
     const all = [...this.pendingConnections.keys()]
     const neighbours = all.filter((connection) => this.pendingConnections.get(connection) === network)

@@ -10,7 +10,7 @@ import { Kind, noBytes } from './wire.js'
 
 export interface SpliceHost {
   readonly faults: FaultyLinks
-  /** Dials a connection for a tunnel. `onAdmitted` is called only if that very process answers. */
+  /** Dials a connection for a tunnel. `onAdmitted` is called only if that same process responds. */
   dialTunnel(peer: Peer, onAdmitted: () => void): Connection
   warn(message: string): void
 }
@@ -52,7 +52,7 @@ export class Splices {
     }
   }
 
-  /** An end that has vanished, or is refused by now, closes nothing itself. */
+  /** Closes the tunnels of failed ends, because an end that has vanished or is now refused won't close them itself. */
   tick(): void {
     for (const ends of this.all) {
       if (ends.some(({ peer }) => peer.direct.health === 'failed')) ends[0].connection.close('SILENT')

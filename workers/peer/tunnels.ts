@@ -25,11 +25,11 @@ export interface TunnelParts {
   readonly admission: Admission
   readonly channels: ChannelRelay
   readonly faults: FaultyLinks
-  /** Both ends have admitted each other. */
+  /** Called when both ends have admitted each other. */
   open(connection: Connection, other: Introduction, lane: number): void
 }
 
-/** What this broker dials to one other. */
+/** The tunnel that this broker dials to one other broker. */
 interface Tunnel {
   readonly search: RelaySearch
   /** By lane. */
@@ -41,7 +41,7 @@ const redialMs = 600
 
 export class Tunnels implements SpliceHost {
   readonly faults: FaultyLinks
-  /** The brokers to which this one can pass traffic on, in ascending order. A new array for each change. */
+  /** The brokers to which this one can relay traffic, in ascending order. The array is replaced on each change. */
   reaches: readonly number[] = []
   private readonly parts: TunnelParts
   private readonly splices = new Splices(this)
@@ -52,7 +52,7 @@ export class Tunnels implements SpliceHost {
     this.faults = parts.faults
   }
 
-  /** `other` has dialled this broker for a tunnel, as its near end or as the third broker. */
+  /** Handles a tunnel connection that `other` dialled, either as the near end or as the third broker. */
   accept(connection: Connection, other: Introduction): void {
     const { peers, sockets, admission, open } = this.parts
     connection.onFrame = (kind, body) => {
@@ -146,7 +146,7 @@ export class Tunnels implements SpliceHost {
     return connection
   }
 
-  /** `peer`: the broker whose direct route takes the forwarded requests over. Undefined: they are lost. */
+  /** `peer` is the broker whose direct route takes over the forwarded requests. If it is undefined, they are lost. */
   private retire(connections: Map<number, Connection>, peer: Peer | undefined): void {
     const all = [...connections.values()]
     const forward = connections.get(Lane.forward)

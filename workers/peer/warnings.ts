@@ -1,5 +1,6 @@
 /**
- * Keeps retries and strangers from flooding the log: each warning once a minute, and only so many different ones.
+ * Keeps retries and unauthenticated peers from flooding the log. Each warning is logged at most once a minute, and the
+ * number of distinct ones is limited.
  * Runs on: peer worker. Touches: nothing.
  */
 

@@ -7,7 +7,7 @@
  *  | body length: u32 | kind: u32  | body  | zeros up to a multiple of 8 |
  *  +------------------+------------+- - - -+- - - - - - - - - - - - - - -+
  *
- * The padding keeps bodies aligned as in the rings: V8 copies shared memory byte by byte when they are not.
+ * The padding keeps bodies aligned as in the rings, because V8 copies unaligned shared memory byte by byte.
  */
 
 export const peerProtocol = { oldest: 1, newest: 1 } as const
@@ -34,26 +34,26 @@ export const Kind = {
   shard: 11,
   /** Forwarded requests and their answers. */
   packet: 12,
-  /** Only brokers that state `canRelay` get the kinds from here on. See heartbeat.ts. */
+  /** This and all later kinds are sent only to brokers that announce `canRelay`. See heartbeat.ts. */
   heartbeat: 13,
-  /** They set a tunnel up. See tunnels.ts. */
+  /** `relay` and `spliced` set up a tunnel. See tunnels.ts. */
   relay: 14,
   spliced: 15,
   /** From the third broker of a tunnel: the process at the far end has ended. */
   ended: 16,
-  /** They move a channel out of a tunnel. See channel-relay.ts. */
+  /** `move` and `resume` move a channel out of a tunnel. See channel-relay.ts. */
   move: 17,
   resume: 18,
-  /** An empty sign of life between two heartbeats. Unlike `keepAlive`, it is subject to injected faults. */
+  /** An empty liveness frame between two heartbeats. Unlike `keepAlive`, it is subject to injected faults. */
   alive: 19,
   /** One of the sender's shards hangs. See silence-notices.ts. */
   stalled: 20,
 } as const
 
-/** Each lane is a connection of its own, so that no kind of traffic queues behind another. */
+/** Each lane has its own connection, so that no kind of traffic queues behind another. */
 export const Lane = { control: 0, raft: 1, bulk: 2, forward: 3 } as const
 export const lanes: readonly number[] = Object.values(Lane)
-/** In a greeting: the connection is one half of a tunnel. */
+/** In a greeting, marks the connection as one half of a tunnel. */
 export const tunnelLane = 4
 
 export const noBytes = Buffer.alloc(0)

@@ -10,12 +10,12 @@ import { Segment } from '../../shared/segmented-log/segment.js'
 import { stagedSuffix } from '../../shared/segmented-log/segment-swap.js'
 import type { Workspace } from './workspace.js'
 
-/** Each write is synced at once: the journal's commits would have to wait behind a large backlog. */
+/** Each write is synced immediately, because a large backlog would delay the journal's commits. */
 const writeBytes = 256 * 1024
 const maxSegmentBytes = 2 ** 31 - 1
 
 export class SegmentStage {
-  /** Of the batches so far; -1: none. */
+  /** The largest timestamp of the batches so far, or -1 if there is none. */
   maxTimestamp = -1
   private readonly space: Workspace
   private readonly id: string
@@ -42,7 +42,10 @@ export class SegmentStage {
     this.bufferedBytes += sizeBytes
   }
 
-  /** Files and names are on the medium when it returns. Untimed records keep their age by `writeMs`; -1: none. */
+  /**
+   * The files and their names are durable when this returns. Unless `writeMs` is -1, it becomes the file's time, so
+   * records without timestamps keep their age.
+   */
   finish(writeMs: number): StagedSegment {
     const { segment, space, id } = this
     this.flush()

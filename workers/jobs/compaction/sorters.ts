@@ -1,5 +1,5 @@
 /**
- * Sorts any number of keys or offsets in a fixed amount of memory: what doesn't fit goes into runs on disk.
+ * Sorts any number of keys or offsets in a fixed amount of memory, spilling the excess to runs on disk.
  * Runs on: job workers. Touches: temporary files.
  */
 import type { EntryCursor } from '../../shared/key-runs/entry.js'
@@ -11,10 +11,10 @@ import type { Work, Workspace } from './workspace.js'
 
 const runsPerMerge = 12
 export const entriesPerStep = 4096
-/** What so many entries count for the throttle. */
+/** The bytes that `entriesPerStep` entries count as for throttling. */
 export const stepBytes = 16 * entriesPerStep
 
-/** Runs in the order of their creation. Equal ones are merged, so their number grows with the logarithm of the data. */
+/** Runs in creation order. Runs of the same level are merged, so their number grows logarithmically with the data. */
 class RunStack {
   private readonly space: Workspace
   private readonly merge: (cursors: EntryCursor[]) => EntryCursor
@@ -78,7 +78,7 @@ export class KeySorter {
     this.stack = new RunStack(space, (cursors) => new MergedEntries(cursors))
   }
 
-  /** Marks must ascend. True: call `spill` now. */
+  /** Marks must ascend. If this returns true, the caller must call `spill`. */
   add(name: string, mark: number): boolean {
     this.memory.add(name, mark)
     return this.memory.sizeBytes >= this.maxBytes
@@ -109,7 +109,7 @@ export class OffsetSorter {
     this.stack = new RunStack(space, mergeByMark)
   }
 
-  /** True: call `spill` now. */
+  /** If this returns true, the caller must call `spill`. */
   add(offset: number): boolean {
     this.offsets[this.count++] = offset
     return this.count === this.offsets.length

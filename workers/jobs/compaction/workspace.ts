@@ -14,20 +14,22 @@ import { damagedSegment } from '../../shared/segmented-log/batch-finder.js'
 import { temporarySuffix } from '../../shared/segmented-log/replaced-files.js'
 import { isSwapping, stagedSuffix } from '../../shared/segmented-log/segment-swap.js'
 
-/** Long work. It yields how many bytes it has handled since the last time, so that its caller can slow it down. */
+/**
+ * Long-running work. It yields the number of bytes handled since its last yield, so that the caller can throttle it.
+ */
 export type Work<Result = void> = Generator<number, Result, unknown>
 
-/** The job gives up before producers are refused because of it. */
+/** A margin, so that the job gives up before its disk use causes producers to be refused. */
 const marginBytes = 32 << 20
 
 export class Workspace {
   readonly disk: Disk
   readonly plan: CompactionPlan
-  /** For keys that are being sorted; half as much again is for the offsets of dead records. */
+  /** The memory for sorting keys. The offsets of dead records take half as much again. */
   readonly memoryBytes: number
   readonly runs: RunCache
   private readonly scanner = new BatchScanner(256 * 1024)
-  /** With the partition id, because the folder's name may pass to a new topic at any time. */
+  /** Includes the partition id, because a new topic may take over the folder's name at any time. */
   private readonly prefix: string
   private readonly producerOffsets: ReadonlySet<number>
   private readonly runPaths: string[] = []
@@ -51,7 +53,7 @@ export class Workspace {
     return this.runPaths.at(-1)!
   }
 
-  /** Each batch is checked, and valid until the next. The file stays open until `closeSources`. */
+  /** Each batch is verified, and stays valid until the next one. The file stays open until `closeSources`. */
   *batchesOf({ baseOffset, endOffset, sizeBytes }: SealedSegment): Generator<RecordBatchView> {
     const path = `${this.plan.folder}/${segmentFileName(baseOffset, 'log')}`
     const file = this.disk.open(path, 'read')
@@ -77,7 +79,7 @@ export class Workspace {
     for (const file of this.sources.splice(0)) this.disk.close(file)
   }
 
-  /** Call it before every few MiB that are written. */
+  /** Call this before writing, at least every few MiB. */
   requireFreeSpace(): void {
     const freeBytes = this.disk.freeBytes(this.plan.folder)
     const neededBytes = Math.ceil(this.plan.reserveBytes + marginBytes)
