@@ -3,7 +3,7 @@
  * Runs on: the process that measures, a shard inline on a disk in memory.
  */
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { OneTopic } from '../../test/support/one-topic.js'
+import { OneTopic } from '../support/one-topic.js'
 import type { MicroCase } from './micro-case.js'
 
 const batchCount = 20_000

@@ -8,7 +8,7 @@ import { PlacementIndex } from '#core/cluster/placement/placement-index.js'
 import { replicaRoleOf } from '#core/cluster/placement/replica-role.js'
 import { plan } from '#core/cluster/planner/plan.js'
 import { shareOf } from '#core/cluster/status/shares.js'
-import { ModelCluster, replaceAfterMs } from '../../test/unit/planner/model-cluster.js'
+import { ModelCluster, replaceAfterMs } from '../support/model-cluster.js'
 import { defineBenchmark, type Figures, placesOnly } from '../runner/benchmark.js'
 import { count, UsageError } from '../runner/options.js'
 

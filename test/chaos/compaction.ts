@@ -5,7 +5,7 @@
 import { randomInt } from 'node:crypto'
 import { compactionFaults, faultAtEveryCall } from '../simulation/compaction-faults.js'
 import { checkOptions, chosenOption, endWith, numberOption } from '../support/options.js'
-import { Random } from '../support/random.js'
+import { Random } from '../../bench/support/random.js'
 import { CompactionRun } from './compaction-run.js'
 import { inFolder } from './in-folder.js'
 

@@ -15,7 +15,7 @@ import { freePort } from '#src/tools/bench/free-port.js'
 import { type Client, connect } from '#src/client/index.js'
 import type { Connection } from '#src/client/connection.js'
 import { fetchOffsets } from '#src/client/processing/group-calls.js'
-import { Random } from '../support/random.js'
+import { Random } from '../../bench/support/random.js'
 import { BrokerProcess } from './broker-process.js'
 import { inFolder } from './in-folder.js'
 

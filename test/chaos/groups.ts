@@ -4,7 +4,7 @@
  * Runs on: a process of its own. Needs Linux.
  */
 import { checkOptions, endWith, numberOption } from '../support/options.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import { runGroups } from './groups-run.js'
 
 checkOptions(`npm run chaos -- groups [options]: members of a group killed, frozen and restarted at random

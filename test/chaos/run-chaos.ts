@@ -3,7 +3,7 @@
  * Runs on: a process of its own.
  */
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
-import { Random, seedOfRun } from '../support/random.js'
+import { Random, seedOfRun } from '../../bench/support/random.js'
 import { type RoundsOptions, runRounds } from './chaos-rounds.js'
 import { defaultPartitions } from './workload.js'
 

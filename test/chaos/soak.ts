@@ -4,7 +4,7 @@
  * Runs on: a process of its own. Needs Linux.
  */
 import { checkOptions, endWith, numberOption } from '../support/options.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import { runSoak } from './soak-run.js'
 
 checkOptions(`npm run soak -- [options]: a mixed load for long, in which nothing may grow

@@ -12,7 +12,7 @@ import { setTimeout as pass } from 'node:timers/promises'
 import { type Client, connect, StreamBusError } from '#src/client/index.js'
 import { Ledger } from '../support/ledger.js'
 import { type ProcessFacts, processFacts } from '../support/process-facts.js'
-import { Random } from '../support/random.js'
+import { Random } from '../../bench/support/random.js'
 import { BrokerProcess } from './broker-process.js'
 import { inFolder } from './in-folder.js'
 

@@ -10,7 +10,7 @@
  *   - records that were deleted stay deleted, and retention by size leaves at least that size.
  */
 import { type Client, type ConsumedRecord, connect, type Producer, StreamBusError } from '#src/client/index.js'
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 
 interface TopicPlan {
   readonly name: string

@@ -5,7 +5,7 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { Doorbell } from '#core/threads/ring/doorbell.js'
 import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
-import { Random } from '../support/random.js'
+import { Random } from '../../bench/support/random.js'
 
 export interface RingRun {
   readonly role: 'producer' | 'consumer'

@@ -16,7 +16,7 @@ import { expect } from 'chai'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { createRing, largestBodyBytes } from '#core/threads/ring/ring.js'
 import { ringHeadIndex, ringTailIndex } from '#core/threads/ring/ring-layout.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import type { RingRun } from './ring-worker.js'
 import { longFactor, runWorkers } from './worker-run.js'
 

@@ -7,8 +7,8 @@ import { JournalReader } from '#core/storage/journal/journal-reader.js'
 import { Journal } from '#workers/shared/journal.js'
 import { createJournalFile } from '#workers/shared/journal-file.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
-import { MemoryDisk } from '../support/memory-disk.js'
-import { Random } from '../support/random.js'
+import { MemoryDisk } from '../../bench/support/memory-disk.js'
+import { Random } from '../../bench/support/random.js'
 
 export interface TailReadRun {
   readonly role: 'writer' | 'reader'

@@ -6,7 +6,7 @@
  */
 import { expect } from 'chai'
 import { journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import type { TailReadRun } from './tail-read-worker.js'
 import { longFactor, runWorkers } from './worker-run.js'
 

@@ -3,7 +3,7 @@
  * Runs on: a process of its own.
  */
 import { checkOptions, chosenOption, endWith, numberOption } from '../support/options.js'
-import { Random, seedOfRun } from '../support/random.js'
+import { Random, seedOfRun } from '../../bench/support/random.js'
 import { attemptMany, decoderAttempts } from './decoders.js'
 
 /** Each round has a seed of its own, so that one replays. */

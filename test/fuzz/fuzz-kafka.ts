@@ -14,7 +14,7 @@ import { until } from '../support/cluster-fixture.js'
 import { type ApiName, readResponse, requestFrame } from '../support/kafka-client.js'
 import { batchOf, KafkaFixture, valuesOf } from '../support/kafka-fixture.js'
 import { checkOptions, endWith, numberOption } from '../support/options.js'
-import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
+import { type Random, seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { damaged, fuzzedTopic, InventingReader } from './kafka-requests.js'
 
 checkOptions(`npm run fuzz -- kafka [options]

@@ -4,7 +4,7 @@
  */
 import { frontEnds } from '../support/gateway-fixture.js'
 import { checkOptions, chosenOption, endWith, numberOption } from '../support/options.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import { runFuzz } from './fuzz-run.js'
 
 checkOptions(`npm run fuzz -- [options]: hostile frames and HTTP against a real broker

@@ -4,7 +4,7 @@
  */
 import { KafkaReader, noBytes, zeroUuid } from '#core/wire/kafka/kafka-wire.js'
 import { batchOf } from '../support/kafka-fixture.js'
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 
 export const fuzzedTopic = 'fuzzed'
 

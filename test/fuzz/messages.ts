@@ -13,7 +13,7 @@ import { BatchLayout } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { readCreateTopicRequest } from '#core/wire/protocol/codecs.generated.js'
 import { type FieldRow, messageRows, structRows } from '#core/wire/protocol/message-table.js'
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 import { joined, mutated, mutatedText, oddNumber, oddValue } from './mutate.js'
 
 /** What there is on the broker under test. */

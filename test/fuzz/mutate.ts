@@ -2,7 +2,7 @@
  * Damages bytes and texts in the ways that find mistakes: lengths, counts, edges, cuts, repetition.
  * Runs on: the process of a fuzz run. Touches: copies of what it is given.
  */
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 
 const edges32 = [0, 1, 2, 0x7f, 0x80, 0xff, 0x7fff, 0x8000, 0xffff, 0x7fff_ffff, 0x8000_0000, 0xffff_fffe, 0xffff_ffff]
 

@@ -2,7 +2,7 @@
  * Bytes that no good client sends: broken WebSocket frames on an open connection, and HTTP that tries to smuggle.
  * Runs on: the process of a fuzz run. Touches: nothing.
  */
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 import { mutated } from './mutate.js'
 import { encodeFrame } from './raw-web-socket.js'
 

@@ -3,7 +3,7 @@
  * Runs on: the test process, Kafka as a process of its own.
  */
 import { expect } from 'chai'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import { type KafkaBrokers, oneBroker } from './brokers.js'
 import { differencesOf, play, waves } from './comparison/compare.js'
 import { differences } from './comparison/differences.js'

@@ -10,7 +10,7 @@ import { until } from '../support/cluster-fixture.js'
 import { ForeignLog } from '../support/foreign-log.js'
 import { KafkaFixture } from '../support/kafka-fixture.js'
 import { clusterAt, contentOf, plant } from '../support/migration-stage.js'
-import { seedOfRun, withSeedAsync } from '../support/random.js'
+import { seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 
 const config = { kafkaPort: 0, shards: 1, pinShards: false, journalMemoryBytes: 16 << 20, diskReserveBytes: 0 }
 

@@ -18,7 +18,7 @@ import {
 } from '#src/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
-import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
+import { type Random, seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { type ConnectionPlan, TcpProxy } from '../support/tcp-proxy.js'
 import { until } from '../support/until.js'
 

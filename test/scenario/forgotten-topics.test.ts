@@ -11,7 +11,7 @@ import { type Broker, type BrokerOptions, startBroker } from '#src/broker/start-
 import type { TestHooks } from '#src/broker/test-hooks.js'
 import { type Client, connect } from '#src/client/index.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
-import { type Random, seedOfRun, withSeedAsync } from '../support/random.js'
+import { type Random, seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { until } from '../support/until.js'
 
 describe('deleted topics', () => {

@@ -4,7 +4,7 @@
  * Runs on: the test process and a broker process.
  */
 import { runRounds } from '../chaos/chaos-rounds.js'
-import { Random, seedOfRun } from '../support/random.js'
+import { Random, seedOfRun } from '../../bench/support/random.js'
 
 describe('a broker that is killed', () => {
   it('loses nothing acknowledged over kills with 3, 1 and 2 shards, starts included', async () => {

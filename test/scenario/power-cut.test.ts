@@ -5,7 +5,7 @@
  */
 import { expect } from 'chai'
 import { runRounds } from '../chaos/chaos-rounds.js'
-import { Random, seedOfRun } from '../support/random.js'
+import { Random, seedOfRun } from '../../bench/support/random.js'
 
 describe('a broker whose power is cut', () => {
   before(function () {

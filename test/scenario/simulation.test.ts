@@ -13,7 +13,7 @@ import { firstFailure, runSeed } from '../simulation/run-seed.js'
 import type { SimulationResult } from '../simulation/simulation.js'
 import { Trace } from '../simulation/trace.js'
 import { World } from '../simulation/world.js'
-import { Random } from '../support/random.js'
+import { Random } from '../../bench/support/random.js'
 import { root } from '../tidy/source-tree.js'
 
 const firstSeed = 1

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { Settler } from '#workers/shard/settler.js'
 import { Journal } from '#workers/shared/journal.js'
 import { patch, patchGetter } from '../simulation/canaries.js'
-import { Random, seedOfRun, withSeed } from '../support/random.js'
+import { Random, seedOfRun, withSeed } from '../../bench/support/random.js'
 import { type HistoryOptions, StorageHistory } from '../simulation/storage-history.js'
 
 const replay = 'npm run chaos -- storage --histories 1 --seed'

@@ -15,7 +15,7 @@ import { connect } from '#src/client/index.js'
 import { signTicket, ticketKeyOf, type TicketOptions } from '#src/client/sign-ticket.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { until } from '../support/cluster-fixture.js'
-import { Random } from '../support/random.js'
+import { Random } from '../../bench/support/random.js'
 import { streamEvents } from '../support/stream-events.js'
 
 type Headers = Record<string, string>

@@ -16,7 +16,7 @@ import { Partition } from '#workers/shard/partition.js'
 import { Settler } from '#workers/shard/settler.js'
 import { SyncPort } from '#workers/shard/sync-port.js'
 import { Journal } from '#workers/shared/journal.js'
-import type { MemoryDiskOptions } from '../support/memory-disk.js'
+import type { MemoryDiskOptions } from '../../bench/support/memory-disk.js'
 import type { Hints } from './plan.js'
 
 export interface Canary {

@@ -5,7 +5,7 @@
  */
 import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
-import { Random, seedOfRun } from '../support/random.js'
+import { Random, seedOfRun } from '../../bench/support/random.js'
 import { runJournalHistory } from './journal-history.js'
 import { runLogHistory } from './log-history.js'
 

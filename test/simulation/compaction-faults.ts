@@ -5,7 +5,7 @@
 import { deepStrictEqual } from 'node:assert'
 import { scrub } from '#workers/jobs/scrub.js'
 import { CompactingTopic } from '../support/compacting-topic.js'
-import { type Fault, PowerCut } from '../support/memory-disk.js'
+import { type Fault, PowerCut } from '../../bench/support/memory-disk.js'
 
 export const compactionFaults = ['power cut', 'kill', 'EIO', 'ENOSPC'] as const
 

@@ -7,7 +7,7 @@ import { Checkpoint } from '#workers/shard/checkpoint.js'
 import { CoordinatorHost } from '#workers/shard/coordinator-host.js'
 import type { Partition } from '#workers/shard/partition.js'
 import { CoordinatorFixture } from '../support/coordinator-fixture.js'
-import { Random } from '../support/random.js'
+import { Random } from '../../bench/support/random.js'
 import { patch, patchGetter } from './canaries.js'
 
 /** A real one waits for a megabyte. */

@@ -22,8 +22,8 @@ import {
   folderOf,
   loadSuperblock,
 } from '#workers/shared/journal-file.js'
-import { MemoryDisk, type MemoryDiskOptions, PowerCut } from '../support/memory-disk.js'
-import type { Random } from '../support/random.js'
+import { MemoryDisk, type MemoryDiskOptions, PowerCut } from '../../bench/support/memory-disk.js'
+import type { Random } from '../../bench/support/random.js'
 
 const path = '/journals/shard-0.journal'
 const identity = { clusterId: '0'.repeat(32), brokerId: 1, journal: 0 }

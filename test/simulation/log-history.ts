@@ -9,8 +9,8 @@ import { ProducerState } from '#core/storage/log/producer-state.js'
 import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { damagesOn, logFolder, makeBatch, newLog, readAll, smallConfig } from '../support/log-fixture.js'
-import { MemoryDisk } from '../support/memory-disk.js'
-import { Random } from '../support/random.js'
+import { MemoryDisk } from '../../bench/support/memory-disk.js'
+import { Random } from '../../bench/support/random.js'
 
 /** Random batches with producers and wandering times. */
 export function randomBatch(random: Random, baseOffset: number, sequences: Map<number, number>): Uint8Array {

@@ -3,7 +3,7 @@
  * time, a connection can be cut at any byte, and a client can stop reading.
  * Runs on: the process that simulates. Touches: its world.
  */
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 import type { Socket, SocketHandler, Transport, TransportOptions } from '#src/broker/gateway/transport.js'
 import type { SimProcess, World } from './world.js'
 

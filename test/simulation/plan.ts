@@ -2,8 +2,8 @@
  * What a seed decides about a simulation before it begins: sizes, topics, and which kinds of fault there are.
  * Runs on: the process that simulates. Touches: nothing.
  */
-import type { Operation } from '../support/memory-disk.js'
-import type { Random } from '../support/random.js'
+import type { Operation } from '../../bench/support/memory-disk.js'
+import type { Random } from '../../bench/support/random.js'
 
 /** Kinds of trouble; a failing seed is tried without each of them, to tell which ones it needs. */
 export const faultKinds = [

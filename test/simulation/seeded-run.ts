@@ -4,7 +4,7 @@
  */
 import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../support/options.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import { seedsToTry } from './canary-seeds.js'
 
 export interface Simulation {

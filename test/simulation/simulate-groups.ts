@@ -4,7 +4,7 @@
  * Runs on: a process of its own.
  */
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import { groupCanaries, withGroupCanary } from './groups/group-canaries.js'
 import { type GroupHistory, runGroupHistory } from './groups/group-history.js'
 import { kafkaCanaries } from './groups/kafka-canaries.js'

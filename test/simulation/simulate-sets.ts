@@ -4,7 +4,7 @@
  */
 import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
 import { checkOptions, hasFlag, numberOption } from '../support/options.js'
-import { seedOfRun } from '../support/random.js'
+import { seedOfRun } from '../../bench/support/random.js'
 import { clockCanaries } from './sets/clock-canaries.js'
 import { runClockHistory } from './sets/clock-history.js'
 import { findSetCanary, setCanaries } from './sets/set-canaries.js'

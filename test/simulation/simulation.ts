@@ -8,8 +8,8 @@
  */
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
-import { type Fault, MemoryDisk, type MemoryDiskOptions, type Operation } from '../support/memory-disk.js'
-import { Random } from '../support/random.js'
+import { type Fault, MemoryDisk, type MemoryDiskOptions, type Operation } from '../../bench/support/memory-disk.js'
+import { Random } from '../../bench/support/random.js'
 import { AdminClient } from './admin-client.js'
 import { CommittingClient } from './committing-client.js'
 import { ConsumerClient } from './consumer-client.js'

@@ -10,9 +10,15 @@ import { parsePartitionMetadata } from '#core/storage/log/partition-metadata.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { type ImageContent, MetadataImage, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { readWhole } from '#workers/shared/segmented-log/replaced-files.js'
-import { type Fault, MemoryDisk, type MemoryDiskOptions, type Operation, PowerCut } from '../support/memory-disk.js'
-import type { Random } from '../support/random.js'
-import { type Answer, type FetchAnswer, InlineBroker } from './inline-shard.js'
+import {
+  type Fault,
+  MemoryDisk,
+  type MemoryDiskOptions,
+  type Operation,
+  PowerCut,
+} from '../../bench/support/memory-disk.js'
+import type { Random } from '../../bench/support/random.js'
+import { type Answer, type FetchAnswer, InlineBroker } from '../../bench/support/inline-shard.js'
 import { batchesOf, type FoundBatch, PartitionModel, type SentBatch } from './partition-model.js'
 
 export interface HistoryOptions {

@@ -9,7 +9,7 @@
  * Time stands still during a step but for what `performance.now` itself costs; when nobody can run it jumps to the next
  * moment at which somebody can.
  */
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 import type { Trace } from './trace.js'
 
 export interface SimTimer {

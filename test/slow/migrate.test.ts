@@ -23,7 +23,7 @@ import { until } from '../support/cluster-fixture.js'
 import { foreignBatch, ForeignLog } from '../support/foreign-log.js'
 import { batchOf, KafkaFixture } from '../support/kafka-fixture.js'
 import { clusterAt, contentOf, createTopic, plant } from '../support/migration-stage.js'
-import { seedOfRun, withSeedAsync } from '../support/random.js'
+import { seedOfRun, withSeedAsync } from '../../bench/support/random.js'
 import { runCli } from '../support/run-cli.js'
 
 const replay = 'npm test -- test/slow/migrate.test.ts'

@@ -11,7 +11,7 @@ import { freePort } from '#src/tools/bench/free-port.js'
 import type { BrokerOverrides } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 import { rollBack } from '../support/roll-back.js'
 
 export interface Brokers {

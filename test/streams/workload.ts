@@ -6,7 +6,7 @@ import { deepStrictEqual, equal } from 'node:assert/strict'
 import { type IncomingMessage, request, type RequestOptions } from 'node:http'
 import { text as textOf } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Random } from '../support/random.js'
+import type { Random } from '../../bench/support/random.js'
 import { streamEvents } from '../support/stream-events.js'
 
 type Message = readonly [writer: number, number: number, padding: string]

@@ -7,10 +7,10 @@ import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { compact, type Compaction } from '#workers/jobs/compaction/compact.js'
 import { Compactor } from '#workers/shard/compaction/compactor.js'
-import type { FetchAnswer } from '../simulation/inline-shard.js'
+import type { FetchAnswer } from '../../bench/support/inline-shard.js'
 import { KeyedHistory, type KeyedRecord, recordsIn } from './keyed-history.js'
-import { PowerCut } from './memory-disk.js'
-import { OneTopic, startMs } from './one-topic.js'
+import { PowerCut } from '../../bench/support/memory-disk.js'
+import { OneTopic, startMs } from '../../bench/support/one-topic.js'
 
 export type Pair = readonly [key: string | null, value: string | null]
 

@@ -7,10 +7,10 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CoordinatorHost } from '#workers/shard/coordinator-host.js'
 import type { Partition } from '#workers/shard/partition.js'
-import { type Answer, type Coordinated, InlineBroker } from '../simulation/inline-shard.js'
+import { type Answer, type Coordinated, InlineBroker } from '../../bench/support/inline-shard.js'
 import { KeyValueMachine, type KeyValueRequest } from './key-value-machine.js'
-import { type Fault, MemoryDisk, type Operation } from './memory-disk.js'
-import { Random } from './random.js'
+import { type Fault, MemoryDisk, type Operation } from '../../bench/support/memory-disk.js'
+import { Random } from '../../bench/support/random.js'
 
 const startMs = 1_700_000_000_000
 export const coordinatorPartition = 1

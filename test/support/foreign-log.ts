@@ -16,7 +16,7 @@ import { compressWith } from '#src/client/compression.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
 import { decompress } from '#src/tools/migrate/records.js'
 import { batchAround, type RawRecord, recordsOf } from './faulty-batches.js'
-import type { Random } from './random.js'
+import type { Random } from '../../bench/support/random.js'
 
 export interface SeenRecord {
   readonly offset: number

@@ -16,8 +16,8 @@ import type { Logs, PendingFetch } from '#workers/keys/logs.js'
 import type { Budget } from '#workers/keys/index-maintenance.js'
 import { WriteConditions } from '#workers/shard/write-conditions.js'
 import { unpack } from '#workers/shared/unpack.js'
-import { type Fault, MemoryDisk } from './memory-disk.js'
-import type { Random } from './random.js'
+import { type Fault, MemoryDisk } from '../../bench/support/memory-disk.js'
+import type { Random } from '../../bench/support/random.js'
 
 export type Pair = readonly [key: string | null, value: string | null]
 

@@ -11,7 +11,7 @@ import { allBoundsOf, deleteRecords, produce } from '#src/tools/migrate/kafka/pa
 import { LogReader } from '#src/tools/migrate/log-reader.js'
 import { Throttle } from '#src/tools/migrate/throttle.js'
 import { type ForeignLog, recordsIn, type SeenRecord } from './foreign-log.js'
-import type { Random } from './random.js'
+import type { Random } from '../../bench/support/random.js'
 
 export async function clusterAt(name: string, bootstrap: string): Promise<KafkaCluster> {
   const cluster = new KafkaCluster(bootstrap.split(',').map(addressOf), { name, securityHint: '' })

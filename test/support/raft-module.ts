@@ -5,7 +5,7 @@
 import { RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
 import type { FillRandom } from '#core/cluster/metadata/raft/wasi.js'
 import { loadRaftModule } from '#workers/shared/raft-module.js'
-import { Random } from './random.js'
+import { Random } from '../../bench/support/random.js'
 
 let compiled: WebAssembly.Module | undefined
 

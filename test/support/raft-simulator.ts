@@ -10,9 +10,9 @@ import type { CommandResult } from '#core/cluster/metadata/metadata-state.js'
 import type { RaftInstance } from '#core/cluster/metadata/raft/raft-instance.js'
 import { MessageType, type RaftMessage } from '#core/cluster/metadata/raft/raft-types.js'
 import { MetadataLog } from '#workers/metadata/metadata-log.js'
-import { MemoryDisk, PowerCut } from './memory-disk.js'
+import { MemoryDisk, PowerCut } from '../../bench/support/memory-disk.js'
 import { newRaftInstance } from './raft-module.js'
-import { Random } from './random.js'
+import { Random } from '../../bench/support/random.js'
 
 const folder = '/data/metadata'
 const journalBytes = 1 << 18

@@ -31,7 +31,7 @@ import {
 } from 'node:fs'
 import { dirname } from 'node:path'
 import type { DataRecord, NameRecord, SideRecord } from './power-cut-disk.js'
-import type { Random } from './random.js'
+import type { Random } from '../../bench/support/random.js'
 
 const blockBytes = 4096
 

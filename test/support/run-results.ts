@@ -4,7 +4,7 @@
  */
 import { build, encodeIntoCompressedBase64 } from 'hdr-histogram-js'
 import type { LatencyResult, Load, RunResult, TimelinePoint } from '#src/tools/bench/run-result.js'
-import { Random } from './random.js'
+import { Random } from '../../bench/support/random.js'
 
 /** From 0 to 1. */
 function seededRandom(seed: number): () => number {

@@ -16,7 +16,7 @@ import { Workload } from '#src/tools/chaos/workload.js'
 import type { BrokerEvent, BrokerOverrides, LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { judgeHistories, withoutGo } from '../../support/porcupine.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { Ballast } from './ballast.js'
 import { GroupWitness } from './group-witness.js'
 

@@ -8,7 +8,7 @@ import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { Consumer } from '#src/client/index.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { type Arena, until } from './arena.js'
 import type { Entry, Order } from './bank-rules.js'
 

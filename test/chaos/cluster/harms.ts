@@ -6,7 +6,7 @@ import { rmSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type FaultKind, faultKinds, faultTable } from '#core/base/chaos/fault-table.js'
 import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
-import type { Random } from '../../support/random.js'
+import type { Random } from '../../../bench/support/random.js'
 import { type Arena, until } from './arena.js'
 
 type Harm = (arena: Arena, broker: LocalBroker, random: Random) => Promise<unknown>

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { checkOptions, chosenOption, hasFlag, numberOption } from '../../support/options.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 import { Arena } from './arena.js'
 import { Bank } from './bank.js'
 import { harms } from './harms.js'

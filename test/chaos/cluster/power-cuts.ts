@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { BrokerOverrides } from '#src/tools/local-cluster/local-broker.js'
 import { checkOptions, hasFlag, numberOption } from '../../support/options.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 import { rollBack } from '../../support/roll-back.js'
 import { Arena } from './arena.js'
 

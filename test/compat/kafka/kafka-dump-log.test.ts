@@ -11,7 +11,7 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { createDisk } from '#workers/shared/disk.js'
 import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { smallConfig, topicId } from '../../support/log-fixture.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 import { missingForKafka, runKafka } from './kafka-jars.js'
 
 const dumpLog = 'org.apache.kafka.tools.DumpLogSegments'

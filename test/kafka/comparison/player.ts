@@ -8,7 +8,7 @@ import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { apiTable } from '#workers/kafka/api-table.js'
 import { until } from '../../support/cluster-fixture.js'
 import { type ApiName, KafkaClient, type RequestOf, type ResponseOf } from '../../support/kafka-client.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { type Fields, Normaliser } from './normaliser.js'
 
 export type Script = (player: Player) => Promise<void>

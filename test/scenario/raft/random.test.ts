@@ -3,7 +3,7 @@
  * Runs on: the test process. Replay: STREAMBUS_SEED=N npm test -- test/scenario/raft/random.test.ts
  */
 import { expect } from 'chai'
-import { Random, seedOfRun, withSeed } from '../../support/random.js'
+import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 import { RaftSimulator } from '../../support/raft-simulator.js'
 
 const brokers = [0, 1, 2]

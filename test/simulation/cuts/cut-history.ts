@@ -3,7 +3,7 @@
  * Runs on: the process that simulates.
  */
 import { voterCountFor } from '#core/cluster/quorum/voters.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { CutBroker } from './cut-broker.js'
 import { CutClient } from './cut-client.js'
 import { CutJudge } from './cut-judge.js'

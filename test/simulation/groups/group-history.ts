@@ -5,7 +5,7 @@
  */
 import { Pace } from '#core/coordinators/group/pace.js'
 import { FakeTopics, type GroupApi, type RequestOf } from '../../support/group-fixture.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { patch } from '../canaries.js'
 import { GroupJudge, keyOf } from './group-judge.js'
 import { SimClassicMember } from './sim-classic-member.js'

@@ -18,7 +18,7 @@ import {
   type GroupApi,
   type RequestOf,
 } from '../../support/group-fixture.js'
-import type { Random } from '../../support/random.js'
+import type { Random } from '../../../bench/support/random.js'
 import { type GroupJudge, keyOf } from './group-judge.js'
 import type { Timeline } from './timeline.js'
 import { Grant } from '#core/coordinators/common/grant.js'

@@ -7,7 +7,7 @@
 import { BrokerClock } from '#core/base/clock/broker-clock.js'
 import { type ClockAnswer, ClockComparison, compareIntervalMs } from '#core/base/clock/clock-comparison.js'
 import { type ClockMark, ExpiryHold } from '#core/base/clock/expiry-hold.js'
-import type { InlineBroker } from '../inline-shard.js'
+import type { InlineBroker } from '../../../bench/support/inline-shard.js'
 import type { SetBroker } from './set-broker.js'
 import { type SetCluster, stepMs } from './set-cluster.js'
 

@@ -4,7 +4,7 @@
  * Runs on: the test process.
  */
 import { forEachBatch } from '#core/storage/log/record-batch.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import type { SetBroker } from './set-broker.js'
 import { SetCluster, stepMs } from './set-cluster.js'
 import { SetProducer, takesRequests } from './set-producer.js'

@@ -5,7 +5,7 @@
  */
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
 import type { PeerContent, PeerMessage } from '#core/cluster/replica-set/peer-message.js'
-import type { Random } from '../../support/random.js'
+import type { Random } from '../../../bench/support/random.js'
 
 export class SetNetwork {
   /** Of each kind of trouble, for each message. */

@@ -6,7 +6,7 @@
 import { errorTable } from '#core/base/errors/error-table.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import type { Answer } from '../inline-shard.js'
+import type { Answer } from '../../../bench/support/inline-shard.js'
 import type { SetBroker } from './set-broker.js'
 import type { SetCluster } from './set-cluster.js'
 

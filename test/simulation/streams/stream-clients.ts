@@ -4,7 +4,7 @@
  */
 import { ok } from 'node:assert'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
-import type { Random } from '../../support/random.js'
+import type { Random } from '../../../bench/support/random.js'
 import type { StreamCluster } from './stream-cluster.js'
 
 const lasting = ['chat/1', 'chat/2']

@@ -3,7 +3,7 @@
  * what has no TTL, all brokers lose power, and sweeps alone must remove all that is left.
  * Runs on: the test process.
  */
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { stepMs } from '../sets/set-cluster.js'
 import { faults } from '../sets/set-history.js'
 import { StreamClients } from './stream-clients.js'

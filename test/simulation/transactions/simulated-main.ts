@@ -17,7 +17,7 @@ import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { TransactionMarkerWriter } from '#src/broker/jobs/transaction-marker-writer.js'
 import { transactionMessages } from '#core/coordinators/transaction/messages.js'
-import type { InlineBroker } from '../inline-shard.js'
+import type { InlineBroker } from '../../../bench/support/inline-shard.js'
 import type { SetBroker } from '../sets/set-broker.js'
 import type { TransactionCluster } from './transaction-cluster.js'
 

@@ -3,7 +3,7 @@
  * transaction must end by itself, all brokers lose power, and everything is read once more.
  * Runs on: the test process.
  */
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { stepMs } from '../sets/set-cluster.js'
 import { faults } from '../sets/set-history.js'
 import { Copier, deleteSome, readOnce, stableOffsetOf } from './transaction-clients.js'

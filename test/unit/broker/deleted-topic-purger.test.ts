@@ -8,7 +8,7 @@ import { DeletedTopicPurger } from '#src/broker/jobs/deleted-topic-purger.js'
 import { enter, leave } from '../../simulation/globals.js'
 import { Trace } from '../../simulation/trace.js'
 import { World } from '../../simulation/world.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 const intervalMs = 60_000
 

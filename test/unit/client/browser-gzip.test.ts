@@ -6,7 +6,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect } from 'chai'
 import { gunzip } from '#src/client/platform/browser-gzip.js'
 import { gzip } from '#src/client/platform/browser-gzip-writer.js'
-import { Random, seedOfRun, withSeed } from '../../support/random.js'
+import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const MiB = 1024 * 1024
 

@@ -22,7 +22,7 @@ import { connectOn } from '#src/client/client.js'
 import { nodePlatform } from '#src/client/platform/node-platform.js'
 import { FakeBroker, type Fault } from '../../support/fake-broker.js'
 import { withStoppedClock } from '../../support/stopped-clock.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const thisFile = 'test/unit/client/client.test.ts'
 

@@ -11,7 +11,7 @@ import { xerialBlocks, xerialFrame } from '#core/storage/log/xerial.js'
 import { type Client, connect } from '#src/client/index.js'
 import { nodePacker } from '#src/client/platform/node-packers.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const names = ['gzip', 'snappy', 'lz4', 'zstd'] as const
 const MiB = 1024 * 1024

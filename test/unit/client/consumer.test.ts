@@ -16,7 +16,7 @@ import {
   type ConsumerOptions,
 } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { seedOfRun } from '../../support/random.js'
+import { seedOfRun } from '../../../bench/support/random.js'
 import { warningsOf } from '../../support/warnings.js'
 
 async function failureOf(promise: Promise<unknown>): Promise<Error> {

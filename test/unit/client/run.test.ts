@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type Client, connect, type ConsumedRecord, type Producer } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 async function failureOf(promise: Promise<unknown>): Promise<StreamBusError> {
   try {

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import fc from 'fast-check'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { checkStartPoint, millisecondsAgo, type StartPoint, startOffsets } from '#src/client/start-point.js'
-import { seedOfRun } from '../../support/random.js'
+import { seedOfRun } from '../../../bench/support/random.js'
 
 /** Partitions in memory: the times of their records in order, after `first` offsets that are deleted. */
 interface Log {

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { textToBytes } from '#src/client/text-bytes.js'
-import { seedOfRun, withSeed } from '../../support/random.js'
+import { seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const alphabets = ['abc 0189~', 'aü', '☃𝒳x', '\ud800\udc00\ud83dz', '\u0000\u007f\u0080\u07ff\u0800\uffff']
 

@@ -21,7 +21,7 @@ import {
   traceContextOf,
 } from '#src/client/index.js'
 import { FakeBroker } from '../../support/fake-broker.js'
-import { seedOfRun } from '../../support/random.js'
+import { seedOfRun } from '../../../bench/support/random.js'
 
 interface Flight {
   readonly from: string

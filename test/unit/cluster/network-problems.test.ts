@@ -10,7 +10,7 @@ import type { LinkFault } from '#core/cluster/reports/peers.js'
 import { describeCluster } from '#core/cluster/status/describe-cluster.js'
 import { wholeClusterLines } from '#src/cli/cluster/cluster-lines.js'
 import { coloursFor } from '#src/terminal/colours.js'
-import { clusterOf, type ModelCluster, replaceAfterMs } from '../planner/model-cluster.js'
+import { clusterOf, type ModelCluster, replaceAfterMs } from '../../../bench/support/model-cluster.js'
 
 describe('the status of brokers that cannot talk', () => {
   let model: ModelCluster

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { DirectAppend, directAlignment } from '#workers/shared/direct-append.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const replay = 'npm test -- test/unit/disk/direct-append.test.ts'
 

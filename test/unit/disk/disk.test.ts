@@ -20,7 +20,7 @@ import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { canWriteDirectly } from '../../support/direct-writes.js'
 import { openFilesOf } from '../../support/open-files.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 /** Takes at most a few bytes at a time, as the system may. */
 class ShortDisk extends RealDisk {

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { compileFilter } from '#workers/filter/compile-filter.js'
 import { batchOf, offsetsOf, type TestRecord } from '../../support/filter-fixture.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { compilePattern } from '#workers/filter/regular-expressions.js'
 
 const order: TestRecord = {

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { FilterError } from '#workers/filter/filter.js'
 import { batchOf, offsetsOf } from '../../support/filter-fixture.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const pieces = [
   'value key headers text time offset item items a __proto__ constructor toString',

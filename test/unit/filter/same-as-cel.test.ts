@@ -6,7 +6,7 @@
 import { evaluate } from '@marcbachmann/cel-js'
 import { expect } from 'chai'
 import { batchOf, offsetsOf } from '../../support/filter-fixture.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const value = {
   text: 'two apples',

@@ -19,7 +19,7 @@ import { PrincipalScheduler } from '#workers/filter/principal-scheduler.js'
 import { UnpackedBatches } from '#workers/filter/unpacked-batches.js'
 import { FilteredSubscription } from '#workers/filter/filtered-subscription.js'
 import { batchOf } from '../../support/filter-fixture.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 const filters = ['', 'value.id < 0', 'value.kind == 3', 'five', 'value.id >= 0 && value.kind in [1, 5]']
 const expected = [

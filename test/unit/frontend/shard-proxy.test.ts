@@ -7,7 +7,7 @@ import { ProduceReply, partitionIdAt, requestIdAt, RequestType } from '#core/thr
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { type ProducedBatch, type ProduceOwner, ShardProxy } from '#core/frontend/shards/shard-proxy.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const nowMs = (): number => performance.now()
 const replay = 'npx mocha build/test/unit/frontend/shard-proxy.test.js'

@@ -20,7 +20,7 @@ import { RefusalLog } from '#core/frontend/connections/refusal-log.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
 import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { codeOf, frontEnds, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 const binary = 'streambus.v1'
 const json = 'streambus.json.v1'

@@ -14,7 +14,7 @@ import { OriginPolicy } from '#src/broker/gateway/origin-policy.js'
 import { TokenTable } from '#core/frontend/auth/token-table.js'
 import { tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import { apiOf, batchOf, codeOf, frontEnds, GatewayFixture } from '../../support/gateway-fixture.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const replay = 'npx mocha build/test/unit/gateway/origin-policy.test.js'
 

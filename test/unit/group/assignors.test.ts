@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { type Assignor, type Owners, range, type TopicToAssign, uniform } from '#core/coordinators/group/assignors.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 function run(assignor: Assignor, memberCount: number, topics: readonly TopicToAssign[]): Owners {
   const work = assignor(memberCount, topics)

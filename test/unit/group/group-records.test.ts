@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { decodeRecord, encodeRecord, type GroupRecord } from '#core/coordinators/group/group-records.js'
-import { seedOfRun, withSeed } from '../../support/random.js'
+import { seedOfRun, withSeed } from '../../../bench/support/random.js'
 import { readText } from '../../tidy/source-tree.js'
 
 interface Vector {

@@ -18,7 +18,7 @@ import {
   joinOf,
   uuidOf,
 } from '../../support/group-fixture.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const names = ['shop', '__proto__', 'x'.repeat(249), '', 'ü']
 const members = ['a', 'b', 'c', 'constructor', '']

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { Pace } from '#core/coordinators/group/pace.js'
 import { PatternProblem, TopicPattern } from '#core/coordinators/group/topic-pattern.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 function randomPattern(random: Random, depth: number): string {
   const inner = (): string => randomPattern(random, depth - 1)

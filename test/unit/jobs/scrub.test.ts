@@ -6,8 +6,8 @@ import { expect } from 'chai'
 import { scrub, type ScrubReport } from '#workers/jobs/scrub.js'
 import type { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { appendSingles, fileBytes, logFolder, newLog } from '../../support/log-fixture.js'
-import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { type Fault, MemoryDisk, type Operation } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 describe('the scrubber', () => {
   let disk: MemoryDisk

@@ -13,8 +13,8 @@ import {
   runJournalHistory,
   superblockOf,
 } from '../../simulation/journal-history.js'
-import { MemoryDisk, type MemoryDiskOptions } from '../../support/memory-disk.js'
-import { Random, seedOfRun, withSeed } from '../../support/random.js'
+import { MemoryDisk, type MemoryDiskOptions } from '../../../bench/support/memory-disk.js'
+import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 function newDisk(seed = 1, options: Omit<MemoryDiskOptions, 'random'> = {}): MemoryDisk {
   const disk = new MemoryDisk({ random: new Random(seed), ...options })

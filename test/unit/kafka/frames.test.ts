@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { FrameDecoder } from '#workers/kafka/frame-decoder.js'
 import { framed } from '../../support/kafka-client.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 describe('Kafka frames', () => {
   it('are the same wherever the chunks end, and however late they are taken', () => {

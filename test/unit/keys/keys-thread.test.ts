@@ -11,7 +11,7 @@ import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
 import type { Budget } from '#workers/keys/index-maintenance.js'
 import { maxOpenRuns } from '#workers/shared/key-runs/run-cache.js'
 import { batchOf, bytesOf, KeyIndexFixture, type Pair, recordsIn } from '../../support/key-index-fixture.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 function worldWith(count: number, budget: Partial<Budget> = {}, keyOf = (index: number) => `key-${index}`) {
   const world = new KeyIndexFixture(new Random(1), budget)

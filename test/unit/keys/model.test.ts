@@ -16,7 +16,7 @@ import {
   type Pair,
   recordsIn,
 } from '../../support/key-index-fixture.js'
-import { type Random, seedOfRun, withSeedAsync } from '../../support/random.js'
+import { type Random, seedOfRun, withSeedAsync } from '../../../bench/support/random.js'
 
 const long = 'a'.repeat(1024)
 const oddKeys = ['', '\0', 'a', 'a\0', '\xff', long, `${long}1`, `${long}2`, `b${long}`, `c${long}`, `d${long}`]

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { BatchScanner, type ReadAt } from '#core/storage/log/batch-scanner.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 function fileOf(sizes: readonly number[]): { bytes: Uint8Array; positions: number[] } {
   const builder = new RecordBatchBuilder()

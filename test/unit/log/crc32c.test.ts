@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { crc32c, crc32cOf, nativeFromBytes, setNativeCrc32c } from '#core/storage/log/crc32c.js'
 import { installNativeCrc32c } from '#workers/shared/native-crc32c.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 

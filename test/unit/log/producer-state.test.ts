@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { ProducerState, sequenceAfter } from '#core/storage/log/producer-state.js'
 import { snapshotEntryBytes, SnapshotLayout } from '#core/storage/log/producer-snapshot.js'
-import { Random, seedOfRun, withSeed } from '../../support/random.js'
+import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 import { fromHex, kafkaLogVectors, toHex } from './kafka-vectors.js'
 
 /** Appends batches of ten records with ascending sequences and offsets. */

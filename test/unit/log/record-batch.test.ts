@@ -24,7 +24,7 @@ import {
 } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordCheck } from '#core/storage/log/record-check.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { fromHex, kafkaLogVectors } from './kafka-vectors.js'
 import { compacted } from '../../support/compaction.js'
 

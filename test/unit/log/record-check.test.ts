@@ -10,7 +10,7 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordCheck } from '#core/storage/log/record-check.js'
 import { anyText } from '../../support/any-text.js'
 import { batchAround, faultyPlainBatches, type RawRecord, recordsOf } from '../../support/faulty-batches.js'
-import { seedOfRun } from '../../support/random.js'
+import { seedOfRun } from '../../../bench/support/random.js'
 
 const check = new RecordCheck()
 

@@ -13,8 +13,8 @@ import {
   type RaftSnapshot,
 } from '#core/cluster/metadata/raft/raft-types.js'
 import { MetadataLog, type OpenedMetadataLog } from '#workers/metadata/metadata-log.js'
-import { MemoryDisk, PowerCut } from '../../support/memory-disk.js'
-import { Random, seedOfRun, withSeed } from '../../support/random.js'
+import { MemoryDisk, PowerCut } from '../../../bench/support/memory-disk.js'
+import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const clusterId = 'c'.repeat(32)
 const folder = '/data/metadata'

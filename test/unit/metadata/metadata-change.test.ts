@@ -7,7 +7,7 @@ import { decodeChanges, encodeChanges } from '#core/cluster/metadata/metadata-ch
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
-import { Random, seedOfRun } from '../../support/random.js'
+import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const register = { type: 'registerBroker', version: 1, brokerId: 0, host: 'h', port: 1, incarnation: 'i' } as const
 

@@ -18,7 +18,7 @@ import { admitBatch } from '#workers/shard/batch-admission.js'
 import { IncomingBatch } from '#workers/shard/incoming-batch.js'
 import { type ForeignBatch, foreignBatch, ForeignLog, recordsIn, type SeenRecord } from '../../support/foreign-log.js'
 import { batchOf } from '../../support/kafka-fixture.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const replay = 'npm test -- test/unit/migrate/batches.test.ts'
 

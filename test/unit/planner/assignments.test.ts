@@ -11,7 +11,7 @@ import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
 import { replicasOf } from '#workers/kafka/apis/replicas.js'
-import { clusterOf, ModelCluster } from './model-cluster.js'
+import { clusterOf, ModelCluster } from '../../../bench/support/model-cluster.js'
 
 const partitionsOf = (model: ModelCluster, name = 't') => model.image.topicByName(name)!.partitions
 const movesOf = (model: ModelCluster) => partitionsOf(model).map((one) => replicasOf(model.image.cluster, one))

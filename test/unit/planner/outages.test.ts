@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { ClusterEvents, type NotableEvent } from '#core/cluster/status/cluster-events.js'
-import { clusterOf, type ModelCluster } from './model-cluster.js'
+import { clusterOf, type ModelCluster } from '../../../bench/support/model-cluster.js'
 
 describe('the outages of a cluster', () => {
   let model: ModelCluster

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { placeTopic } from '#core/cluster/placement/place-topic.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { clusterOf } from './model-cluster.js'
+import { clusterOf } from '../../../bench/support/model-cluster.js'
 
 describe('the load of brokers', () => {
   it('places topics as a fresh count does, while topics are created, moved and deleted', () => {

@@ -10,7 +10,7 @@ import { planRecoveries } from '#core/cluster/planner/plan-recovery.js'
 import { previewRebalance } from '#core/cluster/planner/preview-rebalance.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { PartitionLimit } from '#src/broker/partition-limit.js'
-import { clusterOf, ModelCluster, replaceAfterMs } from './model-cluster.js'
+import { clusterOf, ModelCluster, replaceAfterMs } from '../../../bench/support/model-cluster.js'
 
 const sharesOf = (model: ModelCluster) => model.document.brokers.map(({ leads, holds }) => ({ leads, holds }))
 const done = (model: ModelCluster) => model.steps.map((step) => step.do)

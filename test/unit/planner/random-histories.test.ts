@@ -7,8 +7,8 @@ import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
 import { holdsAnything, placesOf } from '#core/cluster/placement/placement-change.js'
 import { planRecoveries } from '#core/cluster/planner/plan-recovery.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
-import { ModelCluster } from './model-cluster.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
+import { ModelCluster } from '../../../bench/support/model-cluster.js'
 
 function disturb(model: ModelCluster, random: Random): void {
   const { brokers, topics } = model.image

@@ -8,7 +8,7 @@ import type { CopyReport } from '#core/cluster/reports/shard-report.js'
 import { ClusterEvents } from '#core/cluster/status/cluster-events.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { ReportExchange } from '#src/broker/cluster/report-exchange.js'
-import { clusterOf, type ModelCluster } from './model-cluster.js'
+import { clusterOf, type ModelCluster } from '../../../bench/support/model-cluster.js'
 
 describe('the reports of brokers', () => {
   let model: ModelCluster

@@ -9,8 +9,8 @@ import { writeEnvelope } from '#core/cluster/metadata/metadata-envelope.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { ClusterFolder } from '#workers/metadata/cluster-folder.js'
 import { openDataFolder } from '#workers/shared/data-folder.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 import { clusterId, empty, founded, newTopic } from './brokers.js'
 
 const identity = { brokerId: 0, clusterId: 'e'.repeat(32), lockToken: 't', endedLockTokens: ['t'] }

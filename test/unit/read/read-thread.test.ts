@@ -18,8 +18,8 @@ import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { ReadThread } from '#workers/read/read-thread.js'
 import { appendSingles, logFolder, newLog } from '../../support/log-fixture.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 class CountingDisk extends MemoryDisk {
   readonly opened = new Map<number, string>()

@@ -7,8 +7,8 @@ import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { SegmentReader } from '#workers/read/segment-reader.js'
 import type { SegmentRange } from '#workers/shared/segmented-log/segmented-log.js'
 import { appendSingles, newLog, smallConfig } from '../../support/log-fixture.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const recordCount = 200
 

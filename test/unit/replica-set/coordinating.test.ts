@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { errorTable } from '#core/base/errors/error-table.js'
-import type { Coordinated } from '../../simulation/inline-shard.js'
+import type { Coordinated } from '../../../bench/support/inline-shard.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import type { KeyValueRequest } from '../../support/key-value-machine.js'
 import { forEver, holds, type Three } from './three.js'

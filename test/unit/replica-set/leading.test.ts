@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { errorTable } from '#core/base/errors/error-table.js'
-import type { Answer } from '../../simulation/inline-shard.js'
+import type { Answer } from '../../../bench/support/inline-shard.js'
 import { batchOf, forEver, holds } from './three.js'
 
 describe('the lead of a set', () => {

@@ -9,7 +9,7 @@ import { decodeSetPoints, encodeSetPoints, firstPoint, type SetPoint } from '#co
 import { readSetRecord, type SetEntry } from '#core/cluster/replica-set/set-record.js'
 import { SetReplay } from '#core/cluster/replica-set/set-replay.js'
 import { withRareMistake } from '../../simulation/sets/set-canaries.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 /** A journal in which each record is a commit, and a list of what the log must hold. */
 class LogHistory {

@@ -4,12 +4,12 @@
  */
 import { expect } from 'chai'
 import type { PartitionMove, SetImage } from '#core/cluster/placement/cluster-image.js'
-import type { Answer, FetchAnswer } from '../../simulation/inline-shard.js'
+import type { Answer, FetchAnswer } from '../../../bench/support/inline-shard.js'
 import type { SetBroker } from '../../simulation/sets/set-broker.js'
 import { type RareMistake, withRareMistake } from '../../simulation/sets/set-canaries.js'
 import { SetCluster } from '../../simulation/sets/set-cluster.js'
 import { makeBatch } from '../../support/log-fixture.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 export const forEver = Number.POSITIVE_INFINITY
 export const journalBytes = 256 * 1024

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { Journal } from '#workers/shared/journal.js'
-import { seedOfRun, withSeed } from '../../support/random.js'
+import { seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 describe('a ring with room for large frames', () => {
   const [lapBytes, largeBytes] = [4096, 9000]

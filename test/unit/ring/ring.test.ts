@@ -17,7 +17,7 @@ import {
   ringUnitBytes,
   ringUnitShift,
 } from '#core/threads/ring/ring-layout.js'
-import { type Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const capacityBytes = 4096
 

@@ -19,7 +19,7 @@ import {
   readFrom,
   smallConfig,
 } from '../../support/log-fixture.js'
-import type { MemoryDisk } from '../../support/memory-disk.js'
+import type { MemoryDisk } from '../../../bench/support/memory-disk.js'
 
 const recordCount = 120
 const isKept = (offset: number): boolean => offset % 7 === 3 || offset > 110

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { OpenFiles } from '#workers/shared/segmented-log/open-files.js'
 import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
-import type { MemoryDisk } from '../../support/memory-disk.js'
+import type { MemoryDisk } from '../../../bench/support/memory-disk.js'
 import { appendSingles, memoryDisk, smallConfig, topicId } from '../../support/log-fixture.js'
 
 describe('OpenFiles', () => {

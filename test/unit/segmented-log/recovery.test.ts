@@ -23,8 +23,8 @@ import {
   smallConfig,
 } from '../../support/log-fixture.js'
 import { expectSameProducers, randomBatch, runLogHistory } from '../../simulation/log-history.js'
-import type { MemoryDisk } from '../../support/memory-disk.js'
-import { Random, seedOfRun, withSeed } from '../../support/random.js'
+import type { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const replay = 'npm test -- test/unit/segmented-log/recovery'
 const open = (disk: Disk, point?: DurablePoint): SegmentedLog => SegmentedLog.open(disk, logFolder, smallConfig, point)

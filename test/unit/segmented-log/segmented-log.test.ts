@@ -21,8 +21,8 @@ import {
   topicId,
 } from '../../support/log-fixture.js'
 import { ownerOfFolder } from '../../support/folder-owner.js'
-import { type Fault, MemoryDisk } from '../../support/memory-disk.js'
-import { Random, seedOfRun, withSeed } from '../../support/random.js'
+import { type Fault, MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random, seedOfRun, withSeed } from '../../../bench/support/random.js'
 
 const replay = 'npm test -- test/unit/segmented-log'
 

@@ -9,7 +9,7 @@ import type { Replica } from '#core/storage/replica/replica.js'
 import { IncomingBatch } from '#workers/shard/incoming-batch.js'
 import { Origin, type Partition } from '#workers/shard/partition.js'
 import { makeBatch } from '../../support/log-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 /** Notes what happens, in order. */
 class Notes implements Completion {

@@ -7,9 +7,9 @@ import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { errorNameOf } from '#core/base/errors/error-table.js'
 import { errorCodeIn, problemIn } from '#core/storage/log/batch-refusal.js'
 import { BatchLayout, batchProblems, RecordBatchView } from '#core/storage/log/record-batch.js'
-import type { Answer, FetchAnswer } from '../../simulation/inline-shard.js'
+import type { Answer, FetchAnswer } from '../../../bench/support/inline-shard.js'
 import { batchAround, baseTimestamp, faultyPlainBatches, recordsOf } from '../../support/faulty-batches.js'
-import { OneTopic, startMs } from '../../support/one-topic.js'
+import { OneTopic, startMs } from '../../../bench/support/one-topic.js'
 
 const partitionId = 1
 const hourMs = 3_600_000

@@ -9,10 +9,10 @@ import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { MetadataImage, type DeletedTopic, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { isDeletedFolder } from '#workers/shared/deleted-folders.js'
-import { InlineBroker } from '../../simulation/inline-shard.js'
+import { InlineBroker } from '../../../bench/support/inline-shard.js'
 import { ownerOfFolder } from '../../support/folder-owner.js'
-import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { type Fault, MemoryDisk, type Operation } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const startMs = 1_700_000_000_000
 const clearAfterMs = 1000

@@ -6,9 +6,9 @@ import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorNameOf } from '#core/base/errors/error-table.js'
 import { answerEarly, coordinatorMistakes, playCoordinator } from '../../simulation/coordinator-history.js'
-import type { Coordinated } from '../../simulation/inline-shard.js'
+import type { Coordinated } from '../../../bench/support/inline-shard.js'
 import { CoordinatorFixture } from '../../support/coordinator-fixture.js'
-import { seedOfRun } from '../../support/random.js'
+import { seedOfRun } from '../../../bench/support/random.js'
 
 const nameOf = ({ code }: { code: number }): string => (code === 0 ? 'none' : errorNameOf(code))
 

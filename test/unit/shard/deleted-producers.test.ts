@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { makeBatch } from '../../support/log-fixture.js'
-import { OneTopic, startMs } from '../../support/one-topic.js'
+import { OneTopic, startMs } from '../../../bench/support/one-topic.js'
 
 const configs = { flush: 'commit' }
 

@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { AppendCounter, createAppendCounter } from '#core/threads/mailbox/append-counter.js'
 import { DiskReserve } from '#workers/shard/disk-reserve.js'
 import type { Disk } from '#workers/shared/disk.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 
 const MiB = 2 ** 20
 const reserveBytes = 100 * MiB

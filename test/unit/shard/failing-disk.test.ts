@@ -6,8 +6,8 @@
 import { expect } from 'chai'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Fault, Operation } from '../../support/memory-disk.js'
-import { OneTopic } from '../../support/one-topic.js'
+import type { Fault, Operation } from '../../../bench/support/memory-disk.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 const refused = errorTable.KAFKA_STORAGE_ERROR.code
 const configs = { flush: 'commit' }

@@ -3,8 +3,8 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import type { FetchAnswer } from '../../simulation/inline-shard.js'
-import { OneTopic } from '../../support/one-topic.js'
+import type { FetchAnswer } from '../../../bench/support/inline-shard.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 describe('a batch larger than the maxBytes of a fetch', () => {
   it('is returned when it is the first one, so that a reader gets past it', () => {

@@ -5,9 +5,9 @@
 import { expect } from 'chai'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { InlineBroker } from '../../simulation/inline-shard.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { InlineBroker } from '../../../bench/support/inline-shard.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 function imageWith(version: number, partitionCount: number): MetadataImage {
   const partitions = Array.from({ length: partitionCount }, (_, partition) => {

@@ -10,9 +10,9 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
 import { ShardThread } from '#workers/shard/shard-thread.js'
-import { settingsOf } from '../../simulation/inline-shard.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { settingsOf } from '../../../bench/support/inline-shard.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const journalBytes = 1 << 20
 

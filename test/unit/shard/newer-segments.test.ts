@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { fileBytes } from '../../support/log-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 const journals = '/data/journals'
 const configs = { flush: 'commit' }

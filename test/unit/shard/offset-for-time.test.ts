@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { largestTime } from '#core/storage/log/time-in-batch.js'
 import { offsetForTime } from '#workers/shard/offset-for-time.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 describe('a search by time', () => {
   it('finds no record that was deleted before it reached a segment', () => {

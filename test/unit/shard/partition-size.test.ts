@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { makeBatch } from '../../support/log-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 describe('the size of a partition', () => {
   it('counts records in the journal and in segments, each once', () => {

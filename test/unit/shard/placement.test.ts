@@ -7,9 +7,9 @@ import { topicConfigOf } from '#core/base/config/topic-config.js'
 import { MetadataImage, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { PartitionFolders } from '#workers/shared/partition-folders.js'
-import { InlineBroker } from '../../simulation/inline-shard.js'
-import { MemoryDisk, type MemoryDiskOptions } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { InlineBroker } from '../../../bench/support/inline-shard.js'
+import { MemoryDisk, type MemoryDiskOptions } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const [firstId, secondId] = ['7'.repeat(32), '8'.repeat(32)]
 

@@ -12,7 +12,7 @@ import { ProducerLimits } from '#workers/shard/producer-limits.js'
 import type { Journal } from '#workers/shared/journal.js'
 import type { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
 import { makeBatch } from '../../support/log-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 const rememberedMs = fixedLimits.activeProducerMs
 const tooMany = errorTable.TOO_MANY_PRODUCERS.code

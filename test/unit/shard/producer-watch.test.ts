@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { ProducerMonitor } from '#workers/shard/producer-monitor.js'
 import { makeBatch } from '../../support/log-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 function watched() {
   const one = new OneTopic(1)

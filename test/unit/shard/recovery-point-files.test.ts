@@ -7,7 +7,7 @@ import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { firstPoint } from '#core/cluster/replica-set/set-point.js'
 import { decodeRecoveryPoints, encodeRecoveryPoints } from '#workers/shared/recovery-point.js'
 import { readWhole, writeWhole } from '#workers/shared/segmented-log/replaced-files.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 const path = '/data/journals/shard-0.recovery-point'
 

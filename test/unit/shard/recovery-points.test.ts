@@ -6,7 +6,7 @@ import { expect } from 'chai'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import { decodeRecoveryPoints } from '#workers/shared/recovery-point.js'
 import { readWhole } from '#workers/shared/segmented-log/replaced-files.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 describe('recovery points', () => {
   it('of two for one partition the further one counts', () => {

@@ -3,7 +3,7 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { OneTopic, startMs } from '../../support/one-topic.js'
+import { OneTopic, startMs } from '../../../bench/support/one-topic.js'
 
 /** What is synced while a folder is recovered that was killed with a record in its journal. */
 function syncsOf(nowMs: number, hasNoWholeSync: boolean): { whole: number; single: number } {

@@ -8,9 +8,9 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { type Answer, type FetchAnswer, InlineBroker } from '../../simulation/inline-shard.js'
-import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { type Answer, type FetchAnswer, InlineBroker } from '../../../bench/support/inline-shard.js'
+import { type Fault, MemoryDisk, type Operation } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const seeds = Array.from({ length: 10 }, (_, index) => index + 1)
 const refused = errorTable.KAFKA_STORAGE_ERROR.code

@@ -4,11 +4,11 @@
  */
 import { expect } from 'chai'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { InlineBroker } from '../../simulation/inline-shard.js'
+import { InlineBroker } from '../../../bench/support/inline-shard.js'
 import { makeBatch } from '../../support/log-fixture.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { startMs } from '../../support/one-topic.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { startMs } from '../../../bench/support/one-topic.js'
+import { Random } from '../../../bench/support/random.js'
 
 const KiB = 1024
 const journalBytes = 64 * KiB

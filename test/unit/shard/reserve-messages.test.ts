@@ -8,9 +8,9 @@ import { createAppendCounter } from '#core/threads/mailbox/append-counter.js'
 import type { FromShard, ToShard } from '#core/threads/mailbox/control.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { ShardThread } from '#workers/shard/shard-thread.js'
-import { settingsOf } from '../../simulation/inline-shard.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { settingsOf } from '../../../bench/support/inline-shard.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const journalBytes = 2 << 20
 

@@ -3,7 +3,7 @@
  * Runs on: the test process, a shard inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 const configs = { flush: 'commit', 'retention.bytes': '65536' }
 

@@ -3,7 +3,7 @@
  * Runs on: the test process, a shard inline on a disk in memory, with a clock of its own.
  */
 import { expect } from 'chai'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 /** The journal has 256 KiB; with this seed settling starts at a quarter or less, and pressure is at a half. */
 const seed = 1

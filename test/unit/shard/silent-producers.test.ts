@@ -7,7 +7,7 @@ import { expect } from 'chai'
 import { ProducerState } from '#core/storage/log/producer-state.js'
 import type { Partition } from '#workers/shard/partition.js'
 import { fileBytes, makeBatch } from '../../support/log-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 const expirationMs = 10_000
 const configs = { flush: 'commit' }

@@ -3,7 +3,7 @@
  * Runs on: the test process, two shards inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 describe('a topic made anew under the name of a deleted one', () => {
   it('puts no file in place before its own bytes are synced', () => {

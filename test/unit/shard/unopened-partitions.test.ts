@@ -8,9 +8,9 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { MetadataImage, type TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { EarlySettling } from '#workers/shard/early-settling.js'
 import { ExtentIndex } from '#workers/shard/extent-index.js'
-import { type Answer, InlineBroker } from '../../simulation/inline-shard.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { type Answer, InlineBroker } from '../../../bench/support/inline-shard.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const count = 80
 const last = count - 1

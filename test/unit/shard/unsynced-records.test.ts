@@ -4,7 +4,7 @@
  * Runs on: the test process, shards inline on a disk in memory.
  */
 import { expect } from 'chai'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 const seeds = Array.from({ length: 20 }, (_, index) => index + 1)
 

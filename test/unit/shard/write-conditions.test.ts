@@ -11,7 +11,7 @@ import { ReplyPort } from '#workers/shard/reply-port.js'
 import type { Shard } from '#workers/shard/shard.js'
 import { WriteConditions } from '#workers/shard/write-conditions.js'
 import { batchOf } from '../../support/key-index-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 /** Both kinds of request have the same layout: acks or holdMs, then 0 or sinceOffset. */
 function frontEndOf(shard: Shard, type: number) {

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { codeOf } from '../../support/gateway-fixture.js'
-import { OneTopic } from '../../support/one-topic.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
 
 describe('an offset that no record has', () => {
   for (const offset of [Number.NaN, -2, 11, Number.POSITIVE_INFINITY]) {

@@ -10,10 +10,10 @@ import { pack, unpack } from '#core/coordinators/streams/packing.js'
 import type { KeyCommand } from '#core/coordinators/streams/stream-commands.js'
 import { replyLayout, requestLayout } from '#core/coordinators/streams/stream-messages.js'
 import { distrustMs } from '#workers/shard/clock-jump-detector.js'
-import { InlineBroker } from '../../simulation/inline-shard.js'
+import { InlineBroker } from '../../../bench/support/inline-shard.js'
 import { batchOf } from '../../support/gateway-fixture.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 import { plain } from './machine-fixture.js'
 
 const create = { kind: 'create', ...plain, owner: 0 } as const

@@ -3,8 +3,14 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { blockBytes, type Fault, MemoryDisk, type MemoryDiskOptions, PowerCut } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import {
+  blockBytes,
+  type Fault,
+  MemoryDisk,
+  type MemoryDiskOptions,
+  PowerCut,
+} from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 type Options = Omit<MemoryDiskOptions, 'random'>
 

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } fr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PowerCutDisk } from '../../support/power-cut-disk.js'
-import { Random } from '../../support/random.js'
+import { Random } from '../../../bench/support/random.js'
 import { rollBack } from '../../support/roll-back.js'
 
 /** The distinct outcomes of power cuts after `act`, over many seeds. */

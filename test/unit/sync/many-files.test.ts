@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os'
 import { createDisk } from '#workers/shared/disk.js'
 import { reportsErrors } from '#workers/shared/whole-file-system.js'
 import { ManyFiles } from '#workers/sync/many-files.js'
-import { MemoryDisk, type MemoryDiskOptions } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk, type MemoryDiskOptions } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const paths = ['/data/a', '/data/b', '/data/c']
 

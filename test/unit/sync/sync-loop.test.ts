@@ -9,8 +9,8 @@ import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { createRing, RingConsumer } from '#core/threads/ring/ring.js'
 import { SyncPort } from '#workers/shard/sync-port.js'
 import { SyncLoop } from '#workers/sync/sync-loop.js'
-import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { type Fault, MemoryDisk, type Operation } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 describe('sync loop', () => {
   let disk: MemoryDisk

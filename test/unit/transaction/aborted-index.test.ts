@@ -4,8 +4,8 @@
  */
 import { expect } from 'chai'
 import { AbortedIndex } from '#workers/shared/segmented-log/aborted-index.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const perFile = 32_768
 const count = 2 * perFile + 10

@@ -12,8 +12,8 @@ import { releaseVersion } from '#core/version.js'
 import { openDataFolder } from '#workers/shared/data-folder.js'
 import { createDisk } from '#workers/shared/disk.js'
 import { parseHolder } from '#workers/shared/lock-holder.js'
-import { MemoryDisk } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { MemoryDisk } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const one = 'a'.repeat(32)
 const other = 'b'.repeat(32)

@@ -8,8 +8,8 @@ import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { PartitionFolders } from '#workers/shared/partition-folders.js'
 import { ownerOfFolder } from '../../support/folder-owner.js'
 import { makeBatch } from '../../support/log-fixture.js'
-import { type Fault, MemoryDisk, type Operation } from '../../support/memory-disk.js'
-import { Random } from '../../support/random.js'
+import { type Fault, MemoryDisk, type Operation } from '../../../bench/support/memory-disk.js'
+import { Random } from '../../../bench/support/random.js'
 
 const oldTopic = 'a1'.repeat(16)
 const newTopic = 'b2'.repeat(16)

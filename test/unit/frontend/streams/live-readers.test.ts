@@ -14,7 +14,7 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { writeStreamBatch } from '#core/coordinators/streams/stream-record.js'
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
-import { Random } from '../../../support/random.js'
+import { Random } from '../../../../bench/support/random.js'
 
 const builder = new RecordBatchBuilder()
 const fresh = { life: 'live', generation: 1, position: 0, isClosed: false, contentType: 'text/plain' } as const

@@ -18,7 +18,7 @@ import { describeCluster } from '#core/cluster/status/describe-cluster.js'
 import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage, type PartitionImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
-import { Random } from '../../support/random.js'
+import { Random } from './random.js'
 
 export const replaceAfterMs = 20_000
 const sourceEpoch = 7

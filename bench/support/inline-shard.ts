@@ -48,8 +48,8 @@ import { noJournalSpace, Origin } from '#workers/shard/partition.js'
 import type { Replication } from '#workers/shard/sets/set-context.js'
 import { recoverDataFolder } from '#workers/shared/recovery.js'
 import { SyncLoop } from '#workers/sync/sync-loop.js'
-import type { MemoryDisk } from '../support/memory-disk.js'
-import type { Random } from '../support/random.js'
+import type { MemoryDisk } from './memory-disk.js'
+import type { Random } from './random.js'
 import type { RouterOptions } from '#core/frontend/shards/router.js'
 
 const defaultRingBytes = 256 * 1024

@@ -4,7 +4,7 @@
  */
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import { type Answer, type FetchAnswer, InlineBroker } from '../simulation/inline-shard.js'
+import { type Answer, type FetchAnswer, InlineBroker } from './inline-shard.js'
 import { type Fault, MemoryDisk, type MemoryDiskOptions, type Operation } from './memory-disk.js'
 import { Random } from './random.js'
 
