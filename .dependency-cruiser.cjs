@@ -81,6 +81,13 @@ module.exports = {
       to: { path: '^(test|bench|examples)/' },
     },
     {
+      name: 'benchmarks-without-tests',
+      comment: 'Benchmarks are type-checked, and tests are not. What both use is in bench/support.',
+      severity: 'error',
+      from: { path: '^bench/' },
+      to: { path: '^test/' },
+    },
+    {
       name: 'no-development-package',
       comment:
         'What is shipped imports only dependencies, or what its bundles hold (tools/bundled-packages.mjs; fflate).',
