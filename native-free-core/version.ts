@@ -1,5 +1,5 @@
 /**
- * The release of this code; a test holds it to package.json.
+ * The release of this code. A test checks that package.json agrees.
  * Runs on: every thread, and browsers. Touches: nothing.
  */
 export const releaseVersion = '0.11.0'

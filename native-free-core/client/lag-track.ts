@@ -1,5 +1,5 @@
 /**
- * How far a group is behind, which way that goes, and when it ends: readings made a sentence.
+ * Turns readings of a group's lag into a sentence: how far behind it is, the trend, and when it will catch up.
  * Runs on: clients, browsers. Touches: nothing.
  */
 import type { PartitionLag } from '#core/wire/protocol/codecs.generated.js'
@@ -16,22 +16,22 @@ export interface LagReading {
 
 export interface LagTrend {
   readonly direction: 'falling' | 'growing' | 'steady'
-  /** While it falls: when nothing is left if it goes on like this. */
+  /** While the lag falls: the time until it is gone at this rate. */
   readonly caughtUpInMs: number | undefined
   /** How much further behind it is with each millisecond; negative while it falls. */
   readonly slope: number
 }
 
 export interface LagSentence {
-  /** calm: it may be passed over; warn: somebody should look. */
+  /** `calm` can be ignored, and `warn` needs attention. */
   readonly tone: 'calm' | 'plain' | 'warn'
   readonly text: string
 }
 
-/** How the reader's program writes spans and counts. */
+/** How the caller formats durations and counts. */
 export interface LagWords {
   span(ms: number): string
-  /** One unit: it is an estimate. */
+  /** Formats an estimate, with a single unit. */
   roughSpan(ms: number): string
   records(count: number): string
 }
@@ -42,20 +42,20 @@ export const plainWords: LagWords = {
   records: (count) => `${countText(count)} record${count === 1 ? '' : 's'}`,
 }
 
-/** Nobody notices less. */
+/** A smaller lag goes unnoticed. */
 const keepsUpMs = 1000
-/** Less is made up for quickly. */
+/** A group makes up a smaller lag quickly. */
 const farMs = 10_000
-/** A trend is seen over this time; at first over less. */
+/** The trend is measured over this time, or over less at first. */
 const slopeMs = 20_000
 const minSpanMs = 2000
 const minuteMs = 60_000
-/** So far behind that it needs no history to say so. */
+/** A lag this large is reported without any history. */
 const lateMs = 2 * minuteMs
 const keptMs = 15 * minuteMs
-/** Of milliseconds a millisecond; slower changes are none. */
+/** In milliseconds per millisecond. A slower change counts as none. */
 const minSlope = 0.02
-/** Positions are committed ten times a second, so that every reading is off by so much. */
+/** Positions are committed ten times a second, so every reading can be off by this much. */
 const jitterMs = 200
 
 export function readingOf(partitions: readonly PartitionLag[], timeMs: number): LagReading {
@@ -67,7 +67,7 @@ export function readingOf(partitions: readonly PartitionLag[], timeMs: number): 
   return { timeMs, behindMs, behindRecords, partitions }
 }
 
-/** What was seen of one group. */
+/** The readings of one group. */
 export class LagTrack {
   private readings: LagReading[] = []
 
@@ -83,7 +83,7 @@ export class LagTrack {
     this.readings = [...kept.map(slim), reading]
   }
 
-  /** Of the last 15 minutes, the oldest first. */
+  /** The readings of the last 15 minutes, oldest first. */
   get all(): readonly LagReading[] {
     return this.readings
   }
@@ -92,7 +92,7 @@ export class LagTrack {
     return this.readings.at(-1)
   }
 
-  /** Undefined: not known yet. */
+  /** Undefined until it is known. */
   get trend(): LagTrend | undefined {
     const { last } = this
     if (last === undefined) return undefined
@@ -103,13 +103,13 @@ export class LagTrack {
     const slope = slopeBetween(before, last)
     const least = Math.max(minSlope, jitterMs / spanMs)
     if (Math.abs(slope) <= least) return { direction: 'steady', caughtUpInMs: undefined, slope }
-    // Records that were produced all at once are of one age, which grows until the last of them is read: there the
-    // number of records tells when it ends.
+    // Records that were produced at once have the same age, which grows until the last is read. In that case, the
+    // number of records predicts the end.
     const caughtUpInMs = slope < 0 ? last.behindMs / -slope : untilRead(before, last)
     return { direction: caughtUpInMs === undefined ? 'growing' : 'falling', caughtUpInMs, slope }
   }
 
-  /** So long that somebody should look, and by more than noise. */
+  /** The lag has lasted long enough to need attention, and is more than noise. */
   get growsForMinutes(): boolean {
     const { last, trend } = this
     if (last === undefined || last.behindMs <= farMs || trend?.direction !== 'growing') return false
@@ -119,14 +119,14 @@ export class LagTrack {
     })
   }
 
-  /** Somebody should look: it grows, or it is far behind and does not catch up. */
+  /** The lag needs attention if it grows, or if the group is far behind and isn't catching up. */
   get needsLook(): boolean {
     const { last, trend } = this
     if (last === undefined) return false
     return this.growsForMinutes || (last.behindMs > lateMs && trend?.direction !== 'falling')
   }
 
-  /** The newest reading that is at least so much older. */
+  /** Returns the newest reading that is at least that much older. */
   private before(timeMs: number, ms: number): LagReading | undefined {
     return this.readings.filter((reading) => timeMs - reading.timeMs >= ms).at(-1)
   }
@@ -136,7 +136,7 @@ function slopeBetween(before: LagReading, last: LagReading): number {
   return (last.behindMs - before.behindMs) / (last.timeMs - before.timeMs)
 }
 
-/** Undefined: in some partition that is behind, the records don't become fewer, or too slowly to say so. */
+/** Returns undefined if the backlog of some partition isn't shrinking, or shrinks too slowly for an estimate. */
 function untilRead(before: LagReading, last: LagReading): number | undefined {
   if (before.partitions === undefined || last.partitions === undefined || last.behindMs <= keepsUpMs) return undefined
   const keyOf = ({ topicId, partition }: PartitionLag) => `${topicId} ${partition}`

@@ -14,7 +14,7 @@ export interface LiveView {
 
 export interface LiveViewOptions {
   readonly framesPerSecond: number
-  /** Ends the view from outside; an error is thrown out of runLiveView once the screen is restored. */
+  /** Ends the view from outside, as a key would. */
   readonly signal?: AbortSignal
 }
 

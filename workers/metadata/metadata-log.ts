@@ -5,7 +5,7 @@
  * The journal has the commit format of the shards' journals and its own head rule:
  * - The chain's first record names a snapshot whose file is synced; everything since is in the chain.
  * - The head moves only to a place where that holds again: first the snapshot's file, then one commit with its record,
- *   the entries after it and the hard state, then the superblock. Nothing is ever found nowhere.
+ *   the entries after it and the hard state, then the superblock. No crash can lose an entry.
  * - Entries that a new leader contradicts are taken away by a record of their own, before those that replace them.
  * - Each start writes what it found into a new file and renames it over the old: a run has its own chain.
  * Damage below the last commit, or a missing snapshot, prevents the start, because a node that has lost its vote must

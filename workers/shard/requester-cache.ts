@@ -1,6 +1,6 @@
 /**
- * Who sends requests to coordinators. Each request says it in full; one connection says the same each time, so it is
- * decoded once.
+ * Decodes who sent a request to a coordinator. Each request names its sender in full, but a connection always names the
+ * same one, so it is decoded once.
  * Runs on: shard worker. Touches: nothing.
  */
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
@@ -23,7 +23,7 @@ export class RequesterCache {
   /** By owner. */
   private readonly known = new Map<number, CachedRequester>()
 
-  /** What bytes[start, end) say: the principal's name, the address, and a grant in lines, one behind the other. */
+  /** Decodes bytes[start, end): the principal's name, the address and the grant, in that order. */
   read(owner: number, bytes: Uint8Array, start: number, address: number, readable: number, end: number): Requester {
     const known = this.known.get(owner)
     if (known !== undefined && isSame(known.encoded, bytes, start, end)) return known

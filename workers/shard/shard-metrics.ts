@@ -1,5 +1,5 @@
 /**
- * What a shard counts, under names that its code reads well with.
+ * The shard's metrics, behind methods that are named after its events.
  * Runs on: shard worker. Touches: its metrics memory.
  */
 import { getHeapStatistics } from 'node:v8'
@@ -32,10 +32,10 @@ export class ShardMetrics {
   private readonly stageAt: Readonly<Record<'ring' | 'gather' | 'commit', number>>
   /** By SyncType. */
   private readonly syncTaskAt: number[] = []
-  /** When requests that are timed were taken, of the open commit. */
+  /** When the timed requests of the open commit were taken from their rings. */
   private readonly takenMs: number[] = []
   private commitStartedMs = 0
-  /** While answers go out: when the commit ended, on the clock of all threads; 0: nothing in it is timed. */
+  /** While answers go out: when the commit ended, by the shared clock, or 0 if nothing in it is timed. */
   private committedMs = 0
   private windowStartedMs = performance.now()
   private sleptMs = 0
@@ -134,19 +134,19 @@ export class ShardMetrics {
     this.writer.add(this.at['padding']!, Math.max(0, journal.lastCommitBytes - openBytes))
   }
 
-  /** A batch whose request carries the time of its entry into the ring is in the open commit. */
+  /** Notes that the open commit has a batch whose request carries the time at which it entered the ring. */
   taken(enteredMs: number): void {
     const nowMs = performance.now()
     this.writer.observe(this.stageAt.ring, Math.max(0, nowMs + this.clockOffsetMs - enteredMs) / 1000)
     this.takenMs.push(nowMs)
   }
 
-  /** Before the open commits of both rings are written. */
+  /** Called before the open commits of both rings are written. */
   beginCommit(): void {
     if (this.takenMs.length > 0) this.commitStartedMs = performance.now()
   }
 
-  /** They are: what is timed in them is about to be answered. */
+  /** Called after they are written, just before their timed requests are answered. */
   endCommit(): void {
     if (this.takenMs.length === 0) return
     const endedMs = performance.now()
@@ -158,12 +158,12 @@ export class ShardMetrics {
     this.takenMs.length = 0
   }
 
-  /** For an answer that is timed. In a replica set it goes out in a later turn than its commit. */
+  /** Called for a timed answer. In a replica set, it goes out in a later turn than its commit. */
   agreedMs(): number {
     return this.committedMs || performance.now() + this.clockOffsetMs
   }
 
-  /** Everybody who waited for the commit has an answer. */
+  /** Called once every request that waited for the commit is answered. */
   answered(): void {
     this.committedMs = 0
   }
@@ -182,12 +182,12 @@ export class ShardMetrics {
     this.sleptMs += durationMs
   }
 
-  /** The thread stood still for a collection. */
+  /** Records a pause for garbage collection. */
   collected(pauseMs: number): void {
     this.writer.observe(this.at['gc']!, pauseMs / 1000)
   }
 
-  /** Every turn. */
+  /** Called on every turn. */
   lookAtHeap(nowMs: number): void {
     if (nowMs < this.nextHeapLookMs) return
     this.nextHeapLookMs = nowMs + heapSampleIntervalMs
@@ -217,7 +217,7 @@ export class ShardMetrics {
     this.writer.set(this.writer.index('streambus_transaction_wait_seconds'), durationMs / 1000)
   }
 
-  /** True when gauges are due: reading them every turn would cost more than they are worth. */
+  /** Returns true when the gauges are due. Reading them on every turn would cost too much. */
   gaugesDue(nowMs: number): boolean {
     return nowMs >= this.nextGaugesMs
   }

@@ -26,14 +26,14 @@ export function wrongClockProblem(brokerId: number, aheadMs: number): ClusterPro
   return { severity: 'warning', what, remedy: setClock }
 }
 
-/** `aheadMs`: of the clocks that disagree with that of `brokerId`. */
+/** `aheadMs` is the offset of the clocks that disagree with that of `brokerId`. */
 export function noAgreementProblem(brokerId: number, aheadMs: ReadonlyMap<number, number>): ClusterProblem {
   const others = Array.from(aheadMs, ([id, byMs]) => `broker ${id} is ${aheadText(byMs)} broker ${brokerId}`)
   const what = `No majority of the brokers agrees on the time, so nothing expires: ${others.slice(0, 5).join(', ')}.`
   return { severity: 'warning', what, remedy: `Find the machine whose time is wrong. ${setClock}` }
 }
 
-/** `unheard`: the brokers whose time it doesn't know. */
+/** `unheard` lists the brokers whose time is unknown. */
 export function unconfirmedProblem(brokerId: number, brokerCount: number, unheard: readonly number[]): ClusterProblem {
   const names = unheard.map((id) => `broker ${id}`).join(', ')
   const what =
@@ -45,7 +45,7 @@ export function unconfirmedProblem(brokerId: number, brokerCount: number, unhear
   return { severity: 'warning', what, remedy }
 }
 
-/** Undefined: expiry is not on hold. */
+/** Returns undefined if expiry is not on hold. */
 export function holdProblem(brokerId: number, clock: BrokerClock): ClusterProblem | undefined {
   const { leapMs, holdLeftMs } = clock
   if (leapMs === 0 || Number.isNaN(holdLeftMs)) return undefined

@@ -1,9 +1,9 @@
 /**
- * snappy, lz4 and zstd in Node.js: by packages that are there or not, loaded when they are first used.
+ * Loads snappy, lz4 and zstd in Node.js on first use, from optional packages.
  * Runs on: main thread of clients. Touches: the module loader, once a package.
  *
- * What these libraries give is freed only when the event loop turns, and none of them takes a limit: the size is looked
- * at before.
+ * These libraries free their output only when the event loop turns. None of them takes a limit, so the size is checked
+ * first.
  */
 import { createRequire } from 'node:module'
 import * as zlib from 'node:zlib'
@@ -20,7 +20,7 @@ export function nodePackerRemedy(name: PackerName): string {
   return `Install the package: npm install ${codecPackages[name].name}@${codecPackages[name].testedVersion}`
 }
 
-/** Undefined: its package is not installed. */
+/** Returns undefined if the codec's package is not installed. */
 export function nodePacker(name: PackerName): ReadyPacker | undefined {
   if (!packers.has(name)) packers.set(name, packerOf(name, codecOf(name)))
   return packers.get(name)

@@ -25,7 +25,7 @@ const maxQuestions = 10_000
 export class ClusterMirror<View extends ClusterView = ClusterView> implements TopicAccess {
   readonly brokerId: number
   readonly leaders: Leaders | undefined
-  /** Undefined: the broker is on its own. */
+  /** Undefined on a standalone broker. */
   protected view: View | undefined
   private readonly main: MainPort
   private readonly asked = new Map<number, { resolve(value: unknown): void; reject(error: Error): void }>()
