@@ -217,7 +217,7 @@ export class ClientSession {
   }
 
   /** Whether a batch of this size fits alongside the batches already in flight. */
-  hasRoomFor(batchBytes: number): boolean {
+  hasSpaceFor(batchBytes: number): boolean {
     if (this.state !== 'ready') return false
     return this.produceBytesInFlight === 0 || this.produceBytesInFlight + batchBytes <= this.hello!.maxInFlightBytes
   }

@@ -16,7 +16,7 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 
 export class PartitionLimit {
-  readonly most: number
+  readonly maxPartitions: number
   private readonly remedy: string
   private readonly image: () => MetadataImage
   /** Topics that are being created, and their partitions. */
@@ -25,7 +25,7 @@ export class PartitionLimit {
 
   constructor(shardHeapBytes: number, shardCount: number, image: () => MetadataImage) {
     const byHeap = Math.floor(shardHeapBytes / fixedLimits.heapBytesPerPartition) * shardCount
-    this.most = Math.min(fixedLimits.partitions, byHeap)
+    this.maxPartitions = Math.min(fixedLimits.partitions, byHeap)
     this.remedy =
       byHeap < fixedLimits.partitions
         ? `Delete topics that you don't need, add brokers, or raise shardHeapBytes: a shard holds one partition for ` +
@@ -72,8 +72,8 @@ export class PartitionLimit {
     // A standalone broker that grows into a cluster keeps all its partitions, so the fullest broker is a poor measure
     // here.
     const copies = this.heldByBroker().reduce((sum, held) => sum + held, more)
-    if (more <= 0 || this.shareOfCopies(copies) <= this.most) return
-    const what = `each broker would hold ${this.shareOfCopies(copies)} partitions, and has room for ${this.most}`
+    if (more <= 0 || this.shareOfCopies(copies) <= this.maxPartitions) return
+    const what = `each broker would hold ${this.shareOfCopies(copies)} partitions, and has room for ${this.maxPartitions}`
     throw new StreamBusError('TOO_MANY_PARTITIONS', `with ${factor} copies, ${what}`, { remedy: this.remedy })
   }
 
@@ -81,16 +81,17 @@ export class PartitionLimit {
   checkAssignments(command: MetadataCommand): void {
     const image = this.image()
     if (image.cluster === undefined) return
-    if (command.type === 'assignPartitions') return checkAssignmentLimits(image, command.assignments, this.most)
+    if (command.type === 'assignPartitions')
+      return checkAssignmentLimits(image, command.assignments, this.maxPartitions)
     if (!('assignment' in command) || command.assignment === undefined) return
     const asked = command.assignment.map((brokerIds, at) => ({ partitionId: image.nextPartitionId + at, brokerIds }))
-    checkAssignmentLimits(image, asked, this.most)
+    checkAssignmentLimits(image, asked, this.maxPartitions)
   }
 
   private checkCapacity(subject: string, count: number): void {
     const present = Math.max(...this.heldByBroker()) + this.pendingPartitions
-    if (present + count <= this.most) return
-    const what = `${subject}: the broker has ${present} partitions and room for ${this.most}`
+    if (present + count <= this.maxPartitions) return
+    const what = `${subject}: the broker has ${present} partitions and room for ${this.maxPartitions}`
     throw new StreamBusError('TOO_MANY_PARTITIONS', `${what}; ${count} more don't fit`, { remedy: this.remedy })
   }
 

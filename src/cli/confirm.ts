@@ -13,12 +13,12 @@ export function canAsk(): boolean {
 
 /** Throws USAGE unless the answer is yes. */
 export async function confirm(question: string): Promise<void> {
-  const asker = createInterface({ input: process.stdin, output: process.stderr })
+  const prompt = createInterface({ input: process.stdin, output: process.stderr })
   const abort = new AbortController()
   // Ctrl-C and Ctrl-D count as no.
-  asker.once('close', () => abort.abort())
-  const answer = await asker.question(`${visibleInLine(question)} [y/N] `, { signal: abort.signal }).catch(() => '')
-  asker.close()
+  prompt.once('close', () => abort.abort())
+  const answer = await prompt.question(`${visibleInLine(question)} [y/N] `, { signal: abort.signal }).catch(() => '')
+  prompt.close()
   if (/^y(es)?$/i.test(answer.trim())) return
   throw new StreamBusError('USAGE', 'nothing was done', { remedy: 'Answer y, or use --yes.' })
 }

@@ -477,7 +477,7 @@ export class Connection {
    */
   produce(partitionId: number, acks: number, batch: Uint8Array, handler: ResponseHandler): boolean {
     const { session } = this
-    if (!session.hasRoomFor(batch.length)) return false
+    if (!session.hasSpaceFor(batch.length)) return false
     if (session.mustSendBefore(batch.length)) this.flush()
     const nowMs = Date.now()
     const writer =

@@ -243,7 +243,7 @@ export const canaries: readonly Canary[] = [
     about: 'a subscription gets what its socket can take',
     apply: () =>
       patchGetter(Subscription.prototype, 'mayReceive', function (this: Subscription) {
-        return this.subscriber.hasRoom()
+        return this.subscriber.hasSpace()
       }),
     hints: {},
     within: 20,

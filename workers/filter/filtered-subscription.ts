@@ -110,7 +110,7 @@ export class FilteredSubscription implements Subscriber {
     this.endTurn()
   }
 
-  hasRoom(): boolean {
+  hasSpace(): boolean {
     return this.hasRequest && !this.isCut && (this.hasTurn || this.isAtEnd)
   }
 

@@ -47,7 +47,7 @@ export class BufferBudget {
 
   /** Whether the connection may send more to the shards. If not, its `advance` is called when its turn comes. */
   admits(connection: KafkaConnection): boolean {
-    if (this.hasRoom && (this.paused.size === 0 || this.resumed === connection)) return true
+    if (this.hasSpace && (this.paused.size === 0 || this.resumed === connection)) return true
     this.paused.add(connection)
     this.timer ??= setInterval(() => this.resume(), 1)
     return false
@@ -75,13 +75,13 @@ export class BufferBudget {
     return this.heldBytes >= Math.min(maxKafkaBufferBytes / 4, (maxKafkaBufferBytes - maxKafkaRequestBytes) / 2)
   }
 
-  private get hasRoom(): boolean {
+  private get hasSpace(): boolean {
     return this.waiting.usedBytes < this.config.maxInFlightBytes
   }
 
   private resume(): void {
     for (const connection of this.paused) {
-      if (!this.hasRoom) return
+      if (!this.hasSpace) return
       this.paused.delete(connection)
       this.resumed = connection
       connection.advance()

@@ -52,7 +52,7 @@ export class IndexMaintenance {
   }
 
   /** Call this before adding each entry. Throws if the disk fails, so that the index stops instead of growing. */
-  makeRoom(indexer: Indexer, name: string): void {
+  makeSpace(indexer: Indexer, name: string): void {
     const { budget } = this.options
     if (memoryOf(indexer) >= budget.partitionBytes) this.store(indexer)
     if (this.memoryBytes >= budget.memoryBytes) this.storeLargest()

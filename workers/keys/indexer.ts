@@ -228,7 +228,7 @@ export class Indexer {
     while (records.next()) {
       if (records.offset < index.endOffset) continue
       const { name } = records
-      this.context.maintenance.makeRoom(this, name)
+      this.context.maintenance.makeSpace(this, name)
       index.add(name, markOf(records.offset, records.valueStart < 0), crc)
       if (!this.forChanges.isEmpty) this.forChanges.wake(name)
     }

@@ -88,7 +88,7 @@ export class MetadataLoop {
       this.log.persist(work)
       const answers = this.node.finish()
       this.cluster?.send(answers)
-      this.makeRoom()
+      this.makeSpace()
     }
     this.cluster?.report()
     this.publish()
@@ -103,7 +103,7 @@ export class MetadataLoop {
     this.log.close()
   }
 
-  private makeRoom(): void {
+  private makeSpace(): void {
     const { node, log } = this
     const isDue = log.isSnapshotDue || node.hasNewMembers || node.entriesSinceSnapshot > maxEntriesBetweenSnapshots
     if (isDue && node.entriesSinceSnapshot > 0 && node.appliedIndex >= this.snapshotPausedAt) this.snapshot()

@@ -24,7 +24,7 @@ export class Connection {
   /** Set on the third broker of a tunnel, which doesn't parse frames. The bytes are valid only during the call. */
   onBytes: ((bytes: Uint8Array) => void) | undefined
   /** Called when the send queue has become empty. */
-  onRoom: (() => void) | undefined
+  onDrain: (() => void) | undefined
   /** The third broker, if this is an end of a tunnel. */
   via: number | undefined
   /** Both ends have the same id, and count frames from the end of the handshake. */
@@ -169,6 +169,6 @@ export class Connection {
     this.writing = filling
     this.filledBytes = 0
     this.socket.write(filling.subarray(0, filledBytes), this.write)
-    this.onRoom?.()
+    this.onDrain?.()
   }
 }

@@ -84,7 +84,7 @@ export class Splices {
       if (!inbound.isActive) leave(bytes)
       else if (!inbound.pass(bytes, leave)) source.close('SILENT')
     }
-    target.onRoom = () => {
+    target.onDrain = () => {
       if (source.socket.isPaused()) source.socket.resume()
     }
   }

@@ -40,10 +40,11 @@ export function coordinatorMachines(config: BrokerConfig, logWarning: (message: 
   const budgetWarning =
     `groups have used up their ${Math.round(groupBytes / 2 ** 20)} MiB on this shard, or one principal its half of ` +
     'that; new groups, members and offsets are refused. Delete unused groups, or raise shardHeapBytes'
-  const room = new SharedBudget(groupBytes, () => warn(budgetWarning))
+  const groupBudget = new SharedBudget(groupBytes, () => warn(budgetWarning))
   const budget = new TransactionBudget(config.shardHeapBytes * fixedLimits.transactionsHeapShare, warn)
   return {
-    __consumer_offsets: (image, batchBytes) => new GroupCoordinator(currentTopics(image), room, config, batchBytes),
+    __consumer_offsets: (image, batchBytes) =>
+      new GroupCoordinator(currentTopics(image), groupBudget, config, batchBytes),
     __transaction_state: () => new TransactionCoordinator(budget, config),
   }
 }

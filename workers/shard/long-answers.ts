@@ -14,14 +14,14 @@ interface KeptAnswer {
 
 export class LongAnswers {
   private readonly kept = new Map<number, KeptAnswer>()
-  private readonly room = new SharedBudget(fixedLimits.longAnswerBytes)
+  private readonly budget = new SharedBudget(fixedLimits.longAnswerBytes)
   private nextId = 1
 
   /**
    * True if the principal gets no more long replies until the front end has fetched some. Short replies need no budget.
    */
   isFullFor(principal: string): boolean {
-    return principal !== nobodyKnown && this.room.isFullFor(principal)
+    return principal !== nobodyKnown && this.budget.isFullFor(principal)
   }
 
   /**
@@ -32,7 +32,7 @@ export class LongAnswers {
     const id = this.nextId
     this.nextId = (this.nextId % 0xffff_fffe) + 1
     this.kept.set(id, { bytes, principal })
-    if (principal !== nobodyKnown) this.room.take(principal, bytes.length)
+    if (principal !== nobodyKnown) this.budget.take(principal, bytes.length)
     return id
   }
 
@@ -43,7 +43,7 @@ export class LongAnswers {
     const { bytes, principal } = answer
     if (to < bytes.length) return bytes
     this.kept.delete(id)
-    if (principal !== nobodyKnown) this.room.take(principal, -bytes.length)
+    if (principal !== nobodyKnown) this.budget.take(principal, -bytes.length)
     return bytes
   }
 }

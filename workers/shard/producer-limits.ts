@@ -22,7 +22,7 @@ export class ProducerLimits {
   readonly perPartition: number
   private readonly partitions: ReadonlyMap<number, Partition>
   /** How many more producers fit before a recount is needed. */
-  private room: number
+  private freeCount: number
   private nextSearchMs = 0
   /** How many producers the files of all partitions listed when they were opened. */
   private storedCount = 0
@@ -31,15 +31,15 @@ export class ProducerLimits {
     this.partitions = partitions
     this.perShard = Math.floor(shardHeapBytes / heapBytesPerProducer)
     this.perPartition = Math.ceil(this.perShard * producersOfPartition)
-    this.room = this.perShard
+    this.freeCount = this.perShard
   }
 
   /** Returns whether the partition may remember one more producer, evicting idle ones if necessary. */
   admits(partition: Partition, nowMs: number): boolean {
     if (partition.producers.producerCount >= this.perPartition && !this.evictFrom(partition, nowMs)) return false
     const count = partition.producers.producerCount
-    if (count >= this.room && !this.evict(count, nowMs)) return false
-    this.room--
+    if (count >= this.freeCount && !this.evict(count, nowMs)) return false
+    this.freeCount--
     return true
   }
 
@@ -52,16 +52,16 @@ export class ProducerLimits {
   /** Tries to make space for more than `least` producers. */
   private evict(least: number, nowMs: number): boolean {
     if (nowMs < this.nextSearchMs) return false
-    this.room = this.perShard - this.count()
-    if (this.room > least) return true
+    this.freeCount = this.perShard - this.count()
+    if (this.freeCount > least) return true
     this.nextSearchMs = nowMs + searchIntervalMs
     expireLongestSilent([...this.partitions.values()], this.perShard, nowMs)
-    this.room = this.perShard - this.count()
-    return this.room > least
+    this.freeCount = this.perShard - this.count()
+    return this.freeCount > least
   }
 
   get isFull(): boolean {
-    return this.room <= 0
+    return this.freeCount <= 0
   }
 
   /** A follower gains producers without admitting them. They take space from the partitions that this shard leads. */
@@ -81,13 +81,13 @@ export class ProducerLimits {
    * newest.
    */
   opened({ producers }: Partition): void {
-    this.room -= producers.producerCount
+    this.freeCount -= producers.producerCount
     this.storedCount += producers.producerCount
     // New producers may have taken the space while this partition was unopened. That must not evict an active producer.
     if (this.storedCount <= this.perShard || producers.producerCount === 0) return
-    for (let most = this.perPartition; this.room < 0; most >>= 1) {
-      for (const partition of this.partitions.values()) partition.keepNewestProducers(most)
-      this.room = this.perShard - this.count()
+    for (let maxPerPartition = this.perPartition; this.freeCount < 0; maxPerPartition >>= 1) {
+      for (const partition of this.partitions.values()) partition.keepNewestProducers(maxPerPartition)
+      this.freeCount = this.perShard - this.count()
     }
   }
 }

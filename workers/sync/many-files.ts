@@ -19,7 +19,7 @@ const singleSyncMs = 1
 /** After a slow whole sync, files are synced one by one for this long. */
 const pauseMs = 60_000
 
-export interface ManyFilesOptions {
+export interface SyncfsPolicyOptions {
   readonly disk: Disk
   readonly folder: string
   readonly isAllowed: boolean
@@ -28,14 +28,14 @@ export interface ManyFilesOptions {
   readonly clock: () => number
 }
 
-export class ManyFiles {
-  private readonly options: ManyFilesOptions
+export class SyncfsPolicy {
+  private readonly options: SyncfsPolicyOptions
   private fileSystem: WholeFileSystem | undefined
   private isOpen = false
   private isSpent: boolean
   private pausedUntilMs = Number.NEGATIVE_INFINITY
 
-  constructor(options: ManyFilesOptions) {
+  constructor(options: SyncfsPolicyOptions) {
     this.options = options
     this.isSpent = !options.isAllowed
   }

@@ -13,7 +13,7 @@ import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { type Disk, systemErrno, systemErrorCode } from '../shared/disk.js'
 import { fillWithZeros } from '../shared/journal-file.js'
 import { publishFile } from '../shared/publish-file.js'
-import { ManyFiles, type ManyFilesOptions } from './many-files.js'
+import { SyncfsPolicy, type SyncfsPolicyOptions } from './many-files.js'
 
 export interface SyncMailbox {
   readonly requests: SharedArrayBuffer
@@ -33,12 +33,12 @@ const maxSyncTasks = 4096
 
 export class SyncLoop {
   private readonly disk: Disk
-  private readonly manyFiles: ManyFiles
+  private readonly manyFiles: SyncfsPolicy
   private readonly ports: readonly SyncPortAdapter[]
 
-  constructor(disk: Disk, mailboxes: readonly SyncMailbox[], options: Omit<ManyFilesOptions, 'disk'>) {
+  constructor(disk: Disk, mailboxes: readonly SyncMailbox[], options: Omit<SyncfsPolicyOptions, 'disk'>) {
     this.disk = disk
-    this.manyFiles = new ManyFiles({ ...options, disk })
+    this.manyFiles = new SyncfsPolicy({ ...options, disk })
     this.ports = mailboxes.map((mailbox) => new SyncPortAdapter(mailbox))
   }
 

@@ -38,7 +38,7 @@ export class ByteWriter {
   }
 
   /** Takes `count` bytes for the caller to fill, and returns their position. */
-  room(count: number): number {
+  reserve(count: number): number {
     const start = this.at
     const need = start + count
     if (need > this.buffer.length) this.grow(need)
@@ -54,7 +54,7 @@ export class ByteWriter {
   }
 
   u8(value: number): void {
-    const at = this.room(1)
+    const at = this.reserve(1)
     this.view.setUint8(at, value)
   }
 
@@ -63,37 +63,37 @@ export class ByteWriter {
   }
 
   u16(value: number): void {
-    const at = this.room(2)
+    const at = this.reserve(2)
     this.view.setUint16(at, value)
   }
 
   i16(value: number): void {
-    const at = this.room(2)
+    const at = this.reserve(2)
     this.view.setInt16(at, value)
   }
 
   i32(value: number): void {
-    const at = this.room(4)
+    const at = this.reserve(4)
     this.view.setInt32(at, value)
   }
 
   u32(value: number): void {
-    const at = this.room(4)
+    const at = this.reserve(4)
     this.view.setUint32(at, value)
   }
 
   i64(value: number): void {
-    const at = this.room(8)
+    const at = this.reserve(8)
     writeInt64(this.view, at, value)
   }
 
   f64(value: number): void {
-    const at = this.room(8)
+    const at = this.reserve(8)
     this.view.setFloat64(at, value)
   }
 
   uuid(value: Uuid): void {
-    const at = this.room(16)
+    const at = this.reserve(16)
     uuidToBytes(value, this.buffer, at)
   }
 
@@ -102,7 +102,7 @@ export class ByteWriter {
     if (typeof value !== 'string')
       throw new StreamBusError('USAGE', `a name is ${JSON.stringify(value)}; expected text`)
     const { at } = this
-    const start = this.room(2 + value.length) + 2
+    const start = this.reserve(2 + value.length) + 2
     if (writeAscii(value, this.buffer, start)) return this.view.setUint16(at, value.length)
     this.at = at
     const bytes = encodeUtf8(value)
@@ -119,7 +119,7 @@ export class ByteWriter {
   }
 
   raw(value: Uint8Array): void {
-    const at = this.room(value.length)
+    const at = this.reserve(value.length)
     this.buffer.set(value, at)
   }
 
@@ -129,7 +129,7 @@ export class ByteWriter {
 
   /** Reserves a u32 to be set later by `patchU32`. */
   reserveU32(): number {
-    return this.room(4)
+    return this.reserve(4)
   }
 
   patchU32(position: number, value: number): void {

@@ -83,12 +83,12 @@ export function brokerChangeOf(image: MetadataImage, command: BrokerCommand, ind
  * An empty folder may replace a broker's disk only at that broker's address. Otherwise a new machine whose brokerId was
  * left unset would ban a broker that is merely restarting.
  */
-export function whyIdIsTaken(known: BrokerImage | undefined, newcomer: Registration): string | undefined {
-  if (known === undefined || known.storageId === '' || known.storageId === newcomer.storageId) return undefined
-  if (known.peerAddress === newcomer.peerAddress) return undefined
+export function whyIdIsTaken(known: BrokerImage | undefined, joiner: Registration): string | undefined {
+  if (known === undefined || known.storageId === '' || known.storageId === joiner.storageId) return undefined
+  if (known.peerAddress === joiner.peerAddress) return undefined
   return (
     `brokerId ${known.brokerId} belongs to the broker at ${known.peerAddress}. ` +
-    `Give the broker at ${newcomer.peerAddress} another brokerId and an empty data folder`
+    `Give the broker at ${joiner.peerAddress} another brokerId and an empty data folder`
   )
 }
 

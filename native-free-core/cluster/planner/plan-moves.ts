@@ -106,10 +106,10 @@ export class MovePlan {
 
   /** Takes as many of the first moves as the limit allows, and returns those that can begin now. */
   start(moves: Iterable<NewMove>): Step[] {
-    const room = fixedLimits.movingPartitions - this.moving.length
-    if (room <= 0) return []
+    const freeCount = fixedLimits.movingPartitions - this.moving.length
+    if (freeCount <= 0) return []
     const first: NewMove[] = []
-    for (const move of moves) if (first.push(move) === room) break
+    for (const move of moves) if (first.push(move) === freeCount) break
     return first.filter(({ partitionId, to }) => {
       const from = homeOf(this.state.image.partitionById(partitionId)!.partition)
       const hasFollowed = brokersAt(this.state.cluster, to).every((brokerId) => this.state.mayReceive(brokerId))

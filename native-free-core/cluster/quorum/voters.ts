@@ -21,8 +21,8 @@ export function nextVoterChange(
   registered: readonly number[],
   leader: number,
 ): { readonly type: number; readonly id: number } | undefined {
-  const newcomer = registered.find((id) => !members.some((member) => member.id === id))
-  if (newcomer !== undefined) return { type: ConfChangeType.addLearner, id: newcomer }
+  const joiner = registered.find((id) => !members.some((member) => member.id === id))
+  if (joiner !== undefined) return { type: ConfChangeType.addLearner, id: joiner }
   const voters = members.filter(({ isVoter }) => isVoter)
   const canGo = ({ id }: QuorumMember): boolean => id !== leader && hasMajority(voters.filter((one) => one.id !== id))
   const staying = voters.filter(({ id }) => registered.includes(id))

@@ -37,7 +37,7 @@ export class BodyWriter {
 
   /** Returns the copy of the batch, which may be changed until the next call. */
   append(partitionId: number, batch: Uint8Array): Uint8Array {
-    const at = this.begin(ChangeType.append, partitionId, batch.length).room(batch.length)
+    const at = this.begin(ChangeType.append, partitionId, batch.length).reserve(batch.length)
     const copy = this.writer.written().subarray(at)
     copyBytes(batch, copy, 0)
     return copy

@@ -29,11 +29,11 @@ import {
 import type { Listener } from './assignment-notifier.js'
 import { hasMore, PartitionMap, type PartitionSet } from './partition-map.js'
 import type { PatternCache } from './pattern-cache.js'
-import type { RecordJournal } from './record-journal.js'
+import type { PendingRecords } from './record-journal.js'
 
 /** What a group needs of its coordinator. */
 export interface GroupHost {
-  readonly journal: RecordJournal
+  readonly journal: PendingRecords
   /** Counts who uses which pattern. */
   readonly patterns: Pick<PatternCache, 'add' | 'remove'>
   /** The wall clock, and the steady clock for deadlines. */

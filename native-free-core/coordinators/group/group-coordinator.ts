@@ -42,7 +42,7 @@ import { AssignmentNotifier } from './assignment-notifier.js'
 import { OffsetRequests } from './offset-requests.js'
 import { Pace } from './pace.js'
 import { PatternCache } from './pattern-cache.js'
-import { RecordJournal } from './record-journal.js'
+import { PendingRecords } from './record-journal.js'
 import { refusals } from './refusals.js'
 import { sweep, sweepIntervalMs } from './expiry-sweep.js'
 import { TransactionRequests } from './transaction-requests.js'
@@ -57,7 +57,7 @@ export class GroupCoordinator implements Machine {
   private readonly topics: TopicView
   private readonly retentionMs: number
   private readonly patterns: PatternCache
-  private readonly journal = new RecordJournal()
+  private readonly journal = new PendingRecords()
   private readonly deadlines = new Deadlines<Member>()
   private readonly classicDeadlines = new Deadlines<ClassicMembership>()
   private readonly notifier = new AssignmentNotifier()

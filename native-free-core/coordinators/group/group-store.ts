@@ -13,13 +13,13 @@ import { encodeRecord, type GroupRecord } from './group-records.js'
 import type { StoredOffset } from './offset-table.js'
 import { itemsOfRecord, Pace } from './pace.js'
 import { PendingOffsets } from './pending-offsets.js'
-import type { RecordJournal } from './record-journal.js'
+import type { PendingRecords } from './record-journal.js'
 import { refusals } from './refusals.js'
 
 export class GroupStore {
   readonly pending: PendingOffsets
   private readonly topics: TopicView
-  private readonly journal: RecordJournal
+  private readonly journal: PendingRecords
   private readonly hostOf: (id: string) => GroupHost
   private readonly groups = new Map<string, Group>()
   private readonly loaders = new Map<string, MembershipLoader>()
@@ -28,7 +28,7 @@ export class GroupStore {
   /** Cached until a group is added or removed. */
   private sortedNames: string[] | undefined
 
-  constructor(topics: TopicView, journal: RecordJournal, budget: SharedBudget, hostOf: (id: string) => GroupHost) {
+  constructor(topics: TopicView, journal: PendingRecords, budget: SharedBudget, hostOf: (id: string) => GroupHost) {
     this.topics = topics
     this.journal = journal
     this.budget = budget

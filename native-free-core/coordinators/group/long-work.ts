@@ -4,7 +4,7 @@
  */
 import type { Group } from './group.js'
 import type { GroupStore } from './group-store.js'
-import type { RecordJournal } from './record-journal.js'
+import type { PendingRecords } from './record-journal.js'
 import { assign, type TopicSource } from './target-assignment.js'
 
 export type Work = Generator<undefined, void>
@@ -35,7 +35,7 @@ interface Task {
 
 export class LongWork {
   private readonly store: GroupStore
-  private readonly journal: RecordJournal
+  private readonly journal: PendingRecords
   private readonly source: TopicSource
   private readonly clock: { readonly steadyMs: number }
   /** Each gets a piece in turn, so that a large group doesn't hold up small ones. */
@@ -47,7 +47,7 @@ export class LongWork {
   private itemsLeft = itemsAtOnce
   private refilledMs = 0
 
-  constructor(store: GroupStore, journal: RecordJournal, source: TopicSource, clock: { readonly steadyMs: number }) {
+  constructor(store: GroupStore, journal: PendingRecords, source: TopicSource, clock: { readonly steadyMs: number }) {
     this.store = store
     this.journal = journal
     this.source = source

@@ -13,7 +13,7 @@ import { bool, encode, i16, i32, i64, list, struct, text, uuid, type ValueOf } f
 import type { SharedBudget } from '../common/shared-budget.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { isSerialAfter } from '#core/storage/transactions/marker.js'
-import type { RecordJournal } from './record-journal.js'
+import type { PendingRecords } from './record-journal.js'
 
 const offsetShape = struct({
   group: text,
@@ -49,13 +49,13 @@ export interface TransactionOfProducer {
 }
 
 export class PendingOffsets {
-  private readonly journal: RecordJournal
+  private readonly journal: PendingRecords
   private readonly budget: SharedBudget
   private readonly byProducer = new Map<number, Pending>()
   /** By group, then by partition: how many producers have an offset pending. */
   private readonly counts = new Map<string, Map<string, number>>()
 
-  constructor(journal: RecordJournal, budget: SharedBudget) {
+  constructor(journal: PendingRecords, budget: SharedBudget) {
     this.journal = journal
     this.budget = budget
   }

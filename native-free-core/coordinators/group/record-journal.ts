@@ -5,7 +5,7 @@
 import type { MachineRecord } from '../common/machine.js'
 import { encodeRecord, type GroupRecord } from './group-records.js'
 
-export class RecordJournal {
+export class PendingRecords {
   private records: MachineRecord[] = []
   private bytes = 0
 

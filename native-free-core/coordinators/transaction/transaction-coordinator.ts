@@ -245,8 +245,8 @@ export class TransactionCoordinator implements Machine, Handlers {
     this.save(transaction)
   }
 
-  private refusalOfOld(transaction: Transaction, asker: ProducerEpoch): StreamBusError {
-    if (!transaction.isPrevious(asker)) return refusals.fenced(transaction, asker)
+  private refusalOfOld(transaction: Transaction, requester: ProducerEpoch): StreamBusError {
+    if (!transaction.isPrevious(requester)) return refusals.fenced(transaction, requester)
     if (transaction.abortReason !== '') return refusals.abortedByBroker(transaction)
     return refusals.state(transaction, 'this request comes too late')
   }

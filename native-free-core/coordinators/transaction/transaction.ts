@@ -89,12 +89,12 @@ export class Transaction {
     return 700 + 2 * this.id.length + 40 * this.partitionIds.size
   }
 
-  isCurrent(asker: ProducerEpoch): boolean {
-    return isSame(asker, this.producer) && asker.epoch < lastEpoch
+  isCurrent(requester: ProducerEpoch): boolean {
+    return isSame(requester, this.producer) && requester.epoch < lastEpoch
   }
 
-  isPrevious(asker: ProducerEpoch): boolean {
-    return asker.producerId >= 0 && isSame(asker, this.previous)
+  isPrevious(requester: ProducerEpoch): boolean {
+    return requester.producerId >= 0 && isSame(requester, this.previous)
   }
 
   /** Also true for a producer id that the coordinator has since replaced. */

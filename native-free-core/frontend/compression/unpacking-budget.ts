@@ -19,7 +19,7 @@ export class UnpackingBudget {
   private count = 0
   /** A few bytes can take as long as a whole batch, so the unpacked size counts. */
   private readonly waiting = new FairQueue<Waiting>()
-  private readonly hasRoom = ({ sizeBytes }: Waiting): boolean =>
+  private readonly hasSpace = ({ sizeBytes }: Waiting): boolean =>
     this.count === 0 || (this.count < maxCount && this.usedBytes + sizeBytes <= maxBytes)
 
   /** Resolves when `sizeBytes` may be unpacked; call `leave` afterwards. `sender` is as `senderOf` returns it. */
@@ -37,7 +37,7 @@ export class UnpackingBudget {
   }
 
   private startNext(): void {
-    for (let next = this.waiting.take(this.hasRoom); next !== undefined; next = this.waiting.take(this.hasRoom)) {
+    for (let next = this.waiting.take(this.hasSpace); next !== undefined; next = this.waiting.take(this.hasSpace)) {
       this.usedBytes += next.sizeBytes
       this.count++
       next.start()

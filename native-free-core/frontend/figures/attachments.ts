@@ -19,7 +19,7 @@ export interface Watcher {
   /** Whether it still has the right. */
   mayWatch(): boolean
   /** Whether its socket can take more data. */
-  hasRoom(): boolean
+  hasSpace(): boolean
   sendFrames(push: ConnectionFramesPush): void
 }
 
@@ -87,7 +87,7 @@ export class Tap {
     this.skipped = 0
     for (const watcher of this.watchers) {
       if (!watcher.mayWatch()) this.drop(watcher)
-      else if (watcher.hasRoom() || isOver) watcher.sendFrames({ connectionId, skipped, isOver, frames })
+      else if (watcher.hasSpace() || isOver) watcher.sendFrames({ connectionId, skipped, isOver, frames })
     }
   }
 }

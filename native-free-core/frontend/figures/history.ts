@@ -76,7 +76,7 @@ export class History {
       series.written[slot] = series.read[slot] = 0
       if (number - series.lastBusy >= samplesPerHour) this.series.delete(topic)
     }
-    for (const [topic, written, read] of mostOf(traffic, fixedLimits.historyTopics)) {
+    for (const [topic, written, read] of busiestOf(traffic, fixedLimits.historyTopics)) {
       const series = this.series.get(topic) ?? this.newSeries(topic, number)
       series.written[slot] = written
       series.read[slot] = read
@@ -225,7 +225,7 @@ export class History {
   past(topicCount = Number.POSITIVE_INFINITY): Past {
     const samples = Array.from(this.numbersSince(0), (number) => {
       const slot = number % samplesPerHour
-      return { sample: this.samples[slot]!, traffic: mostOf(this.trafficIn(slot), topicCount) }
+      return { sample: this.samples[slot]!, traffic: busiestOf(this.trafficIn(slot), topicCount) }
     })
     return { samples, events: this.events }
   }
@@ -249,7 +249,7 @@ export class History {
   }
 }
 
-function mostOf(traffic: Traffic, count: number): Traffic {
+function busiestOf(traffic: Traffic, count: number): Traffic {
   if (traffic.length <= count) return traffic
   return [...traffic].sort(([, a, b], [, c, d]) => c + d - (a + b)).slice(0, count)
 }

@@ -85,7 +85,7 @@ export class ChannelAdapter implements ProduceOwner {
   /** Resumes fetches in their order and a few at a time, so that no segment is read in vain. */
   resume(): void {
     for (const fetch of this.keptBack) {
-      if (!this.hasRoom || this.resumed.size >= maxResumed) return
+      if (!this.hasSpace || this.resumed.size >= maxResumed) return
       this.keptBack.delete(fetch)
       this.resumed.add(fetch)
       this.services.context.router.fetches.again(fetch)
@@ -98,7 +98,7 @@ export class ChannelAdapter implements ProduceOwner {
     for (const caller of this.callers.values()) caller.isClosed = true
   }
 
-  private get hasRoom(): boolean {
+  private get hasSpace(): boolean {
     return this.channel.untakenBytes < recordsUnderWayBytes
   }
 
@@ -144,7 +144,7 @@ export class ChannelAdapter implements ProduceOwner {
       this.endFetch(id)
     }
     const fetch: Fetch = fetches.startHere(fetchIn(message, this), {
-      canTake: () => this.resumed.has(fetch) || (this.hasRoom && this.keptBack.size === 0),
+      canTake: () => this.resumed.has(fetch) || (this.hasSpace && this.keptBack.size === 0),
       keepBack: () => this.keptBack.add(fetch),
       onBatches: (block, highWatermark, logStartOffset) => {
         end(answerOf(0, highWatermark, logStartOffset, block?.bytes.subarray(block.start, block.end)))

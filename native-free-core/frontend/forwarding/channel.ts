@@ -45,7 +45,7 @@ export class Channel {
     return this.untakenBytes >= peerLimits.forwardedBytes || this.calls.size >= peerLimits.forwardedRequests
   }
 
-  hasRoomFor(need: ReplicaRequirement): boolean {
+  hasSpaceFor(need: ReplicaRequirement): boolean {
     return !this.isFull && (need !== 'nearest' || this.fetches.size < peerLimits.forwardedFetches)
   }
 

@@ -72,7 +72,7 @@ export class Dispatcher {
   brokerFor(partitionId: number, need: ReplicaRequirement, tried?: readonly number[]): number {
     if (need === 'leader' && this.lines.has(partitionId)) return nobody
     const brokerId = this.options.routes.brokerFor(partitionId, need, tried)
-    return this.options.channelTo(brokerId)?.hasRoomFor(need) === false ? nobody : brokerId
+    return this.options.channelTo(brokerId)?.hasSpaceFor(need) === false ? nobody : brokerId
   }
 
   get isHolding(): boolean {
@@ -105,7 +105,7 @@ export class Dispatcher {
       const isInVain = nowMs - heldSinceMs! >= holdMs || (brokerId === nobody && routes.isCutOff)
       const isOverdue = routed.waitMs !== Number.POSITIVE_INFINITY && isInVain
       const code = routes.finalCodeOf(routed.partitionId) || (isOverdue ? notLeader : 0)
-      const mustWait = code === 0 && (brokerId === nobody || channelTo(brokerId)?.hasRoomFor(routed.need) === false)
+      const mustWait = code === 0 && (brokerId === nobody || channelTo(brokerId)?.hasSpaceFor(routed.need) === false)
       if (mustWait || !this.release(progress)) continue
       progress.tried = undefined
       if (code === 0) this.start(progress, brokerId)

@@ -60,7 +60,7 @@ export interface Call extends Caller {
 
   /** Starts a streamed answer. Without `framing`, a failure cuts the connection, so that the client notices. */
   begin(status: number, headers: Headers, framing?: Framing): void
-  /** Always accepts the piece. Stop writing while `hasRoom()` is false. */
+  /** Always accepts the piece. Stop writing while `hasSpace()` is false. */
   write(piece: Content): void
   /** Resolves when more can be written, or the call has closed. */
   drained(): Promise<void>
@@ -85,5 +85,5 @@ export interface Call extends Caller {
 
 export interface Receiver extends Pick<Subscriber, 'deliver' | 'endSubscription'> {
   /** False pauses the subscriptions, as a full socket does. */
-  hasRoom?(): boolean
+  hasSpace?(): boolean
 }

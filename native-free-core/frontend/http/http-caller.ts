@@ -41,7 +41,7 @@ export abstract class HttpCaller implements Caller {
   }
 
   abstract readonly remoteAddress: string
-  abstract hasRoom(): boolean
+  abstract hasSpace(): boolean
   /** Runs code of the route. What it throws ends this request only. */
   protected abstract attempt(task: () => void): void
 

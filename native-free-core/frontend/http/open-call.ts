@@ -220,8 +220,8 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     if (length > 0 && !this.exchange.isOver) this.owner.backlog.add(this, length, senderOf(this))
   }
 
-  hasRoom(): boolean {
-    return !this.isClosed && !this.isFull && this.receiver?.hasRoom?.() !== false
+  hasSpace(): boolean {
+    return !this.isClosed && !this.isFull && this.receiver?.hasSpace?.() !== false
   }
 
   drained(): Promise<void> {

@@ -18,7 +18,7 @@ import type { ReadEncoding } from '../requests/json-rules.js'
 export interface Subscriber {
   readonly traffic: ConnectionTraffic
   /** Returns whether the socket can take more now. */
-  hasRoom(): boolean
+  hasSpace(): boolean
   /** `isWhole` means that block[from, to) starts where the block does, so there is space for a header before it. */
   deliver(
     subscription: Subscription,
@@ -104,7 +104,7 @@ export class Subscription implements FetchSink {
   }
 
   get mayReceive(): boolean {
-    return this.creditBytes > 0 && this.subscriber.hasRoom()
+    return this.creditBytes > 0 && this.subscriber.hasSpace()
   }
 
   canTake(): boolean {

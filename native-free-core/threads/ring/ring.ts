@@ -90,7 +90,7 @@ export class RingProducer {
     const units = ringFrameBytes(bodyBytes) >> ringUnitShift
     const index = this.tail & this.mask
     const padding = index + units > this.lapUnits ? this.paddingBefore(units, index) : 0
-    if (!this.hasRoom(units + padding)) return -1
+    if (!this.hasSpace(units + padding)) return -1
     if (padding > 0) this.pad(index, padding)
     const at = padding > 0 ? 0 : index
     this.writeHeader(at, bodyBytes + ringFrameHeaderBytes, type)
@@ -123,7 +123,7 @@ export class RingProducer {
     this.skippedUnits = this.countedUnits - Math.max(index, this.lapUnits)
   }
 
-  private hasRoom(units: number): boolean {
+  private hasSpace(units: number): boolean {
     const used = (this.tail - this.cachedHead) | 0
     if (used + units <= this.countedUnits) return true
     this.cachedHead = Atomics.load(this.counters, ringHeadIndex)

@@ -55,7 +55,7 @@ export class ClusterMember {
   private readonly quorum: QuorumProxy
   private readonly membership: Membership
   private readonly renewal: RegistrationRenewer
-  private readonly room: StartupProbeServer
+  private readonly probeServer: StartupProbeServer
   /** Brokers that are stopping too, and so can't take over leadership. */
   private readonly leaving = new Set<number>()
   private metadata: MetadataProxy | undefined
@@ -74,7 +74,7 @@ export class ClusterMember {
     const state = () => this.startedControl?.state()
     this.membership = new Membership(this.quorum, { ...options, metadata: () => this.metadata, state, onFatal })
     this.renewal = new RegistrationRenewer(this.quorum, () => this.register())
-    this.room = new StartupProbeServer(options.log, options.onWaiting)
+    this.probeServer = new StartupProbeServer(options.log, options.onWaiting)
     options.signal?.addEventListener('abort', () => this.interrupt?.(cancelled()), { once: true })
   }
 
@@ -108,10 +108,10 @@ export class ClusterMember {
     const slotCount = this.metadata?.image.cluster?.slotCount ?? (config.clusterSlots || wantedShards)
     // Reject journals that are too small before the data folder is tied to a cluster.
     shardCountFor(slotCount, wantedShards, config.journalMemoryBytes)
-    if (this.metadata === undefined) await this.room.open(config, tls)
+    if (this.metadata === undefined) await this.probeServer.open(config, tls)
     await this.membership.connect()
     while (this.metadata === undefined) {
-      this.room.waitsFor((await this.advance(slotCount)) + this.membership.lastRefusal)
+      this.probeServer.waitsFor((await this.advance(slotCount)) + this.membership.lastRefusal)
       await this.pause()
     }
     this.membership.refresh()
@@ -121,7 +121,7 @@ export class ClusterMember {
 
   /** Call it once the shards are running. Throws if the cluster has banned this broker meanwhile. */
   async attach(fleet: WorkerFleet): Promise<void> {
-    await this.room.close()
+    await this.probeServer.close()
     if (this.failure !== undefined) throw this.failure
     this.fleet = fleet
     this.peers.attachShards(fleet.peerRings)
@@ -210,7 +210,7 @@ export class ClusterMember {
     this.renewal.stop()
     this.startedControl?.stop()
     this.monitor?.stop()
-    await this.room.close()
+    await this.probeServer.close()
     await this.membership.peers?.stop()
     await (this.metadata ?? this.quorum).stop()
   }

@@ -151,13 +151,13 @@ export class Membership {
   async replaceDisk(brokerId: number): Promise<void> {
     const state = this.options.state()!
     const isUp = this.peers!.links().some((link) => link.brokerId === brokerId && link.isUp)
-    const newcomer = isUp ? this.identityOf(brokerId) : undefined
-    if (newcomer?.state !== 'empty') {
+    const joiner = isUp ? this.identityOf(brokerId) : undefined
+    if (joiner?.state !== 'empty') {
       const what = `broker ${brokerId} is not waiting with an empty data folder. Start it with one first`
       throw new StreamBusError('INVALID_REQUEST', what)
     }
     this.requireQuorumWithout(state, brokerId)
-    await this.register(newcomer)
+    await this.register(joiner)
     this.options.log.warn(`cluster: replace-disk gave up the old data folder of broker ${brokerId}`)
   }
 
@@ -177,13 +177,13 @@ export class Membership {
 
   private async welcome(brokerId: number): Promise<Welcome> {
     const metadata = this.options.metadata()
-    const newcomer = this.identityOf(brokerId)
+    const joiner = this.identityOf(brokerId)
     const state = this.options.state()
-    if (metadata !== undefined && state !== undefined && newcomer?.state === 'empty') {
-      const isListed = () => metadata.image.brokerById(brokerId)?.storageId === newcomer.storageId
+    if (metadata !== undefined && state !== undefined && joiner?.state === 'empty') {
+      const isListed = () => metadata.image.brokerById(brokerId)?.storageId === joiner.storageId
       if (!isListed()) {
         this.refuseLoss(state, brokerId)
-        await this.register(newcomer)
+        await this.register(joiner)
       }
       const { image } = metadata
       if (isListed()) return { clusterId: image.clusterId, raftId: image.brokerById(brokerId)!.raftId! }
@@ -191,8 +191,8 @@ export class Membership {
     throw new StreamBusError('STARTING', `broker ${this.options.config.brokerId} can't register it yet`)
   }
 
-  private register(newcomer: Identity): Promise<unknown> {
-    return this.options.metadata()!.propose({ type: 'joinBroker', version: 1, ...registrationOf(newcomer) })
+  private register(joiner: Identity): Promise<unknown> {
+    return this.options.metadata()!.propose({ type: 'joinBroker', version: 1, ...registrationOf(joiner) })
   }
 
   /** Throws if the broker has a registered data folder that the cluster can't do without. */

@@ -81,7 +81,7 @@ export class JsonRecords {
   /** Like `next`, but returns an array of at most `limit` records. */
   nextRecords(limit: number): JsonRecord[] | Promise<JsonRecord[]> {
     const { turns, sender } = this.options
-    while (this.hasRoom(limit) && this.position < this.bytes.length) {
+    while (this.hasSpace(limit) && this.position < this.bytes.length) {
       if (turns.isOver()) return turns.next(sender).then(() => this.nextRecords(limit))
       if (this.isOpen) this.readSome(limit)
       else {
@@ -93,7 +93,7 @@ export class JsonRecords {
     return this.records.splice(0)
   }
 
-  private hasRoom(limit: number): boolean {
+  private hasSpace(limit: number): boolean {
     return this.sizeBytes < partBytes && this.records.length < limit
   }
 
@@ -164,7 +164,7 @@ export class JsonRecords {
   private readSome(limit: number): void {
     const { reader } = this
     try {
-      for (let work = 0; work < workBytes && this.hasRoom(limit); ) {
+      for (let work = 0; work < workBytes && this.hasSpace(limit); ) {
         if (!reader.next()) return this.close()
         const recordBytes = recordWorkBytes + reader.valueEnd - reader.valueStart + reader.keyEnd - reader.keyStart
         work += recordBytes

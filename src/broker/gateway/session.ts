@@ -323,10 +323,10 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
 
   // ---- backpressure
 
-  hasRoom(): boolean {
-    const hasRoom = this.unwrittenCount === 0 && this.isDrained()
-    if (!hasRoom) this.isHeld = true
-    return hasRoom
+  hasSpace(): boolean {
+    const hasSpace = this.unwrittenCount === 0 && this.isDrained()
+    if (!hasSpace) this.isHeld = true
+    return hasSpace
   }
 
   protected isDrained(): boolean {
@@ -391,7 +391,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
 
   onDrain(): void {
     for (const resolve of this.whenDrained.splice(0)) resolve()
-    if (!this.isHeld || !this.hasRoom()) return
+    if (!this.isHeld || !this.hasSpace()) return
     this.isHeld = false
     const { keptBack } = this
     this.keptBack = []
@@ -418,7 +418,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     }
     try {
       fetch = startedBy({
-        canTake: () => this.hasRoom(),
+        canTake: () => this.hasSpace(),
         keepBack: (kept) => this.keepBack(kept),
         onBatches: (block, highWatermark, logStartOffset) => {
           done()
@@ -458,7 +458,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     this.keptBack.push(fetch)
     this.isHeld = true
     // The socket may have drained in the meantime.
-    if (this.hasRoom()) setImmediate(() => this.onDrain())
+    if (this.hasSpace()) setImmediate(() => this.onDrain())
   }
 }
 

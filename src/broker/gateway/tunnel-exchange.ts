@@ -75,7 +75,7 @@ export class TunnelExchange implements Exchange {
   write(piece: Content): boolean {
     this.uncreditedBytes += Buffer.byteLength(piece)
     this.post({ op: 'data', id: this.id }, piece)
-    this.owesDrain ||= !this.hasRoom
+    this.owesDrain ||= !this.hasSpace
     return !this.owesDrain
   }
 
@@ -106,12 +106,12 @@ export class TunnelExchange implements Exchange {
     this.listener?.onOver()
   }
 
-  private get hasRoom(): boolean {
+  private get hasSpace(): boolean {
     return !this.isOver && this.unsent.length === 0 && this.uncreditedBytes < tunnelWindowBytes
   }
 
   private reportSpace(): void {
-    if (!this.owesDrain || !this.hasRoom) return
+    if (!this.owesDrain || !this.hasSpace) return
     this.owesDrain = false
     this.listener?.onDrain()
   }

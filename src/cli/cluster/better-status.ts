@@ -28,7 +28,7 @@ function lacksMajority(cluster: ClusterDocument | undefined): cluster is Cluster
 }
 
 /** Returns undefined if `first` is good enough, or no other broker of its cluster has a better answer. */
-export async function betterStatus(target: Target, first: StatusAnswer): Promise<StatusAnswer | undefined> {
+export async function statusFromMajority(target: Target, first: StatusAnswer): Promise<StatusAnswer | undefined> {
   const cluster = clusterIn(first)
   if (!lacksMajority(cluster)) return undefined
   const given = target.servers.map((server) => parseServerAddress(server, target.tls !== undefined))

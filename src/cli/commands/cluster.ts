@@ -2,7 +2,7 @@
  * `cluster status`.
  * Runs on: main. Touches: the client, stdout.
  */
-import { betterStatus } from '../cluster/better-status.js'
+import { statusFromMajority } from '../cluster/better-status.js'
 import { clusterLines, isBroken } from '../cluster-view.js'
 import type { Invocation } from '../environment.js'
 import { notice, printJson, printLine } from '../output.js'
@@ -14,7 +14,7 @@ export async function clusterStatus(invocation: Invocation): Promise<boolean> {
   const first = await withClient(invocation, async (client) => {
     return { status: await client.admin().clusterStatus(), server: client.server }
   })
-  const better = await betterStatus(invocation.target(), first)
+  const better = await statusFromMajority(invocation.target(), first)
   const { status, server } = better ?? first
   if (better !== undefined) notice(invocation, `the broker at ${first.server} is cut off; this is from ${server}`)
   if (invocation.isJson) printJson(status)

@@ -192,8 +192,8 @@ export class TopScreen implements LiveView {
     const own = ownLines(view, Math.max(2, share), renderOptions)
     if (cluster === undefined) lines.push(...trafficLines(broker, renderOptions), '', ...own)
     else {
-      const room = { maxProblems: Math.max(2, share - 3), maxBrokers: Math.max(3, share) }
-      lines.push(...clusterLines(cluster, broker, room, renderOptions), '')
+      const rowLimits = { maxProblems: Math.max(2, share - 3), maxBrokers: Math.max(3, share) }
+      lines.push(...clusterLines(cluster, broker, rowLimits, renderOptions), '')
       if (bodyRows - lines.length - own.length >= minRowsBelow) lines.push(...own)
     }
     lines.push(...groupLines(groups, renderOptions))
@@ -253,9 +253,11 @@ export function wholeTable(view: TopView, server: string, given: Omit<RenderOpti
     .add(` at ${printable(server)}`)
     .add(`  broker ${brokerId}, ${frontEnd}, Node.js ${node}`, renderOptions.colours.dim)
     .end(`up ${uptimeText(uptimeMs)}`)
-  const room = { maxProblems: Number.POSITIVE_INFINITY, maxBrokers: Number.POSITIVE_INFINITY }
+  const rowLimits = { maxProblems: Number.POSITIVE_INFINITY, maxBrokers: Number.POSITIVE_INFINITY }
   const totals =
-    cluster === undefined ? trafficLines(broker, renderOptions) : clusterLines(cluster, broker, room, renderOptions)
+    cluster === undefined
+      ? trafficLines(broker, renderOptions)
+      : clusterLines(cluster, broker, rowLimits, renderOptions)
   const lines = [first.toString(), '', ...totals, '', ...ownLines(view, broker.shards.length, renderOptions)]
   lines.push(...groupLines(groups, renderOptions), topicHead('records/s', renderOptions))
   const rows = sortTopics(topics, 'records/s', false).map((topic) => topicLine(topic, renderOptions))

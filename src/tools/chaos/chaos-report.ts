@@ -103,9 +103,9 @@ export function checksOf(scenario: Scenario, load: Latencies, measured: Measurem
   ]
 }
 
-function check(what: string, value: number, most: number, textOf: (value: number) => string): Check {
-  if (!Number.isFinite(value)) return { what, measured: '-', limit: textOf(most), verdict: 'not measured' }
-  return { what, measured: textOf(value), limit: textOf(most), verdict: value <= most ? 'held' : 'missed' }
+function check(what: string, value: number, limit: number, textOf: (value: number) => string): Check {
+  if (!Number.isFinite(value)) return { what, measured: '-', limit: textOf(limit), verdict: 'not measured' }
+  return { what, measured: textOf(value), limit: textOf(limit), verdict: value <= limit ? 'held' : 'missed' }
 }
 
 export function outcomeText({ isHeld, stopped, acknowledged, checks }: ChaosReport): string {

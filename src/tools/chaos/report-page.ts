@@ -96,8 +96,8 @@ const letterWidth = 8
 
 function bandsOf({ faults }: ChaosReport, lastMs: number): Band[] {
   return faults.flatMap(({ kind, text, startMs, endMs, healthyMs = lastMs }, index) => {
-    const room = (((faults[index + 1]?.startMs ?? lastMs) - startMs) / lastMs) * width
-    const label = [`${index + 1}. ${kind}`, `${index + 1}`].find(({ length }) => length * letterWidth < room) ?? ''
+    const freeWidth = (((faults[index + 1]?.startMs ?? lastMs) - startMs) / lastMs) * width
+    const label = [`${index + 1}. ${kind}`, `${index + 1}`].find(({ length }) => length * letterWidth < freeWidth) ?? ''
     return [
       { from: endMs, to: healthyMs, colour: 'recovery', text: 'getting back in sync' },
       { from: startMs, to: endMs, colour: 'fault', text, label },

@@ -7,7 +7,7 @@ import { expected } from './failure.js'
 
 export async function inParallel<Item, Result>(
   items: readonly Item[],
-  most: number,
+  maxTasks: number,
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = []
@@ -18,7 +18,7 @@ export async function inParallel<Item, Result>(
       results[index] = await work(items[index]!)
     }
   }
-  await Promise.all(Array.from({ length: Math.min(most, items.length) }, worker))
+  await Promise.all(Array.from({ length: Math.min(maxTasks, items.length) }, worker))
   return results
 }
 

@@ -9,7 +9,7 @@ import type { GroupRecord } from '#core/coordinators/group/group-records.js'
 import { type CoordinatorParts, MemberRequests } from '#core/coordinators/group/member-requests.js'
 import { OffsetTable, type StoredOffset } from '#core/coordinators/group/offset-table.js'
 import { PartitionMap } from '#core/coordinators/group/partition-map.js'
-import { RecordJournal } from '#core/coordinators/group/record-journal.js'
+import { PendingRecords } from '#core/coordinators/group/record-journal.js'
 import { patch } from '../canaries.js'
 import { seedsToTry } from '../canary-seeds.js'
 import { type Clients, runGroupHistory } from './group-history.js'
@@ -31,9 +31,9 @@ export type Method = (...args: unknown[]) => unknown
 /** Leaves out the records that `isLost` names. */
 export function losing(isLost: (record: GroupRecord) => boolean): () => () => void {
   return () =>
-    patch(RecordJournal.prototype, 'put', (real) => {
+    patch(PendingRecords.prototype, 'put', (real) => {
       const put = real as Method
-      return function (this: RecordJournal, record: GroupRecord): void {
+      return function (this: PendingRecords, record: GroupRecord): void {
         if (!isLost(record)) put.call(this, record)
       }
     })

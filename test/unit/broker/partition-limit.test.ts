@@ -34,7 +34,7 @@ function imageWith(partitionCount: number): MetadataImage {
 describe('the partition limit', () => {
   it('refuses a topic whose partitions have no room, also beside topics that are being created', async () => {
     const limit = new PartitionLimit(160 * KiB, 2, () => imageWith(10))
-    expect(limit.most).to.equal(20)
+    expect(limit.maxPartitions).to.equal(20)
     const done = async () => 'created'
     let finish: (text: string) => void = () => undefined
     const first = limit.admit('a', 6, () => new Promise<string>((resolve) => (finish = resolve)))
@@ -94,7 +94,9 @@ describe('the partition limit', () => {
   })
 
   it('has room for 30,000 with one shard of the default size', () => {
-    expect(new PartitionLimit(brokerConfigOf({}).shardHeapBytes, 1, () => imageWith(0)).most).to.be.at.least(30_000)
+    expect(new PartitionLimit(brokerConfigOf({}).shardHeapBytes, 1, () => imageWith(0)).maxPartitions).to.be.at.least(
+      30_000,
+    )
   })
 
   it('advises a larger heap only where that helps', async () => {

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { startBroker } from '#src/broker/start-broker.js'
-import { betterStatus } from '#src/cli/cluster/better-status.js'
+import { statusFromMajority } from '#src/cli/cluster/better-status.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
 
 describe('a better status', () => {
@@ -15,7 +15,7 @@ describe('a better status', () => {
     const server = '127.0.0.1:1'
     const target = { servers: [server], token: undefined, tls: undefined }
     const ask = async (clusterId: string, isCutOff: boolean) =>
-      (await betterStatus(target, { server, status: { clusterId, cluster: { ...cluster, isCutOff } } }))?.server
+      (await statusFromMajority(target, { server, status: { clusterId, cluster: { ...cluster, isCutOff } } }))?.server
     const servers = [await ask(broker.clusterId, true), await ask(broker.clusterId, false), await ask('other', true)]
     await broker.close()
     expect(servers).to.deep.equal([`127.0.0.1:${broker.port}`, undefined, undefined])

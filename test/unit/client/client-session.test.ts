@@ -275,10 +275,10 @@ describe('ClientSession', () => {
   it('bounds produced bytes in flight, but lets one batch through whatever its size', () => {
     const { session, greet, ask } = setUp()
     greet()
-    expect(session.hasRoomFor(5000)).to.equal(true)
+    expect(session.hasSpaceFor(5000)).to.equal(true)
     ask(0, 600)
-    expect(session.hasRoomFor(400)).to.equal(true)
-    expect(session.hasRoomFor(401)).to.equal(false)
+    expect(session.hasSpaceFor(400)).to.equal(true)
+    expect(session.hasSpaceFor(401)).to.equal(false)
   })
 
   it('pings after a third of the idle time', () => {

@@ -65,9 +65,9 @@ describe('a channel between front ends', () => {
     const { channel } = loop()
     channel.send = nothing
     for (let left = peerLimits.forwardedFetches; left > 0; left--) channel.call(messageOf(MessageType.fetch), nothing)
-    expect([channel.hasRoomFor('nearest'), channel.hasRoomFor('leader')]).to.deep.equal([false, true])
+    expect([channel.hasSpaceFor('nearest'), channel.hasSpaceFor('leader')]).to.deep.equal([false, true])
     for (let left = peerLimits.forwardedRequests; left > 0; left--) channel.call(messageOf(0), nothing)
-    expect(channel.hasRoomFor('leader')).to.equal(false)
+    expect(channel.hasSpaceFor('leader')).to.equal(false)
   })
 
   it("brings a member's rights to the coordinator, and events back", async () => {

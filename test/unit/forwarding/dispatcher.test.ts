@@ -14,7 +14,8 @@ import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 
 const holdMs = 1200
 const feed = { need: 'nearest', isRead: true, waitMs: Number.POSITIVE_INFINITY } as const
-const channelTo = (brokerId: number, hasRoom = true) => ({ brokerId, hasRoomFor: () => hasRoom }) as unknown as Channel
+const channelTo = (brokerId: number, hasSpace = true) =>
+  ({ brokerId, hasSpaceFor: () => hasSpace }) as unknown as Channel
 
 /** Partition 0 has copies on brokers 0 to 2. Partition 1 is on broker 2 alone. */
 class World {

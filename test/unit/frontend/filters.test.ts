@@ -57,7 +57,7 @@ class FakeSubscriber implements Subscriber {
   readonly sizes: number[] = []
   readonly ends: number[] = []
 
-  hasRoom(): boolean {
+  hasSpace(): boolean {
     return !this.isFull
   }
 

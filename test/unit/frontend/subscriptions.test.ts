@@ -21,7 +21,7 @@ describe('subscriptions', () => {
 
   const subscriber: Subscriber = {
     traffic: new ConnectionTraffic(0),
-    hasRoom: () => true,
+    hasSpace: () => true,
     deliver: () => undefined,
     endSubscription: ({ id }, code) => ended.push({ id, code }),
   }

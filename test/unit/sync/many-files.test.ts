@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { createDisk } from '#workers/shared/disk.js'
 import { reportsErrors } from '#workers/shared/whole-file-system.js'
-import { ManyFiles } from '#workers/sync/many-files.js'
+import { SyncfsPolicy } from '#workers/sync/many-files.js'
 import { MemoryDisk, type MemoryDiskOptions } from '../../../bench/support/memory-disk.js'
 import { Random } from '../../../bench/support/random.js'
 
@@ -15,7 +15,7 @@ const paths = ['/data/a', '/data/b', '/data/c']
 
 class Case {
   readonly disk: MemoryDisk
-  readonly many: ManyFiles
+  readonly many: SyncfsPolicy
   nowMs = 0
   /** How long the next whole sync takes. */
   takesMs = 1
@@ -36,7 +36,7 @@ class Case {
     this.disk.makeFolder('/data')
     for (const path of paths) this.disk.write(this.disk.open(path, 'create'), new Uint8Array([1]), 0)
     const { isAllowed = true } = options
-    this.many = new ManyFiles({ disk: this.disk, folder: '/data', isAllowed, fromCount: 3, clock: () => this.nowMs })
+    this.many = new SyncfsPolicy({ disk: this.disk, folder: '/data', isAllowed, fromCount: 3, clock: () => this.nowMs })
   }
 }
 

@@ -9,7 +9,7 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { PendingOffsets } from '#core/coordinators/group/pending-offsets.js'
 import { ProducerState } from '#core/storage/log/producer-state.js'
 import { refusalOfTransaction } from '#workers/shard/transactions.js'
-import { RecordJournal } from '#core/coordinators/group/record-journal.js'
+import { PendingRecords } from '#core/coordinators/group/record-journal.js'
 
 describe('transactions in one place', () => {
   it('are limited while an open one keeps aborted ones ahead of readers', () => {
@@ -37,7 +37,7 @@ describe('transactions in one place', () => {
   })
 
   it('may have only so many bytes of offsets pending', () => {
-    const pending = new PendingOffsets(new RecordJournal(), new SharedBudget(1 << 30))
+    const pending = new PendingOffsets(new PendingRecords(), new SharedBudget(1 << 30))
     const add = (partition: number) => () => {
       const offsets = [
         {

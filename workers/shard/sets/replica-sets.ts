@@ -59,8 +59,8 @@ export class ReplicaSets implements SetContext, ReplicaSetHost, PeerReceiver {
     const { smallestJournalBytes, network } = options.replication
     const { config, storageId = '', shardCount } = options.settings
     const { largestBatchBytes = 0 } = options.replication
-    const hasRoom = journal.lapBytes >= smallestJournalBytes && journal.largestEntryBytes > largestBatchBytes
-    assert(hasRoom, 'a journal is smaller than other brokers think')
+    const hasSpace = journal.lapBytes >= smallestJournalBytes && journal.largestEntryBytes > largestBatchBytes
+    assert(hasSpace, 'a journal is smaller than other brokers think')
     this.shard = shard
     this.options = options
     this.network = network

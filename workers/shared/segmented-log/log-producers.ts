@@ -204,7 +204,7 @@ export class LogProducers {
   /**
    * Like `cover`, but synchronous. For an open, which then deletes the segments below the one that begins at `offset`.
    */
-  coverAtOpen(offset: number, recoveryOffset: number, makeRoom: () => void): void {
+  coverAtOpen(offset: number, recoveryOffset: number, makeSpace: () => void): void {
     const { disk, folder } = this.segments
     const { snapshots } = this
     snapshots.find(disk.list(folder))
@@ -216,7 +216,7 @@ export class LogProducers {
         replaceNow(disk, snapshots.pathOf(offset), bytes)
       } catch (error) {
         if (systemErrorCode(error) !== 'ENOSPC') throw error
-        makeRoom()
+        makeSpace()
         replaceNow(disk, snapshots.pathOf(offset), bytes)
       }
     }

@@ -13,7 +13,7 @@ import { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'
 import { recoverSegment, type TrustedPart } from './segment-recovery.js'
 import { finishSwaps } from './segment-swap.js'
-import { rewriteRange, UnprovenBytes } from './unproven-bytes.js'
+import { rewriteRange, UnsyncedTail } from './unproven-bytes.js'
 
 /** What was found above the recovery point. */
 export interface OpenReport {
@@ -31,7 +31,7 @@ interface OpenedLog {
   /** The names of the files that remain in the folder. */
   readonly names: readonly string[]
   readonly report: OpenReport
-  readonly unproven: UnprovenBytes
+  readonly unproven: UnsyncedTail
 }
 
 /** Fills `segments` from the folder. Throws SEGMENT_DAMAGED when bytes below the point are missing or damaged. */
@@ -106,7 +106,7 @@ function trustedPartOf(segment: Segment, point: DurablePoint | undefined): Trust
 }
 
 class Opening {
-  readonly unproven = new UnprovenBytes()
+  readonly unproven = new UnsyncedTail()
   report = nothingFound
   private readonly segments: SegmentList
   private readonly point: DurablePoint | undefined

@@ -46,7 +46,7 @@ class EntryFile {
   }
 
   /** Allocates one entry and returns where it starts. */
-  room(): number {
+  reserve(): number {
     const at = this.count * this.entryBytes
     if (at + this.entryBytes > this.bytes.length) {
       const larger = new Uint8Array(Math.max(this.bytes.length * 2, initialEntryCount * this.entryBytes))
@@ -152,7 +152,7 @@ export class SegmentIndex {
   }
 
   addOffset(relativeOffset: number, position: number): void {
-    const at = this.offsets.room()
+    const at = this.offsets.reserve()
     this.offsets.view.setInt32(at, relativeOffset)
     this.offsets.view.setInt32(at + 4, position)
   }
@@ -160,7 +160,7 @@ export class SegmentIndex {
   /** Adds the largest timestamp so far, unless the last entry already covers it. */
   addTime(timestamp: number, relativeOffset: number): void {
     if (timestamp < 0 || timestamp <= this.lastTimestamp) return
-    const at = this.times.room()
+    const at = this.times.reserve()
     writeInt64(this.times.view, at, timestamp)
     this.times.view.setInt32(at + 8, relativeOffset)
   }

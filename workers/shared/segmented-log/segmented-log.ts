@@ -37,7 +37,7 @@ import { readBatches } from './sequential-read.js'
 import { SyncList, type SyncWork } from './sync-list.js'
 import { findByTimestamp, findLargestTimestamp, newerOf } from './timestamp-search.js'
 import { truncateSegments } from './truncation.js'
-import { UnprovenBytes } from './unproven-bytes.js'
+import { UnsyncedTail } from './unproven-bytes.js'
 
 /** The entries of a topic's configuration that its log obeys. */
 export type SegmentedLogConfig = Pick<
@@ -63,7 +63,7 @@ export class SegmentedLog {
   private readonly segments: SegmentList
   private readonly logProducers: LogProducers
   private startOffset = 0
-  private unproven = new UnprovenBytes()
+  private unproven = new UnsyncedTail()
   /** Segments are missing that the recovery point still counted as part of the log. */
   lacksStart = false
   private durable: DurablePoint = { endOffset: 0, position: 0 }

@@ -17,7 +17,7 @@ interface Range {
   readonly end: number
 }
 
-export class UnprovenBytes {
+export class UnsyncedTail {
   private ranges: Range[] = []
 
   /** Adds the range from `start` to the segment's end, and the segment's indexes. */

@@ -48,7 +48,7 @@ export class RecordWriter {
   }
 
   /** Returns whether the record is certain to fit with those that wait for `flush`. */
-  hasRoomFor({ key, value, headers }: NewRecord): boolean {
+  hasSpaceFor({ key, value, headers }: NewRecord): boolean {
     const builder = this.builders.get(this.partitionOf(key)) ?? new RecordBatchBuilder(0)
     return builder.sizeWith(key, value, headers) <= this.maxBatchBytes
   }

@@ -144,14 +144,14 @@ export class TopicTail {
   }
 
   private shift(): void {
-    const wasFull = !this.hasRoom()
+    const wasFull = !this.hasSpace()
     this.queuedBytes -= this.queue.shift()!.sizeBytes
-    if (wasFull && this.hasRoom()) this.call.resumeSubscriptions()
+    if (wasFull && this.hasSpace()) this.call.resumeSubscriptions()
   }
 
   // ---- for the subscriptions
 
-  hasRoom(): boolean {
+  hasSpace(): boolean {
     return this.queuedBytes < queueBytes
   }
 

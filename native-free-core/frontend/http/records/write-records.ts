@@ -82,7 +82,7 @@ async function storeLines(call: Call, writer: RecordWriter): Promise<void> {
     for await (const lines of linesOf(call, writer.maxJsonBytes)) {
       for (const line of lines) {
         const record = recordOf(call, line, charset)
-        if (record !== undefined && !writer.hasRoomFor(record)) await flush()
+        if (record !== undefined && !writer.hasSpaceFor(record)) await flush()
         if (record !== undefined) writer.add(record)
         addedCount++
       }

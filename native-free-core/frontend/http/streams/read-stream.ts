@@ -49,7 +49,7 @@ function follow(call: Call, offset: string, write: (chunk: StreamChunk) => void)
   const following = streamsOf(call.services).follow(call, nameOf(call), offset, {
     onChunk(chunk) {
       write(chunk)
-      if (call.isClosed || call.hasRoom()) return true
+      if (call.isClosed || call.hasSpace()) return true
       void call.drained().then(() => following.resume())
       return false
     },
