@@ -9,7 +9,7 @@
 import { readFileSync } from 'node:fs'
 import { checkAssignmentLimits } from '#core/cluster/placement/assignment-limits.js'
 import { factorOf, homeOf } from '#core/cluster/placement/partition-load.js'
-import { shareOf } from '#core/cluster/status/shares.js'
+import { shareOf } from '#core/cluster/status/partition-counts.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'

@@ -13,7 +13,7 @@ import type {
   ToPeerWorker,
 } from '#core/threads/mailbox/peer-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
-import { Admission } from './admission.js'
+import { Admission } from './peer-acceptance.js'
 import { ChannelRelay, type SendToMain } from './channel-relay.js'
 import type { Connection } from './connection.js'
 import { Dialler, type DiallerHost } from './dialler.js'

@@ -9,7 +9,7 @@
  *        |-------------- handshake, then one lane ------------->|
  */
 import { RelaySearch } from '#core/cluster/links/relay-search.js'
-import type { Admission } from './admission.js'
+import type { Admission } from './peer-acceptance.js'
 import type { ChannelRelay } from './channel-relay.js'
 import type { Connection } from './connection.js'
 import type { FaultyLinks } from './faulty-links.js'

@@ -13,7 +13,7 @@ import { RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import { type Disk, systemErrno, systemErrorCode } from '../shared/disk.js'
 import { fillWithZeros } from '../shared/journal-file.js'
 import { publishFile } from '../shared/publish-file.js'
-import { SyncfsPolicy, type SyncfsPolicyOptions } from './many-files.js'
+import { SyncfsPolicy, type SyncfsPolicyOptions } from './syncfs-policy.js'
 
 export interface SyncMailbox {
   readonly requests: SharedArrayBuffer

@@ -12,7 +12,7 @@ import { fenceDisk } from '../shared/lock-fence.js'
 import { recoverDataFolder } from '../shared/recovery.js'
 import { ended, type ThreadPort } from '../shared/thread-port.js'
 import { waitForDescriptors } from '../shared/wait-for-descriptors.js'
-import { defaultManyFiles } from './many-files.js'
+import { defaultManyFiles } from './syncfs-policy.js'
 import { SyncLoop } from './sync-loop.js'
 
 export class SyncThread {

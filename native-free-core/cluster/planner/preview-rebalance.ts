@@ -11,7 +11,7 @@ import type { SetKind } from '../placement/new-sets.js'
 import { homeOf } from '../placement/partition-load.js'
 import { brokersAt } from '../placement/placement-change.js'
 import type { Step } from '../placement/placement-commands.js'
-import { nameOf, type Share, shareOf } from '../status/shares.js'
+import { nameOf, type Share, shareOf } from '../status/partition-counts.js'
 import { balancingMoves, evenLeaders, holdersOf, kindsInUse, nextSwap } from './balance.js'
 
 export interface RebalancePreview {

@@ -4,7 +4,7 @@
  * Runs on: main. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Identity } from './admission.js'
+import type { Identity } from './join-policy.js'
 
 export type FoundingStep =
   | { readonly kind: 'join'; readonly members: readonly Identity[] }

@@ -10,7 +10,7 @@ import type { ClusterState } from '../placement/cluster-state.js'
 import { isNumber, isText, objectOf } from '#core/base/text/json-shape.js'
 import { brokerStateOf } from './describe-cluster.js'
 import { brokenLinksOf } from './link-faults.js'
-import { listed, spanText } from './shares.js'
+import { listed, spanText } from './partition-counts.js'
 
 interface Entry {
   readonly timeMs: number

@@ -15,7 +15,7 @@ import { MemberPlan } from '../planner/plan-members.js'
 import { waitingToMove } from '../planner/plan-moves.js'
 import { brokenLinksOf, faultOf } from './link-faults.js'
 import { isBehind, problemsOf } from './problems.js'
-import { nameOf, shareOf } from './shares.js'
+import { nameOf, shareOf } from './partition-counts.js'
 
 interface Circumstances extends Pick<ClusterDocument, 'metadataLeader' | 'events'> {
   readonly links: readonly PeerLink[]

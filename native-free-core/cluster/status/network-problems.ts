@@ -7,7 +7,7 @@ import type { ClusterState } from '../placement/cluster-state.js'
 import type { Minority } from '../reports/leaders.js'
 import type { LinkFault } from '../reports/peers.js'
 import { faultOf } from './link-faults.js'
-import { listed, spanText } from './shares.js'
+import { listed, spanText } from './partition-counts.js'
 
 /** Beyond this number, the remaining links are summarized as one problem. */
 const maxLinks = 6

@@ -14,7 +14,7 @@ import { MemberPlan } from '../planner/plan-members.js'
 import { waitingToMove } from '../planner/plan-moves.js'
 import { faultOf } from './link-faults.js'
 import { cutOffProblem, linkProblems, silenceOf } from './network-problems.js'
-import { listed, partitionsText, spanText } from './shares.js'
+import { listed, partitionsText, spanText } from './partition-counts.js'
 
 type Problems = Generator<ClusterProblem>
 

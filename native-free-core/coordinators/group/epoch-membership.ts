@@ -29,7 +29,7 @@ import {
 import type { Listener } from './assignment-notifier.js'
 import { hasMore, PartitionMap, type PartitionSet } from './partition-map.js'
 import type { PatternCache } from './pattern-cache.js'
-import type { PendingRecords } from './record-journal.js'
+import type { PendingRecords } from './pending-records.js'
 
 /** What a group needs of its coordinator. */
 export interface GroupHost {

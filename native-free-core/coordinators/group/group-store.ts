@@ -13,7 +13,7 @@ import { encodeRecord, type GroupRecord } from './group-records.js'
 import type { StoredOffset } from './offset-table.js'
 import { itemsOfRecord, Pace } from './pace.js'
 import { PendingOffsets } from './pending-offsets.js'
-import type { PendingRecords } from './record-journal.js'
+import type { PendingRecords } from './pending-records.js'
 import { refusals } from './refusals.js'
 
 export class GroupStore {

@@ -4,7 +4,7 @@
  */
 import type { Group } from './group.js'
 import type { GroupStore } from './group-store.js'
-import type { PendingRecords } from './record-journal.js'
+import type { PendingRecords } from './pending-records.js'
 import { assign, type TopicSource } from './target-assignment.js'
 
 export type Work = Generator<undefined, void>

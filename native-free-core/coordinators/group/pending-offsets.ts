@@ -13,7 +13,7 @@ import { bool, encode, i16, i32, i64, list, struct, text, uuid, type ValueOf } f
 import type { SharedBudget } from '../common/shared-budget.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { isSerialAfter } from '#core/storage/transactions/marker.js'
-import type { PendingRecords } from './record-journal.js'
+import type { PendingRecords } from './pending-records.js'
 
 const offsetShape = struct({
   group: text,

@@ -8,7 +8,7 @@ import { isCount, listOf } from '#core/base/text/json-shape.js'
 import type { RecoveryList, RecoveryRisk } from '#core/cluster/status/management.js'
 import { maxSteps } from '#core/cluster/placement/placement-commands.js'
 import { planRecoveries, type Recovery } from '#core/cluster/planner/plan-recovery.js'
-import { partitionsText } from '#core/cluster/status/shares.js'
+import { partitionsText } from '#core/cluster/status/partition-counts.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ControlOptions } from './control-options.js'
 

@@ -4,7 +4,7 @@
  */
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
 import type { RebalancePreview } from '#core/cluster/planner/preview-rebalance.js'
-import { listed } from '#core/cluster/status/shares.js'
+import { listed } from '#core/cluster/status/partition-counts.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { idsText } from '../cluster/cluster-lines.js'
 import { clusterOf, manage, waitUntil } from '../cluster/cluster-requests.js'

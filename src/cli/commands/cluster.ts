@@ -2,7 +2,7 @@
  * `cluster status`.
  * Runs on: main. Touches: the client, stdout.
  */
-import { statusFromMajority } from '../cluster/better-status.js'
+import { statusFromMajority } from '../cluster/status-from-majority.js'
 import { clusterLines, isBroken } from '../cluster-view.js'
 import type { Invocation } from '../environment.js'
 import { notice, printJson, printLine } from '../output.js'

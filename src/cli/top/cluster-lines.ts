@@ -3,7 +3,7 @@
  * Runs on: main. Touches: nothing.
  */
 import type { BrokerStatus, ClusterDocument } from '#core/cluster/status/cluster-document.js'
-import { spanText } from '#core/cluster/status/shares.js'
+import { spanText } from '#core/cluster/status/partition-counts.js'
 import { Line, type Style } from '#src/terminal/line.js'
 import { countText, latencyText, percentText } from '#core/base/text/quantities.js'
 import { printable } from '#src/terminal/text-width.js'

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai'
 import { startBroker } from '#src/broker/start-broker.js'
-import { statusFromMajority } from '#src/cli/cluster/better-status.js'
+import { statusFromMajority } from '#src/cli/cluster/status-from-majority.js'
 import { clusterWithout } from '../../support/cluster-documents.js'
 
 describe('a better status', () => {

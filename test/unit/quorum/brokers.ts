@@ -5,7 +5,7 @@
 import { copyIdOf } from '#core/cluster/placement/cluster-image.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { confStateOf, type RaftSnapshot } from '#core/cluster/metadata/raft/raft-types.js'
-import type { Identity } from '#core/cluster/quorum/admission.js'
+import type { Identity } from '#core/cluster/quorum/join-policy.js'
 import { foundingSnapshot } from '#core/cluster/quorum/first-snapshot.js'
 
 export const clusterId = 'c'.repeat(32)

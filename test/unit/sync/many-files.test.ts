@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { createDisk } from '#workers/shared/disk.js'
 import { reportsErrors } from '#workers/shared/whole-file-system.js'
-import { SyncfsPolicy } from '#workers/sync/many-files.js'
+import { SyncfsPolicy } from '#workers/sync/syncfs-policy.js'
 import { MemoryDisk, type MemoryDiskOptions } from '../../../bench/support/memory-disk.js'
 import { Random } from '../../../bench/support/random.js'
 

@@ -9,7 +9,7 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { PendingOffsets } from '#core/coordinators/group/pending-offsets.js'
 import { ProducerState } from '#core/storage/log/producer-state.js'
 import { refusalOfTransaction } from '#workers/shard/transactions.js'
-import { PendingRecords } from '#core/coordinators/group/record-journal.js'
+import { PendingRecords } from '#core/coordinators/group/pending-records.js'
 
 describe('transactions in one place', () => {
   it('are limited while an open one keeps aborted ones ahead of readers', () => {

@@ -19,7 +19,7 @@ import type {
 import type { Disk } from '../../shared/disk.js'
 import { BatchFilter, emptied } from './batch-filter.js'
 import { findDeadRecords } from './dead-records.js'
-import { groupsOf } from './groups.js'
+import { groupsOf } from './segment-groups.js'
 import { AbortedBatches } from './aborted-batches.js'
 import { SegmentStage } from './segment-stage.js'
 import { type Work, Workspace } from './workspace.js'

@@ -13,7 +13,7 @@ import { Segment } from './segment.js'
 import type { SegmentList } from './segment-list.js'
 import { recoverSegment, type TrustedPart } from './segment-recovery.js'
 import { finishSwaps } from './segment-swap.js'
-import { rewriteRange, UnsyncedTail } from './unproven-bytes.js'
+import { rewriteRange, UnsyncedTail } from './unsynced-tail.js'
 
 /** What was found above the recovery point. */
 export interface OpenReport {

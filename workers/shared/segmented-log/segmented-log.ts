@@ -37,7 +37,7 @@ import { readBatches } from './sequential-read.js'
 import { SyncList, type SyncWork } from './sync-list.js'
 import { findByTimestamp, findLargestTimestamp, newerOf } from './timestamp-search.js'
 import { truncateSegments } from './truncation.js'
-import { UnsyncedTail } from './unproven-bytes.js'
+import { UnsyncedTail } from './unsynced-tail.js'
 
 /** The entries of a topic's configuration that its log obeys. */
 export type SegmentedLogConfig = Pick<

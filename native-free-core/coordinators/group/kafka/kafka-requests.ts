@@ -14,7 +14,7 @@ import type { Fence, OffsetRequests } from '../offset-requests.js'
 import { refusals } from '../refusals.js'
 import { ClassicRequests } from './classic-requests.js'
 import { ConsumerHeartbeats } from './consumer-heartbeats.js'
-import { downgradeIfDue } from './migration.js'
+import { downgradeIfDue } from './protocol-upgrade.js'
 import { MixedRequests } from './mixed-requests.js'
 import { type MemberName, namedMember } from './named-member.js'
 

@@ -13,7 +13,7 @@ import type { CoordinatorParts, MemberRequests } from '../member-requests.js'
 import { refusals } from '../refusals.js'
 import { assignmentOf, epochFactsOf, setOf } from './classic-consumers.js'
 import type { ClassicFacts } from './classic-member.js'
-import { isReplaceable } from './migration.js'
+import { isReplaceable } from './protocol-upgrade.js'
 import { type MemberName, namedMember } from './named-member.js'
 
 export class MixedRequests {

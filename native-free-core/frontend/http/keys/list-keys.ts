@@ -15,7 +15,7 @@ import { type ListedKey, type ListPartition, type ListPlace, listTopicKeys } fro
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
 import { invalid, shown } from '../problem.js'
-import { offsetsOf, partitionsOf, type Place, placesOf } from '../records/places.js'
+import { offsetsOf, partitionsOf, type Place, placesOf } from '../records/partition-ranges.js'
 import { readDefaults } from '../records/read-records.js'
 import { TopicTail } from '../records/topic-tail.js'
 import { requestEnded } from '../request-body.js'

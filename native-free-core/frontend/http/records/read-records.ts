@@ -11,7 +11,7 @@ import type { Call } from '../call.js'
 import { invalid } from '../problem.js'
 import type { RecordText } from '../record-formats.js'
 import { arrayOf, sendLive } from './live-answer.js'
-import { offsetsOf, outOfRange, partitionsOf, type Place, placesOf, readStart } from './places.js'
+import { offsetsOf, outOfRange, partitionsOf, type Place, placesOf, readStart } from './partition-ranges.js'
 import { type PageRequest, readPage } from './record-page.js'
 import { TopicTail } from './topic-tail.js'
 

@@ -9,7 +9,7 @@ import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
 import type { RecordText } from '../record-formats.js'
-import { offsetsOf, type Place } from './places.js'
+import { offsetsOf, type Place } from './partition-ranges.js'
 import { scan } from './scan.js'
 import { type ReadOptions, TopicTail } from './topic-tail.js'
 

@@ -10,7 +10,7 @@ import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
 import { invalid } from '../problem.js'
 import type { NewRecord } from '../record-formats.js'
-import { eachOf } from './places.js'
+import { eachOf } from './partition-ranges.js'
 import { explained, type Producer } from './producer-headers.js'
 
 export interface Stored {

@@ -14,7 +14,7 @@ import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Call } from '../call.js'
 import type { RecordText, RecordTexts } from '../record-formats.js'
 import { requestEnded } from '../request-body.js'
-import { eachOf } from './places.js'
+import { eachOf } from './partition-ranges.js'
 
 export interface ReadOptions {
   readonly filter?: string | undefined
