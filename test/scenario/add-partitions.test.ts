@@ -46,6 +46,8 @@ describe('adding partitions', () => {
         .catch((error) => error.name)
     expect(await refusal('between', 1)).to.equal('INVALID_PARTITIONS')
     expect(await refusal('between', 10_001)).to.equal('INVALID_PARTITIONS')
+    expect(await refusal('between', 100_000)).to.equal('INVALID_PARTITIONS')
+    expect(await refusal('none', 20_000)).to.equal('INVALID_PARTITIONS')
     expect(await refusal('none', 2)).to.equal('UNKNOWN_TOPIC_OR_PARTITION')
     await client.admin().alterTopicConfig('between', { 'key.index': 'latest' })
     expect(await refusal('between', 2)).to.equal('INVALID_PARTITIONS')

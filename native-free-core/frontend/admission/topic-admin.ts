@@ -7,7 +7,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { plainTopicEntries } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { checkFeatureLevel } from '#core/cluster/metadata/feature-level.js'
-import { encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { checkCommand, encodeCommand, type MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
 import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
@@ -82,9 +82,12 @@ export class TopicAdmin {
   addPartitions(caller: AdmittedCaller, request: NewPartitions): Promise<void> {
     const { name, partitions, assignment = [] } = request
     const { placement, shown } = this.placementOf(assignment)
-    return this.run(caller, 'AddPartitions', request, { partitions, ...shown }, (apply) =>
-      apply({ type: 'addPartitions', ...placement, name, partitions }),
-    )
+    return this.run(caller, 'AddPartitions', request, { partitions, ...shown }, (apply) => {
+      const command = { type: 'addPartitions', ...placement, name, partitions } as const
+      // Check the range first, so that an impossible count isn't reported as a lack of capacity.
+      checkCommand(command)
+      return apply(command)
+    })
   }
 
   alterConfigs(caller: AdmittedCaller, request: NewConfigs): Promise<void> {
