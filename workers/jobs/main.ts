@@ -3,6 +3,7 @@
  * Runs on: job workers. Touches: segment files (reads), temporary files.
  */
 import { createDisk } from '../shared/disk.js'
+import { lowerThreadPriority } from '../shared/lower-thread-priority.js'
 import { type CompactionJob, runCompaction } from './compaction/run-compaction.js'
 import { scrub } from './scrub.js'
 
@@ -11,6 +12,7 @@ export type Job =
   | { readonly kind: 'scrub'; readonly dataFolder: string; readonly bytesPerSecond: number }
 
 export default function run(job: Job): unknown {
+  lowerThreadPriority()
   if (job.kind === 'compact') return runCompaction(job)
   return scrub(createDisk(), job.dataFolder, job.bytesPerSecond)
 }

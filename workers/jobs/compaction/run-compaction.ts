@@ -7,7 +7,6 @@ import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promi
 import type { MessagePort } from 'node:worker_threads'
 import type { CompactionPlan, CompactionResult } from '#core/threads/mailbox/compaction-messages.js'
 import { loadDisk } from '../../shared/disk.js'
-import { lowerThreadPriority } from '../../shared/lower-thread-priority.js'
 import { installNativeCrc32c } from '../../shared/native-crc32c.js'
 import { compact } from './compact.js'
 
@@ -25,7 +24,6 @@ export interface CompactionJob {
 const sliceBytes = 256 * 1024
 
 export async function runCompaction(job: CompactionJob): Promise<CompactionResult> {
-  lowerThreadPriority()
   installNativeCrc32c()
   const rate = new Float64Array(job.bytesPerSecond)
   const work = compact(await loadDisk(job), job.plan)
