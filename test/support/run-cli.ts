@@ -8,8 +8,8 @@ import { type CommandResult, runCommand } from './command-runner.js'
 
 const cliFile = fileURLToPath(new URL('./cli-main.js', import.meta.url))
 
-/** These commands start threads or processes, or take over signals. */
-const longCommands = ['broker', 'bench', 'local', 'migrate']
+/** These start threads or processes, take over signals, or change the process's user. */
+const ownProcessWords = ['broker', 'bench', 'local', 'migrate', '--user']
 
 export type CliResult = CommandResult
 
@@ -36,7 +36,7 @@ export function runCli(args: readonly string[], options: CliOptions = {}): Promi
 function needsOwnProcess(args: readonly string[], { env = {}, userId, isUnread, onOutput }: CliOptions): boolean {
   const configuresNode = Object.keys(env).some((name) => name.startsWith('NODE_'))
   const actsOnProcess = userId !== undefined || isUnread === true || onOutput !== undefined
-  return configuresNode || actsOnProcess || args.some((arg) => longCommands.includes(arg))
+  return configuresNode || actsOnProcess || args.some((arg) => ownProcessWords.includes(arg))
 }
 
 function runInOwnProcess(args: readonly string[], env: NodeJS.ProcessEnv, options: CliOptions): Promise<CliResult> {
