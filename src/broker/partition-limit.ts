@@ -73,7 +73,8 @@ export class PartitionLimit {
     // here.
     const copies = this.heldByBroker().reduce((sum, held) => sum + held, more)
     if (more <= 0 || this.shareOfCopies(copies) <= this.maxPartitions) return
-    const what = `each broker would hold ${this.shareOfCopies(copies)} partitions, and has room for ${this.maxPartitions}`
+    const share = this.shareOfCopies(copies)
+    const what = `each broker would hold ${share} partitions, and has room for ${this.maxPartitions}`
     throw new StreamBusError('TOO_MANY_PARTITIONS', `with ${factor} copies, ${what}`, { remedy: this.remedy })
   }
 
