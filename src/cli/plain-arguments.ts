@@ -9,14 +9,16 @@ export interface BrokerOptions {
   readonly port?: number
   readonly kafkaPort?: number
   readonly dataFolder?: string
+  readonly tokensFile?: string
 }
 
 /** Returns the `broker` options that map to configuration keys, and override the file and the environment. */
-export function overridesOf({ port, kafkaPort, dataFolder }: BrokerOptions): Partial<BrokerConfig> {
+export function overridesOf({ port, kafkaPort, dataFolder, tokensFile }: BrokerOptions): Partial<BrokerConfig> {
   return {
     ...(port === undefined ? {} : { port }),
     ...(kafkaPort === undefined ? {} : { kafkaPort }),
     ...(dataFolder === undefined ? {} : { dataFolder }),
+    ...(tokensFile === undefined ? {} : { tokensFile }),
   }
 }
 

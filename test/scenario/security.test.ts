@@ -14,6 +14,8 @@ import { type Broker, startBroker } from '#src/broker/start-broker.js'
 import { connect } from '#src/client/index.js'
 import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { freePort } from '#src/tools/bench/free-port.js'
+import { refusal, rowOf } from '#core/frontend/auth/authorize.js'
+import { anonymous } from '#core/frontend/auth/principal.js'
 import { blocksOf } from '../docs/page-blocks.js'
 import { Authority, type Certificate } from '../support/certificates.js'
 import { frontEnds } from '../support/gateway-fixture.js'
@@ -126,6 +128,17 @@ describe('the door', function () {
       })
       expect(result.stderr).to.contain('there are no TLS').and.not.to.contain('no tokens (')
       expect(result.exitCode).to.equal(2)
+    })
+
+    it("reads --tokens-file, and warns that a client's --token-file turns nothing on", async () => {
+      write('t.yaml', '- name: a\n  roles: [root]\n')
+      const { stderr } = await runCli(['broker', '--token-file', 't.yaml', '--tokens-file', 't.yaml'], { cwd: folder })
+      expect(stderr).to.contain('To require tokens, use --tokens-file').and.contain('t.yaml:2:10: roles is ["root"]')
+    })
+
+    it('names the right that a producer lacks', () => {
+      const { message } = refusal(anonymous, rowOf('InitProducerId'), '')
+      expect(message).to.match(/lacks the right to write to any topic$/)
     })
 
     it('tells mistakes in the files of tokens and certificates, with exit code 2', async () => {

@@ -52,7 +52,9 @@ const refusalNames = {
 
 export function refusal(principal: Principal, row: MessageRow, name: string): StreamBusError {
   const kind = row.resource === 'transaction' ? 'transactional id' : row.resource
-  const what = name === '' ? `the ${kind}` : `${kind} "${name.slice(0, 300)}"`
+  // A producer id takes the right to write, but belongs to no topic.
+  const whole = kind === 'cluster' && row.operation === 'write' ? 'to any topic' : `the ${kind}`
+  const what = name === '' ? whole : `${kind} "${name.slice(0, 300)}"`
   return new StreamBusError(
     refusalNames[row.resource],
     `${principal.describe()} lacks the right to ${row.operation} ${what}`,

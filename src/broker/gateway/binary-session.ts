@@ -90,7 +90,7 @@ export class BinarySession extends Session {
     }
     if (!this.isAuthenticated && !authenticates(apiNumber, view, end)) {
       const what =
-        apiNumber === helloApi ? 'Hello came without Authenticate in the same frame' : `api ${apiNumber} came`
+        apiNumber === helloApi ? 'the client sent no token (Hello came without Authenticate)' : `api ${apiNumber} came`
       return this.reject(tokenMissing(what), () => undefined)
     }
     if (apiNumber === produceApi) return this.takeProduce(frame, view, correlationId, body, end, startedMs)

@@ -7,6 +7,7 @@ import { asPort, collectNames } from '../arguments.js'
 import { type CliEnvironment, invocationOf } from '../environment.js'
 import { type BrokerOptions, overridesOf } from '../plain-arguments.js'
 import { examples } from './examples.js'
+import type { GlobalOptions } from './global-options.js'
 
 export function addBroker(program: Command, environment: CliEnvironment): void {
   const broker = program
@@ -16,7 +17,13 @@ export function addBroker(program: Command, environment: CliEnvironment): void {
     .option('--port <N>', 'listen on this port; 0 takes a free one (default: 9400)', asPort)
     .option('--kafka-port <N>', 'accept Kafka clients on this port, usually 9092', asPort)
     .option('--data-folder <DIR>', 'keep records in this folder (default: ./data)')
-    .action(async (options: BrokerOptions) => {
+    .option('--tokens-file <FILE>', 'accept only clients with a token from this file')
+    .action(async (options: BrokerOptions, command: Command) => {
+      const { token, tokenFile } = command.optsWithGlobals<GlobalOptions>()
+      if ((token ?? tokenFile) !== undefined) {
+        const { printStderr } = await import('../output.js')
+        printStderr('warning: a broker ignores --token and --token-file. To require tokens, use --tokens-file.')
+      }
       const { runBroker } = await import('#src/broker/run-broker.js')
       const overrides = overridesOf(options)
       environment.end(await runBroker({ configFile: options.config, overrides, cliName: environment.typed }))

@@ -23,7 +23,7 @@ interface FakeSocket extends HeartbeatSocket {
   isClosed: boolean
 }
 
-describe('the pacemaker', () => {
+describe('the heartbeat sender', () => {
   let sockets: FakeSocket[]
   let news: HeartbeatReply[]
   let heartbeatSender: HeartbeatSender
@@ -88,10 +88,15 @@ describe('the pacemaker', () => {
     socket!.events.received(frameOf(2))
     expect(socket!.sent).to.have.length(2)
     const idleOf = (frame: Uint8Array) => new DataView(frame.buffer).getUint32(frame.length - 4)
+    // The sender would close a socket that leaves three heartbeats unanswered.
+    socket!.events.received(frameOf(7))
+    socket!.send = (frame) => {
+      socket!.sent.push(frame.slice())
+      queueMicrotask(() => socket!.events.received(frameOf(7)))
+    }
     await until(() => idleOf(socket!.sent.at(-1)!) >= 5)
     heartbeatSender.take({ kind: 'progress', channel: 1, beat: 7, isWaiting: true })
     const count = socket!.sent.length
-    socket!.events.received(frameOf(7))
     await until(() => socket!.sent.length > count)
     expect(idleOf(socket!.sent.at(-1)!)).to.equal(0)
   })
