@@ -3,9 +3,9 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { clockCanaries } from '../../simulation/sets/clock-canaries.js'
-import { runClockHistory } from '../../simulation/sets/clock-history.js'
-import { findSetCanary } from '../../simulation/sets/set-canaries.js'
+import { clockCanaries } from '../simulation/sets/clock-canaries.js'
+import { runClockHistory } from '../simulation/sets/clock-history.js'
+import { findSetCanary } from '../simulation/sets/set-canaries.js'
 
 describe('histories with wrong clocks', () => {
   it('delete no young record, and expire the old ones in the end', () => {

@@ -107,7 +107,7 @@ describe('deleted topics', () => {
 
   it('leave nothing that a start after a kill -9 does not know, forgotten or not', async () => {
     const seed = seedOfRun()
-    await withSeedAsync(seed, 'npm test -- test/scenario/forgotten-topics.test.ts', async (random) => {
+    await withSeedAsync(seed, 'npm test -- test/slow/forgotten-topics.test.ts', async (random) => {
       const kept: string[] = []
       for (let round = 0; round < 5; round++) await killedRound(random, round, kept)
     })

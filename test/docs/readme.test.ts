@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { blocksOf, consoleStepsOf } from '../docs/page-blocks.js'
+import { blocksOf, consoleStepsOf } from './page-blocks.js'
 import { runCli } from '../support/run-cli.js'
 
 interface Outcome {
