@@ -66,15 +66,33 @@ export const parts: readonly Part[] = [
     steps: {
       // The longest come first, so that both lanes end at about the same time.
       computing: [
-        'npm run chaos -- core --histories 1000',
-        'npm run simulate -- broker --seeds 1000 --seed 1 --processes 1',
-        'npm run simulate -- sets --seeds 40 --seed 1',
-        'npm run simulate -- transactions --seeds 6 --seed 1',
-        'npm run chaos -- storage --histories 300',
+        'npm run chaos -- core --histories 250',
+        'npm run simulate -- broker --seeds 250 --seed 1 --processes 1',
+        'npm run simulate -- sets --seeds 10 --seed 1',
+        'npm run simulate -- transactions --seeds 2 --seed 1',
         'npm run simulate -- cuts --seeds 50 --seed 1',
-        'npm run simulate -- groups --seeds 1000 --seed 1',
-        'npm run simulate -- streams --seeds 5 --seed 1',
-        'npm run simulate -- groups --kafka --seeds 200 --seed 1',
+        'npm run simulate -- groups --seeds 250 --seed 1',
+        'npm run simulate -- streams --seeds 2 --seed 1',
+        'npm run simulate -- groups --kafka --seeds 50 --seed 1',
+      ],
+    },
+  },
+  {
+    // The seeds continue where those of `simulations` end.
+    name: 'more-seeds',
+    job: 'simulations',
+    when: 'occasional',
+    paths: ['native-free-core/', 'workers/', 'test/simulation/'],
+    steps: {
+      computing: [
+        'npm run chaos -- core --histories 750',
+        'npm run simulate -- broker --seeds 750 --seed 251 --processes 1',
+        'npm run simulate -- sets --seeds 30 --seed 11',
+        'npm run chaos -- storage --histories 300',
+        'npm run simulate -- transactions --seeds 4 --seed 3',
+        'npm run simulate -- groups --seeds 750 --seed 251',
+        'npm run simulate -- streams --seeds 3 --seed 3',
+        'npm run simulate -- groups --kafka --seeds 150 --seed 51',
       ],
     },
   },
@@ -176,11 +194,8 @@ export const parts: readonly Part[] = [
     when: 'ordinary',
     paths: [...product, ...mocha, ...helpers, 'test/cluster/', 'deploy/', 'tools/cluster.mjs', 'tools/porcupine/'],
     steps: {
-      busy: [
-        'npm run test:cluster',
-        'npm run chaos -- transactions --minutes 0.4',
-        'npm run chaos -- cluster-power --rounds 2',
-      ],
+      waiting: ['npm run test:cluster'],
+      busy: ['npm run chaos -- transactions --minutes 0.4', 'npm run chaos -- cluster-power --rounds 2'],
     },
   },
   {

@@ -24,10 +24,14 @@ describe('the selection of CI', () => {
   })
 
   it('has every ordinary part when product code has changed, or when there is no base', () => {
-    for (const path of ['native-free-core/base/a.ts', 'workers/shard/a.ts', 'src/broker/a.ts', 'test/support/a.ts']) {
-      expect(selected([path]), path).to.deep.equal(ordinary)
-    }
+    for (const path of ['src/broker/a.ts', 'test/support/a.ts']) expect(selected([path]), path).to.deep.equal(ordinary)
     expect(selected('unknown')).to.deep.equal(ordinary)
+  })
+
+  it('has all seeds of the simulations too when the core or a worker has changed', () => {
+    for (const path of ['native-free-core/base/a.ts', 'workers/shard/a.ts']) {
+      expect(selected([path]), path).to.have.members([...ordinary, 'more-seeds'])
+    }
   })
 
   it('has every ordinary part when a path is unknown, and names that path', () => {
