@@ -120,7 +120,8 @@ describe('a migration', () => {
       await plant(source, 'orders', logs, random)
       await commit(source, 'billing', 'orders', logs[0]!.endOffset - 1)
       const run = (...words: string[]) => cli('orders', ...words)
-      const copy = await run('copy', '--until-caught-up')
+      // With the default, a slow machine would find the source idle and report the next phase.
+      const copy = await run('copy', '--until-caught-up', '--idle', '1h')
       expect(copy, copy.stderr).to.include({ exitCode: 0 })
       expect(copy.stderr)
         .to.include('1 group to move from Kafka to StreamBus')

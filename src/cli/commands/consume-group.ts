@@ -48,7 +48,7 @@ export async function consumeInGroup(
       partitions.add(added)
     },
     onRevoked: async (removed) => {
-      await positions.storeAll()
+      await positions.release(removed)
       partitions.remove(removed)
     },
     onLost: (removed) => {

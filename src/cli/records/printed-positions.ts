@@ -14,6 +14,7 @@ export class PrintedPositions {
   private readonly onError: (message: string) => void
   private readonly printed = new Map<string, ConsumedPlace>()
   private readonly stored = new Map<string, number>()
+  private readonly released = new Set<string>()
   private readonly timer: ReturnType<typeof setInterval>
   private storing: Promise<void> = Promise.resolve()
   private isStoring = false
@@ -35,7 +36,14 @@ export class PrintedPositions {
     for (const one of partitions) {
       this.printed.delete(keyOf(one))
       this.stored.delete(keyOf(one))
+      this.released.delete(keyOf(one))
     }
+  }
+
+  /** Makes the last commit for revoked partitions. A later one could arrive after the member has left. */
+  async release(partitions: readonly TopicPartition[]): Promise<void> {
+    await this.storeAll()
+    for (const one of partitions) this.released.add(keyOf(one))
   }
 
   /** Never rejects. */
@@ -58,6 +66,7 @@ export class PrintedPositions {
       const key = keyOf({ topic, partition })
       if (nextOffset > (places.get(key)?.nextOffset ?? -1)) places.set(key, { topic, partition, nextOffset })
     }
+    for (const key of this.released) places.delete(key)
     return [...places.values()].filter((place) => place.nextOffset > (this.stored.get(keyOf(place)) ?? -1))
   }
 

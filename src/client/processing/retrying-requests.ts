@@ -21,14 +21,16 @@ export class RetryingRequests {
   }
 
   /**
-   * `callOf` builds the request for each attempt. Rejects on an error that is not retriable, or when `signal` aborts.
+   * `callOf` builds the request for each attempt. Rejects on an error that is not retriable, when `signal` aborts, or
+   * when the client is closed.
    */
   async ask<Response>(callOf: () => Call<Response>, signal: AbortSignal): Promise<Response> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.connection.request(callOf(), { signal })
       } catch (error) {
-        if (signal.aborted || !StreamBusError.is(error) || !error.retriable) throw error
+        const hasEnded = signal.aborted || this.connection.state === 'closed'
+        if (hasEnded || !StreamBusError.is(error) || !error.retriable) throw error
         if (attempt % warnAfterAttempts === 0) this.warn(error)
       }
       await delay(backoffMs(attempt, backoff, Math.random()), signal)
