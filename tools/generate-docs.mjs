@@ -184,6 +184,15 @@ function renderLimits({ limitTable, brokerConfigRows, topicConfigRows, valueText
 }
 
 function renderMetrics({ metricRows }) {
+  const rows = Object.entries(metricRows).flatMap(([key, row]) => {
+    if (!row.alias) return [[key, row]]
+    const labels = [row.alias.label, ...row.labels.slice(1)]
+    const alias = { type: row.type, unit: row.unit, labels, help: `Another name for \`${key}\`.` }
+    return [
+      [key, row],
+      [row.alias.name, alias],
+    ]
+  })
   return [
     '# Metrics',
     '',
@@ -191,7 +200,7 @@ function renderMetrics({ metricRows }) {
     '',
     '| Name | Type | Unit | Labels | Meaning |',
     '|---|---|---|---|---|',
-    ...Object.entries(metricRows).map(([key, row]) =>
+    ...rows.map(([key, row]) =>
       cells([
         `\`${row.name ?? key}\``,
         row.type ?? '',
