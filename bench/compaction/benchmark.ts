@@ -30,7 +30,7 @@ export const benchmark = defineBenchmark({
         seconds: { title: 'compacted after, s' },
         addedMB: { title: 'memory added, MB' },
         peakMB: { title: 'peak memory, MB', isDetail: true },
-        calmP99Ms: { title: "a producer's P99 before and after, ms" },
+        calmP99Ms: { title: "a producer's P99 without compaction, ms" },
         p99Ms: { title: 'its P99 meanwhile, ms' },
       },
       aims: [
