@@ -3,6 +3,7 @@
  * Runs on: peer worker. Touches: its socket.
  */
 import type { OnReadOpts, Socket } from 'node:net'
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { FrameReader } from './frame-reader.js'
 import { noBytes, wireBytesOf, wireHeadBytes } from './wire.js'
@@ -99,7 +100,7 @@ export class Connection {
     filling.writeDoubleLE(0, end - 8)
     filling.writeUInt32LE(body.length, at)
     filling.writeUInt32LE(kind, at + 4)
-    filling.set(body, at + wireHeadBytes)
+    copyBytes(body, filling, at + wireHeadBytes)
     this.sentFrames++
     this.queued(end)
     return true

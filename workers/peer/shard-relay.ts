@@ -2,6 +2,7 @@
  * Moves frames between one shard's peer rings and the sockets. It never waits: what doesn't fit is dropped.
  * Runs on: peer worker. Touches: the shard's peer rings and its doorbell.
  */
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import type { ReplySource } from '#core/frontend/shards/reply-pump.js'
 import { PeerFrame, PeerFrameType, type PeerRings } from '#core/threads/mailbox/peer-frames.js'
 import { Doorbell } from '#core/threads/ring/doorbell.js'
@@ -32,7 +33,7 @@ export class ShardRelay implements ReplySource {
     if (frame.length > largestBodyBytes(incoming.bytes.length)) return
     const at = incoming.claim(type, frame.length)
     if (at < 0) return
-    incoming.bytes.set(frame, at)
+    copyBytes(frame, incoming.bytes, at)
     incoming.view.setUint32(at + PeerFrame.brokerAt, brokerId, true)
     incoming.publish()
     // Ring once for all frames of a read, so that the shard writes them in one commit.

@@ -8,7 +8,6 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromShard, ShardSettings, ToShard } from '#core/threads/mailbox/control.js'
 import { loadDisk } from '../shared/disk.js'
-import { installNativeCopy } from '../shared/native-copy.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { pinThread } from '../shared/pin-thread.js'
 import { ended, threadPortOf } from '../shared/thread-port.js'
@@ -35,7 +34,6 @@ async function run(thread: ShardThread): Promise<void> {
 
 try {
   installNativeCrc32c()
-  installNativeCopy()
   const { peerRings } = settings
   const logError = (message: string): void => port.say({ kind: 'log', level: 'error', message })
   const replication = peerRings && (await import('./sets/peer-port.js')).replicationOver(peerRings, logError)

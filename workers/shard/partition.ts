@@ -9,6 +9,7 @@
  * In a replica set, everything past the high watermark is in the set's log. The partition learns a batch's position
  * only once it is agreed, so it can't serve or settle a batch that may disappear.
  */
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { writeUint64LE } from '#core/base/bytes/int64.js'
@@ -328,7 +329,7 @@ export class Partition {
     const position = this.shard.commit.place(ring, this, EntryType.append, lengthBytes)
     if (position < 0) return false
     const at = ring.indexOf(position)
-    ring.bytes.set(batch.bytes.subarray(batch.at, batch.at + lengthBytes), at)
+    copyBytes(batch.bytes.subarray(batch.at, batch.at + lengthBytes), ring.bytes, at)
     this.stamp(ring.bytes, ring.view, at, maxTimestamp, origin)
     this.extents.push(baseOffset, recordCount, position, lengthBytes, maxTimestamp, ring.floorPosition)
     this.joinCommit()

@@ -8,6 +8,7 @@
  * there is data. Beyond half of the ring, fetches wait here and take turns. Clients' own fetches get half as much, so
  * that they never hold up subscription feeds.
  */
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { type QueueEntry, RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import type { JournalReader } from '#core/storage/journal/journal-reader.js'
@@ -401,7 +402,7 @@ export class FetchService {
     // Others may have filled the socket while the file was read.
     if (!fetch.sink.canTake(end - start)) return fetch.sink.keepBack(fetch)
     const block = this.blocks.take(end - start)
-    block.bytes.set(bytes.subarray(start, end), block.start)
+    copyBytes(bytes.subarray(start, end), block.bytes, block.start)
     deliver(fetch, block)
   }
 }

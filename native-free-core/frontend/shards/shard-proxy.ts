@@ -6,6 +6,7 @@
  * threads could wait for each other's full ring. Requests that don't fit wait here, in order for each sender, bounded
  * by maxInFlightBytes. Produce requests live in slots of plain arrays, so they need no object or promise.
  */
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import {
@@ -288,7 +289,7 @@ export class ShardProxy {
       if (this.reservedBytes + request.reserveBytes > this.reserveLimit) break
       const at = this.requests.claim(request.type, request.body.length)
       if (at < 0) break
-      this.requests.bytes.set(request.body, at)
+      copyBytes(request.body, this.requests.bytes, at)
       this.enter(request.slot, request.reserveBytes)
       this.budget.usedBytes -= request.body.length + waitingOverheadBytes
       this.waiting.shift()
@@ -413,5 +414,5 @@ function writeProduce(
   view.setInt32(at + ProduceRequest.acksAt, acks, true)
   view.setUint32(at + ProduceRequest.lengthAt, length, true)
   view.setFloat64(at + ProduceRequest.enteredMsAt, enteredMs, true)
-  into.set(bytes.subarray(start, start + length), at + ProduceRequest.batchAt)
+  copyBytes(bytes.subarray(start, start + length), into, at + ProduceRequest.batchAt)
 }

@@ -8,6 +8,7 @@
  *
  *  shared positions, Int32:   word 0: floor in units of 64 bytes, wrapping; compared by difference
  */
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 
 export const journalPositionsBytes = 256
 export const floorIndex = 0
@@ -30,7 +31,7 @@ export class JournalReader {
    */
   copy(position: number, lengthBytes: number, into: Uint8Array, at: number): boolean {
     const start = position % this.capacityBytes
-    into.set(this.memory.subarray(start, start + lengthBytes), at)
+    copyBytes(this.memory.subarray(start, start + lengthBytes), into, at)
     return this.isIntact(position)
   }
 
