@@ -3,7 +3,7 @@
  * Runs on: a worker of second-front-end.test.ts. Imports the core only, as a worker of the product would.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
 import type { ReadRings } from '#core/frontend/reads/read-proxy.js'

@@ -2,7 +2,7 @@
  * Record batches, and what a filter finds in them.
  * Runs on: the test process. Touches: nothing.
  */
-import { headroomBytes } from '#core/frontend/shards/block-pool.js'
+import { headroomBytes } from '#core/base/bytes/block-pool.js'
 import { RecordBatchView, RecordReader, validateBatch } from '#core/storage/log/record-batch.js'
 import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { BatchSearch } from '#workers/filter/batch-search.js'

@@ -87,7 +87,7 @@ export class KafkaClient {
     socket.on('data', (chunk: Buffer) => {
       frames.push(chunk)
       while (frames.hasFrame) {
-        const frame = frames.take()
+        const frame = frames.takeFrame().slice()
         this.waiting.shift()?.(frame)
       }
     })

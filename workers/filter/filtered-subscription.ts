@@ -7,7 +7,7 @@
  * fetched again in a later turn, after others have had theirs.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import type { Subscriber, Subscription, Subscriptions } from '#core/frontend/reads/subscriptions.js'

@@ -4,7 +4,7 @@
  * Runs on: filter worker. Touches: its own memory, which goes to the main thread as it is.
  */
 import { writeInt64 } from '#core/base/bytes/int64.js'
-import { headroomBytes } from '#core/frontend/shards/block-pool.js'
+import { headroomBytes } from '#core/base/bytes/block-pool.js'
 import { crc32cOf } from '#core/storage/log/crc32c.js'
 import {
   BatchAttribute,

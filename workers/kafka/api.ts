@@ -2,7 +2,7 @@
  * One API of Kafka's protocol, and what its handler gets.
  * Runs on: Kafka worker. Touches: nothing.
  */
-import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import type { CoordinatorCaller } from '#core/frontend/groups/group-proxy.js'
 import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
 import type { InternalTopics } from '#core/frontend/requests/internal-topics.js'
@@ -36,7 +36,7 @@ export interface KafkaApi<Request = unknown, Response = unknown> {
 export interface KafkaCall {
   readonly version: number
   readonly clientId: string
-  /** The request without its header. These bytes stay valid, and so do the request's views of them. */
+  /** The request without its header. Except in Produce, these bytes and the request's views of them stay valid. */
   readonly body: Uint8Array
   readonly caller: KafkaCaller
   readonly broker: KafkaBroker

@@ -39,6 +39,11 @@ export class BufferBudget {
     return Math.max(smallestFetchBytes, Math.min(maxFetchBytes, share))
   }
 
+  /** Whether there is memory for reads that nobody has asked for yet. */
+  get isRoomy(): boolean {
+    return this.heldBytes < this.config.maxKafkaBufferBytes / 8
+  }
+
   /** Whether a response may grow by this many bytes. While memory is short, large batches wait for a later fetch. */
   fits(sizeBytes: number): boolean {
     const { maxKafkaBufferBytes: limit } = this.config

@@ -6,16 +6,19 @@
 import type { Socket } from 'node:net'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
 import type { Connection } from '#core/frontend/connections/connections.js'
 import { type ListedConnection, patienceMs } from '#core/frontend/figures/connection-state.js'
 import { nobody, type Principal } from '#core/frontend/auth/principal.js'
+import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import { Usage } from '#core/frontend/connections/usage.js'
 import { fetchMessage, produceMessage } from '#core/wire/kafka/messages.generated.js'
 import type { KafkaCaller } from './api.js'
 import { BatchesInFlight } from './batches-in-flight.js'
 import { bareFrame, readRequest, type RequestHead, writeResponse } from './envelope.js'
+import type { FetchSession } from './fetching/fetch-session.js'
+import { ReadAhead } from './fetching/read-ahead.js'
 import { FrameDecoder } from './frame-decoder.js'
 import type { CloseReason } from './kafka-metrics.js'
 import type { KafkaThread } from './kafka-thread.js'
@@ -53,6 +56,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
   readonly remoteAddress: string
   readonly login: Login
   readonly batches: BatchesInFlight
+  readonly readAhead = new ReadAhead(() => this.account())
+  fetchSession: FetchSession | undefined
   /** Always 0: requests beyond the limits stay in the socket, so none has to be refused. */
   readonly inFlightRequests = 0
   usage = new Usage()
@@ -87,7 +92,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.remoteAddress = origin.remoteAddress
     this.login = new Login(broker, this, origin.certificateName)
     this.batches = new BatchesInFlight(broker, this, this.clock.nowMs)
-    socket.on('data', (chunk: Buffer) => this.receive(chunk))
+    const receive = (chunk: Uint8Array): void => this.receive(chunk)
+    readIntoSharedBuffer(socket.on('data', receive), receive)
     socket.on('error', () => this.close())
     socket.on('close', () => {
       this.hasClientLeft = true
@@ -157,11 +163,16 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.wrongBroker.refused(partitionId, leaderId, performance.now())
   }
 
+  replaceFetchSession(session: FetchSession | undefined): void {
+    this.fetchSession?.close()
+    this.fetchSession = session
+  }
+
   commitsAs(group: string, memberId: string): void {
     this.broker.commitConnections.commits(this, group, memberId)
   }
 
-  private receive(chunk: Buffer): void {
+  private receive(chunk: Uint8Array): void {
     if (this.isClosed) return
     if (this.heldBytes === 0) this.progressMs = performance.now()
     this.broker.metrics.received(chunk.length)
@@ -183,6 +194,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     } catch (error) {
       this.dropFor(error)
     }
+    frames.keep()
     this.broker.router.flushShards()
     // A producer with acks=0 leaves as soon as it has sent everything.
     const hasBatches = frames.hasHead && frames.hasFrame && frames.nextKey === produceMessage.key
@@ -202,8 +214,10 @@ export class KafkaConnection implements KafkaCaller, Connection {
       largeRequests.delete(this)
       const pending: Pending = { isProduce, blocks: [], weightBytes: 0, response: undefined }
       this.pending.push(pending)
-      if (login.expectsBareFrame) this.awaitResponse(pending, login.step(frames.take()).then(bareFrame))
-      else this.start(pending, frames.take())
+      // Only Produce is done with its bytes when it has started.
+      const frame = isProduce ? frames.takeFrame() : frames.takeFrame().slice()
+      if (login.expectsBareFrame) this.awaitResponse(pending, login.step(frame).then(bareFrame))
+      else this.start(pending, frame)
     }
     return false
   }
@@ -311,7 +325,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
 
   private account(): void {
     const before = this.heldBytes
-    this.heldBytes = this.isClosed ? 0 : this.frames.sizeBytes + this.pendingBytes + this.socket.writableLength
+    const { frames, pendingBytes, readAhead, socket } = this
+    this.heldBytes = this.isClosed ? 0 : frames.sizeBytes + pendingBytes + readAhead.sizeBytes + socket.writableLength
     this.broker.bufferBudget.add(this.heldBytes - before)
   }
 
@@ -319,6 +334,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   review(nowMs: number): void {
     this.login.review(nowMs)
     this.traffic.refresh(nowMs)
+    this.readAhead.review(nowMs)
     if (this.broker.bufferBudget.isPaused(this)) this.progressMs = nowMs
     this.broker.bufferBudget.largeRequests.review(this, nowMs)
     if (this.wrongBroker.isSuspected && this.heldBytes === 0) {
@@ -355,7 +371,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
     this.socket.destroy()
     this.frames.clear()
     this.pending.length = 0
-    this.account()
+    this.replaceFetchSession(undefined)
+    this.readAhead.discard()
     this.broker.bufferBudget.delete(this)
     this.broker.connections.delete(this)
     this.broker.commitConnections.delete(this)

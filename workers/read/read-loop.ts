@@ -30,6 +30,8 @@ interface FrontEnd {
   readonly requests: RingConsumer
   readonly replies: RingProducer
   readonly doorbell: Doorbell
+  /** True if the next answer didn't fit. Any answer fits into an empty ring. */
+  isFull: boolean
 }
 
 type Tell = (partitionId: number, message: string) => void
@@ -64,7 +66,7 @@ export class ReadLoop {
   }
 
   hasWork(): boolean {
-    return this.frontEnds.some((frontEnd) => !frontEnd.requests.isEmpty())
+    return this.frontEnds.some((frontEnd) => !frontEnd.requests.isEmpty() && hasSpace(frontEnd))
   }
 
   /** Call it after each step, and again after the ms that it returns. Infinity means not before the next read. */
@@ -76,16 +78,18 @@ export class ReadLoop {
   step(): number {
     let count = 0
     for (const frontEnd of this.frontEnds) {
-      if (!frontEnd.requests.next()) continue
-      this.serve(frontEnd)
-      frontEnd.requests.release()
+      if (!hasSpace(frontEnd) || !frontEnd.requests.next()) continue
+      frontEnd.isFull = !this.serve(frontEnd)
+      if (frontEnd.isFull) frontEnd.requests.retry()
+      else frontEnd.requests.release()
       frontEnd.doorbell.ring()
       count++
     }
     return count
   }
 
-  private serve({ requests, replies }: FrontEnd): void {
+  /** Returns false if the answer has no space yet. */
+  private serve({ requests, replies }: FrontEnd): boolean {
     const at = requests.bodyPosition
     const view = requests.view
     const requestId = view.getUint32(at + requestIdAt, true)
@@ -102,14 +106,14 @@ export class ReadLoop {
       }
       const range = this.reader.find(path, partitionId, wanted, rewrites)
       // From here on only the open file is read, and that never changes.
-      if (this.rewrites.of(partitionId) === rewrites) this.reply(replies, requestId, 0, range)
-      else this.reply(replies, requestId, segmentRewritten, undefined)
+      if (this.rewrites.of(partitionId) === rewrites) return this.reply(replies, requestId, 0, range)
+      return this.reply(replies, requestId, segmentRewritten, undefined)
     } catch (error) {
       if (this.rewrites.of(partitionId) !== rewrites) return this.reply(replies, requestId, segmentRewritten, undefined)
       // If the shard has named the file twice, it should exist.
       const isRepeated = view.getUint32(at + ColdReadRequest.isRepeatedAt, true) === 1
       const isGone = !isRepeated && systemErrorCode(error) === 'ENOENT'
-      this.reply(replies, requestId, isGone ? segmentGone : this.codeOf(error, partitionId), undefined)
+      return this.reply(replies, requestId, isGone ? segmentGone : this.codeOf(error, partitionId), undefined)
     }
   }
 
@@ -123,10 +127,11 @@ export class ReadLoop {
     return code
   }
 
-  private reply(replies: RingProducer, requestId: number, code: number, range: FoundRange | undefined): void {
+  private reply(replies: RingProducer, requestId: number, code: number, range: FoundRange | undefined): boolean {
     const spaceBytes = range?.lengthBytes ?? 0
+    const wasEmpty = replies.isEmpty()
     const at = replies.claim(ReplyType.coldRead, ColdReadReply.bytesAt + spaceBytes)
-    // The front end reserves space for maxBytes plus one batch before it sends the request.
+    if (at < 0 && !wasEmpty) return false
     if (at < 0) throw new StreamBusError('UNKNOWN_SERVER_ERROR', `no room for a cold read of ${spaceBytes} bytes`)
     const { view } = replies
     view.setUint32(at + requestIdAt, requestId, true)
@@ -134,6 +139,7 @@ export class ReadLoop {
     view.setUint32(at + ColdReadReply.lengthAt, 0, true)
     if (range !== undefined) this.readInto(range, view, at)
     replies.publish()
+    return true
   }
 
   /** A disk error fails only this read. */
@@ -157,5 +163,10 @@ function frontEndOf(id: number, pair: RingPair): FrontEnd {
     requests: new RingConsumer(pair.requests),
     replies: new RingProducer(pair.replies),
     doorbell: new Doorbell(pair.doorbell),
+    isFull: false,
   }
+}
+
+function hasSpace({ isFull, replies }: FrontEnd): boolean {
+  return !isFull || replies.isEmpty()
 }

@@ -206,6 +206,8 @@ export const fixedLimits = {
   kafkaRequestBytes: 4 * KiB * KiB,
   /** Elements of all arrays in one Kafka request together. */
   kafkaRequestElements: 65_536,
+  /** Partitions in the fetch sessions of all Kafka clients together. */
+  kafkaSessionPartitions: 65_536,
   /** Offsets in one commit for partitions that the commit has already named. */
   kafkaRepeatedOffsets: 1000,
   /** Members for which the broker remembers that their last commit came through a given connection. */

@@ -3,7 +3,7 @@
  * Runs on: main. Touches: the router's fetches and blocks, channels.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
-import type { Block } from '../shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import type { RemoteFetch, Fetch, FetchOptions } from '../reads/fetch.js'
 import type { Channel } from './channel.js'
 import type { Dispatcher, RoutedRequest } from './dispatcher.js'

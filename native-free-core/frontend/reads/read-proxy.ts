@@ -1,8 +1,8 @@
 /**
- * The sending end of the read thread's ring: reads of segment files, one at a time, in order.
+ * The sending end of the read thread's ring: reads of segment files, in order.
  * Runs on: front-end threads. Touches: the read thread's two rings and its doorbell.
- * Reads run one at a time, because an answer may be as large as the largest batch, and its space is reserved in
- * advance. The thread reads one file at a time anyway.
+ * Several reads are in the ring, so that the thread doesn't sleep between them. If an answer doesn't fit, the thread
+ * waits until the reply ring is empty, and is woken from here.
  */
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import {
@@ -47,13 +47,14 @@ export interface ReadRings {
 
 /** One read returns about this much, or one batch. */
 export const coldReadBytes = 1 << 20
+const maxReadsInRing = 16
 const nothing = new Uint8Array(0)
 
 export class ReadProxy implements ReplySource {
   private readonly start: () => ReadRings
   private rings: { requests: RingProducer; replies: RingConsumer; doorbell: Doorbell } | undefined
   private queue: ColdRead[] = []
-  private current: ColdRead | undefined
+  private readonly sent: ColdRead[] = []
   private needsRing = false
 
   /** `start` is called at the first cold read: most brokers read at the tail for a long time. */
@@ -80,11 +81,12 @@ export class ReadProxy implements ReplySource {
     const at = replies.bodyPosition
     const code = replies.view.getInt32(at + errorCodeAt, true)
     const start = at + ColdReadReply.bytesAt
-    const read = this.current
-    this.current = undefined
+    const read = this.sent.shift()
     read?.onRead(code, replies.bytes, start, start + replies.view.getUint32(at + ColdReadReply.lengthAt, true))
     replies.release()
+    this.needsRing ||= this.sent.length > 0
     this.next()
+    this.flush()
     return !replies.isEmpty()
   }
 
@@ -99,7 +101,7 @@ export class ReadProxy implements ReplySource {
   }
 
   private next(): void {
-    while (this.current === undefined && this.queue.length > 0) {
+    while (this.sent.length < maxReadsInRing && this.queue.length > 0) {
       const read = this.queue.shift()!
       if (read.isCancelled) read.onRead(0, nothing, 0, 0)
       else this.send(read)
@@ -111,8 +113,8 @@ export class ReadProxy implements ReplySource {
     const { requests, replies } = this.rings
     const path = encodeUtf8(read.path)
     const at = requests.claim(RequestType.coldRead, ColdReadRequest.pathAt + path.length)
-    // One request is in the ring at a time, and a path is at most 4 KiB.
-    if (at < 0) throw new Error('invariant broken: the read ring is full with one request in it')
+    // A path is at most 4 KiB.
+    if (at < 0) throw new Error('invariant broken: the read ring is full with a few requests in it')
     const { view } = requests
     view.setUint32(at + requestIdAt, 0, true)
     view.setUint32(at + partitionIdAt, read.partitionId, true)
@@ -126,7 +128,7 @@ export class ReadProxy implements ReplySource {
     view.setUint32(at + ColdReadRequest.rewritesAt, read.rewrites, true)
     requests.bytes.set(path, at + ColdReadRequest.pathAt)
     requests.publish()
-    this.current = read
+    this.sent.push(read)
     this.needsRing = true
     this.flush()
   }

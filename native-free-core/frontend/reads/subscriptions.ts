@@ -8,8 +8,8 @@
  * that stops when its time is up and continues in the next turn.
  */
 import { errorTable } from '#core/base/errors/error-table.js'
-import { batchBaseOffset, batchLastOffset, batchSizeBytes } from '#core/storage/log/record-batch.js'
-import { type Block, type BlockPool, recordCountOf } from '../shards/block-pool.js'
+import { batchBaseOffset, batchLastOffset, batchSizeBytes, recordCountOf } from '#core/storage/log/record-batch.js'
+import { type Block, type BlockPool } from '#core/base/bytes/block-pool.js'
 import type { Fetch, FetchService, FetchSink } from './fetch.js'
 import type { ConnectionTraffic } from '../connections/connection-traffic.js'
 import type { FrontEndMetrics } from '../figures/front-end-metrics.js'

@@ -6,7 +6,7 @@
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { JournalReader } from '#core/storage/journal/journal-reader.js'
 import { type ShardChannel, shardOf } from '#core/threads/mailbox/control.js'
-import { BlockPool } from './block-pool.js'
+import { BlockPool } from '#core/base/bytes/block-pool.js'
 import type { EventLoop } from '../event-loop.js'
 import { FetchService, type FetchShard } from '../reads/fetch.js'
 import type { Forwarder } from '../forwarding/forwarder.js'

@@ -5,7 +5,7 @@
 import { streamLimits } from '#core/base/config/stream-limits.js'
 import { forEachBatch } from '#core/storage/log/record-batch.js'
 import { keyOfStreamBatch, readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
-import type { Block, BlockPool } from '../shards/block-pool.js'
+import type { Block, BlockPool } from '#core/base/bytes/block-pool.js'
 import type { Fetch, FetchService, FetchSink } from '../reads/fetch.js'
 import type { TimeSlicer } from '../requests/time-slicer.js'
 

@@ -563,3 +563,10 @@ function decodeRecords(
     `the batch at offset ${batch.baseOffset} unpacks to ${records.length} bytes; at most ${maxBytes} are allowed`,
   )
 }
+
+/** Sums the record counts in the headers of the batches in view[start, end). */
+export function recordCountOf({ view, start, end }: { view: DataView; start: number; end: number }): number {
+  let count = 0
+  for (let at = start; at < end; at += batchSizeBytes(view, at)) count += batchRecordCount(view, at)
+  return count
+}

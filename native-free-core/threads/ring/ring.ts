@@ -76,6 +76,10 @@ export class RingProducer {
     return Math.max(0, this.lapUnits - ((this.tail - this.cachedHead) | 0) + skipped) << ringUnitShift
   }
 
+  isEmpty(): boolean {
+    return Atomics.load(this.counters, ringHeadIndex) === this.tail
+  }
+
   /** Bytes that wait for the consumer. */
   usedBytes(): number {
     return this.capacityBytes - this.freeBytes()

@@ -7,7 +7,7 @@ import { createServer as createTlsServer, type Server as TlsServer } from 'node:
 import type { Socket as NetSocket } from 'node:net'
 import { createRequire } from 'node:module'
 import type { SecureContextOptions, TLSSocket } from 'node:tls'
-import type { RawData, WebSocket, WebSocketServer } from 'ws'
+import type { WebSocket, WebSocketServer } from 'ws'
 import { Http2Sessions } from './http2-sessions.js'
 import { listenError } from './listen-error.js'
 import { NodeConnection } from './node-connection.js'
@@ -17,13 +17,12 @@ import {
   type Acceptance,
   plainAddress,
   protocolsOf,
-  type Socket,
-  type SocketHandler,
   tlsCiphers,
   type TlsMaterial,
   type Transport,
   type TransportOptions,
 } from './transport.js'
+import { WsSocket } from './ws-socket.js'
 
 export function createWsTransport(options: TransportOptions): Transport {
   return new WsTransport(options)
@@ -31,75 +30,6 @@ export function createWsTransport(options: TransportOptions): Transport {
 
 interface WsModule {
   readonly WebSocketServer: typeof WebSocketServer
-}
-
-class WsSocket implements Socket {
-  private readonly ws: WebSocket
-  handler: SocketHandler | undefined
-  private pendingBytes = 0
-  private isOpen = true
-  private readonly onSent: () => void
-  private readonly raw: NetSocket
-  private readonly onRaw: (data: Buffer) => void
-  private readonly onTrust: () => void
-
-  constructor(ws: WebSocket, raw: NetSocket, maxUnprovenBytes: number, onTrust: () => void) {
-    this.ws = ws
-    this.onTrust = onTrust
-    this.raw = raw
-    this.onSent = () => this.handler?.onDrain()
-    let receivedBytes = 0
-    this.onRaw = (data) => {
-      receivedBytes += data.length
-      if (receivedBytes > maxUnprovenBytes) this.ws.terminate()
-    }
-    raw.on('data', this.onRaw)
-  }
-
-  trust(): void {
-    this.raw.off('data', this.onRaw)
-    this.onTrust()
-  }
-
-  cutOff(): void {
-    this.ws.terminate()
-  }
-
-  forget(): void {
-    this.isOpen = false
-  }
-
-  send(bytes: Uint8Array): boolean {
-    // ws keeps the buffer until the system has taken it, so copy the bytes to let the caller reuse them.
-    return this.put(Buffer.from(bytes), true)
-  }
-
-  sendText(text: string): boolean {
-    return this.put(Buffer.from(text), false)
-  }
-
-  private put(data: Buffer, isBinary: boolean): boolean {
-    if (!this.isOpen || this.ws.readyState !== this.ws.OPEN) return false
-    this.pendingBytes += data.length
-    this.ws.send(data, { binary: isBinary }, () => {
-      this.pendingBytes -= data.length
-      this.onSent()
-    })
-    return true
-  }
-
-  bufferedBytes(): number {
-    return this.pendingBytes
-  }
-
-  close(code: number, reason: string): void {
-    if (!this.isOpen) return
-    this.isOpen = false
-    this.ws.close(code, reason.slice(0, 100))
-    const { handler } = this
-    this.handler = undefined
-    handler?.onClose()
-  }
 }
 
 /**
@@ -246,25 +176,7 @@ class WsTransport implements Transport {
 
   private open(ws: WebSocket, raw: NetSocket, acceptance: Acceptance): void {
     const key = keyOf(raw)
-    const socket = new WsSocket(ws, raw, this.options.maxUnprovenBytes, () => this.trust(key))
-    let isClosed = false
-    ws.on('message', (data: RawData, isBinary: boolean) => socket.handler?.onMessage(data as Buffer, isBinary))
-    // On a protocol violation, ws itself closes the connection with the code from the RFC.
-    ws.on('error', () => undefined)
-    ws.on('close', () => {
-      isClosed = true
-      socket.forget()
-      const { handler } = socket
-      socket.handler = undefined
-      handler?.onClose()
-    })
-    const handler = acceptance.open(socket)
-    if (!isClosed && ws.readyState === ws.OPEN) socket.handler = handler
-    else handler.onClose()
-    if (handler.onPartial === undefined) return
-    let partialBytes = 0
-    raw.prependListener('data', (data: Buffer) => socket.handler?.onPartial?.((partialBytes += data.length)))
-    ws.on('message', () => socket.handler?.onPartial?.((partialBytes = 0)))
+    new WsSocket(ws, raw, this.options, () => this.trust(key)).open(acceptance)
   }
 
   private http(request: IncomingMessage, response: ServerResponse): void {

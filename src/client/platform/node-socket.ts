@@ -6,8 +6,11 @@
  * skip that copy, so it is never used.
  */
 import { randomFillSync } from 'node:crypto'
+import type { Socket as NetSocket } from 'node:net'
 import type * as Ws from 'ws'
 import { checkOptions, type OptionNames } from '../check-options.js'
+import { largeFrameBytes, writeLargeFrame } from './node-frame-writer.js'
+import { loadMasking } from './node-masking.js'
 import type { Pem, Socket, SocketListener, SocketRequest, TlsOptions } from './platform.js'
 
 let ws: typeof Ws | undefined
@@ -27,6 +30,7 @@ export class NodeSocket implements Socket {
   private readonly socket: Ws.WebSocket
   private listener: SocketListener | undefined
   private error: Error | undefined
+  private raw: NetSocket | undefined
 
   constructor(request: SocketRequest, listener: SocketListener) {
     this.listener = listener
@@ -38,6 +42,9 @@ export class NodeSocket implements Socket {
       ...tlsFields(request.tls),
     })
     this.socket = socket
+    socket.on('upgrade', (response) => {
+      this.raw = response.socket
+    })
     socket.on('open', () => this.listener?.opened())
     socket.on('message', (data) => this.listener?.received(data as Buffer))
     socket.on('error', (error) => {
@@ -51,6 +58,8 @@ export class NodeSocket implements Socket {
   }
 
   send(bytes: Uint8Array, sent?: (error: Error | undefined) => void): void {
+    const masking = bytes.length >= largeFrameBytes && this.isOpen ? loadMasking() : undefined
+    if (masking !== undefined) return writeLargeFrame(this.raw!, bytes, masking, fillMask, sent)
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     if (sent === undefined) this.socket.send(buffer)
     else this.socket.send(buffer, (error) => sent(error ?? undefined))
@@ -103,7 +112,7 @@ let nextMask = masks.length
  * The mask is never all zeros, because ws would then skip the copy that frees the buffer. Random bytes are drawn in
  * bulk, which takes 0.04 µs per mask instead of 2 to 3 µs.
  */
-function fillMask(mask: Buffer): void {
+function fillMask(mask: Uint8Array): void {
   if (nextMask === masks.length) {
     randomFillSync(masks)
     nextMask = 0

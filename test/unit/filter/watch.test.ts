@@ -5,7 +5,7 @@
  */
 import { expect } from 'chai'
 import { gzipSync } from 'node:zlib'
-import { BlockPool, headroomBytes } from '#core/frontend/shards/block-pool.js'
+import { BlockPool, headroomBytes } from '#core/base/bytes/block-pool.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import type { Fetch, FetchOptions, FetchService, FetchSink } from '#core/frontend/reads/fetch.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'

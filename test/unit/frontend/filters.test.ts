@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
-import { headroomBytes } from '#core/frontend/shards/block-pool.js'
+import { headroomBytes } from '#core/base/bytes/block-pool.js'
 import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import { type FilterListener, Filters } from '#core/frontend/reads/filters.js'

@@ -5,7 +5,7 @@
 import { expect } from 'chai'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { createMetricsMemory } from '#core/threads/metrics/shared-metrics.js'
-import { BlockPool } from '#core/frontend/shards/block-pool.js'
+import { BlockPool } from '#core/base/bytes/block-pool.js'
 import type { Fetch, FetchOptions, FetchService, FetchSink } from '#core/frontend/reads/fetch.js'
 import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'

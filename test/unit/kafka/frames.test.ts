@@ -15,8 +15,11 @@ describe('Kafka frames', () => {
     const frames = new FrameDecoder()
     const taken: Buffer[] = []
     for (let at = 0; at < stream.length; ) {
-      frames.push(stream.subarray(at, (at += random.between(1, random.pick([3, 2000])))))
-      if (at >= stream.length || random.chance(0.3)) while (frames.hasFrame) taken.push(framed(frames.take()))
+      const chunk = Buffer.from(stream.subarray(at, (at += random.between(1, random.pick([3, 2000, 20_000])))))
+      frames.push(chunk)
+      if (at >= stream.length || random.chance(0.3)) while (frames.hasFrame) taken.push(framed(frames.takeFrame()))
+      frames.keep()
+      chunk.fill(0)
     }
     expect(Buffer.concat(taken).equals(stream)).to.equal(true)
     expect(frames.sizeBytes).to.equal(0)

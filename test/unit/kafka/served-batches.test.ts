@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { type Block, BlockPool } from '#core/frontend/shards/block-pool.js'
+import { type Block, BlockPool } from '#core/base/bytes/block-pool.js'
 import { assignBatch, forEachBatch } from '#core/storage/log/record-batch.js'
 import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
 import { encodeMarker } from '#core/storage/transactions/marker.js'

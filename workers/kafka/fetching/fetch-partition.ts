@@ -13,14 +13,18 @@ import type { Watcher } from './partition-watch.js'
 /** All answers share its inner objects. Records are never null, which librdkafka would reject. */
 const blank = { ...kafka.defaultFetchResponsePartitionData(), highWatermark: -1, records: noBytes }
 
-export function answerOf(partitionIndex: number, errorCode: number): kafka.FetchResponsePartitionData {
-  return { ...blank, partitionIndex, errorCode }
-}
+/** A request names a topic in one of the two ways. */
+export type NamedTopic = Pick<kafka.FetchRequestFetchTopic, 'topic' | 'topicId'>
+
+type Asked = Pick<kafka.FetchRequestFetchPartition, 'partition' | 'fetchOffset' | 'partitionMaxBytes'>
 
 export class FetchPartitionState implements Watcher {
   readonly partitionId: number
   /** The offset to read from. It advances past an empty batch at the end of the log, which the response then holds. */
   offset: number
+  /** The offset after the answer's batches, and the number of their records. */
+  nextOffset: number
+  recordCount = 0
   readonly maxBytes: number
   readonly readsUncommitted: boolean
   readonly answer: kafka.FetchResponsePartitionData
@@ -32,15 +36,15 @@ export class FetchPartitionState implements Watcher {
 
   constructor(
     partitionId: number,
-    asked: kafka.FetchRequestFetchPartition,
+    asked: Asked,
     isolationLevel: number,
     onChange: (wanted: FetchPartitionState) => void,
   ) {
     this.readsUncommitted = isolationLevel !== readCommitted
     this.partitionId = partitionId
-    this.offset = asked.fetchOffset
+    this.offset = this.nextOffset = asked.fetchOffset
     this.maxBytes = Math.max(1, asked.partitionMaxBytes)
-    this.answer = answerOf(asked.partition, 0)
+    this.answer = { ...blank, partitionIndex: asked.partition }
     if (this.readsUncommitted) this.answer.abortedTransactions = null
     this.onChange = onChange
   }
@@ -51,6 +55,33 @@ export class FetchPartitionState implements Watcher {
 
   get isBeyondEnd(): boolean {
     return this.answer.errorCode === 0 && this.offset > this.answer.highWatermark
+  }
+
+  /** Returns what the client is likely to ask for next, or undefined if it has all records. */
+  rest(): FetchPartitionState | undefined {
+    const { answer, readsUncommitted, nextOffset, maxBytes } = this
+    const endOffset = readsUncommitted ? answer.highWatermark : answer.lastStableOffset
+    if (answer.errorCode !== 0 || nextOffset >= endOffset) return undefined
+    const asked = { partition: answer.partitionIndex, fetchOffset: nextOffset, partitionMaxBytes: maxBytes }
+    const rest = new FetchPartitionState(this.partitionId, asked, readsUncommitted ? 0 : readCommitted, this.onChange)
+    rest.availableBytes = this.recordCount > 0 ? Number.POSITIVE_INFINITY : this.availableBytes
+    return rest
+  }
+
+  asksFor(read: FetchPartitionState): boolean {
+    const isSameReader = read.readsUncommitted === this.readsUncommitted && read.maxBytes <= this.maxBytes
+    return isSameReader && read.offset === this.offset && read.answer.errorCode === 0
+  }
+
+  takeRecordsOf({ answer, nextOffset, recordCount }: FetchPartitionState): void {
+    const own = this.answer
+    own.records = answer.records
+    own.abortedTransactions = answer.abortedTransactions
+    // The read may have ended after the survey.
+    own.highWatermark = Math.max(own.highWatermark, answer.highWatermark)
+    own.lastStableOffset = Math.max(own.lastStableOffset, answer.lastStableOffset)
+    this.nextOffset = nextOffset
+    this.recordCount = recordCount
   }
 
   surveyed(end: PartitionEnd): void {

@@ -3,7 +3,8 @@
  * whatever the limits of the response, so a consumer is never stuck.
  * Runs on: Kafka worker. Touches: journals' memory and the read thread, through the router.
  */
-import { type Block, recordCountOf } from '#core/frontend/shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
+import { recordCountOf } from '#core/storage/log/record-batch.js'
 import type { FetchSink } from '#core/frontend/reads/fetch.js'
 import { uncopiedBytes } from '#core/wire/kafka/parts-writer.js'
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'
@@ -15,12 +16,17 @@ import type { FetchPartitionState } from './fetch-partition.js'
 /** Each read reserves 8 KiB of a reply ring. */
 const readsAtOnce = 128
 
+export interface ReadPlace extends Pick<ListenerCall, 'broker' | 'caller' | 'blocks'> {
+  /** Accounts for the memory of what was read. */
+  hold(sizeBytes: number): void
+}
+
 export class FetchReader {
   /** Empty batches don't count. */
   hasRecords = false
   hasEmptyBatches = false
   isFull = false
-  private readonly call: ListenerCall
+  private readonly call: ReadPlace
   private readonly ready: readonly FetchPartitionState[]
   private readonly askedBytes: number
   /** The bytes read so far, plus those that the reads in progress may return. */
@@ -29,7 +35,7 @@ export class FetchReader {
   private runningCount = 0
   private onDone: (() => void) | undefined
 
-  constructor(call: ListenerCall, ready: readonly FetchPartitionState[], maxBytes: number) {
+  constructor(call: ReadPlace, ready: readonly FetchPartitionState[], maxBytes: number) {
     this.call = call
     this.ready = ready
     this.askedBytes = Math.max(1, maxBytes)
@@ -65,7 +71,7 @@ export class FetchReader {
     const isFirst = this.startedCount++ === 0
     const finish = (sizeBytes: number): void => {
       this.plannedBytes += sizeBytes - maxBytes
-      caller.hold(sizeBytes)
+      this.call.hold(sizeBytes)
       this.runningCount--
       this.advance()
     }
@@ -126,18 +132,17 @@ export class FetchReader {
 
   private take(wanted: FetchPartitionState, block: Block, aborted: readonly AbortedRange[]): number {
     const { broker, blocks } = this.call
-    const { partitionId, answer } = wanted
+    const { answer } = wanted
     dropEmptyBatches(block)
     if (!wanted.readsUncommitted) answer.abortedTransactions = abortedIn(block, aborted)
     const records = block.bytes.subarray(block.start, block.end)
-    const recordCount = recordCountOf(block)
-    if (recordCount > 0) this.hasRecords = true
+    wanted.recordCount = recordCountOf(block)
+    wanted.nextOffset = endOffsetOf(block)
+    if (wanted.recordCount > 0) this.hasRecords = true
     else {
       this.hasEmptyBatches = true
-      wanted.offset = endOffsetOf(block)
+      wanted.offset = wanted.nextOffset
     }
-    broker.metrics.fetched(partitionId, recordCount, records.length)
-    this.call.caller.traffic.sentRecords += recordCount
     if (records.length >= uncopiedBytes) {
       answer.records = records
       blocks.push(block)

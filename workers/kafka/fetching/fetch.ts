@@ -1,165 +1,84 @@
 /**
- * Fetch: surveys the partitions, waits here until they have enough, and then reads those that have records.
- * Runs on: Kafka worker. Touches: the shards' rings, a timer.
+ * Fetch: finds the partitions that a request means, with or without a session, and builds the response from a Poll.
+ * Runs on: Kafka worker. Touches: the connection's session.
  */
-import { setTimeout as delay } from 'node:timers/promises'
-import { errorTable } from '#core/base/errors/error-table.js'
-import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { rowOf } from '#core/frontend/auth/authorize.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
-import { findTopic, mapWithYields, isAuthorized, unknownTopic } from '../apis/lookup.js'
-import { latest } from '../apis/offsets.js'
 import { kafkaOnly } from '../kafka-errors.js'
-import { FetchReader } from './fetch-reader.js'
-import { answerOf, FetchPartitionState } from './fetch-partition.js'
+import type { FetchPartitionState } from './fetch-partition.js'
+import { FetchSession, type SessionPartition } from './fetch-session.js'
+import { Poll } from './poll.js'
 
-const row = rowOf('Fetch')
-/** Up to this many changed partitions are read at once. With more, it is cheaper to survey their sizes first. */
-const maxUnsurveyed = 4
-/** The pause before a response that found batches but has no records, because clients retry at once. */
-const noRecordsPauseMs = 50
+const firstVersionWithTopicIds = 13
 
 export const fetch = listenerApi(kafka.fetchMessage, {
-  note: 'From the leader. Fetch sessions are declined, and leader epochs are not checked.',
+  note: 'From the leader. A fetch session ends with its connection. Leader epochs are not checked.',
   handle(request, call) {
-    if (request.sessionEpoch <= 0) return new Poll(call).run(request)
+    const { caller, broker } = call
+    const hasTopicIds = call.version >= firstVersionWithTopicIds
+    const isFull = request.sessionEpoch <= 0
+    const errorCode = isFull ? 0 : refusalOf(caller.fetchSession, request, hasTopicIds)
+    if (errorCode !== 0) return { ...kafka.defaultFetchResponse(), errorCode }
+    if (isFull)
+      caller.replaceFetchSession(request.sessionEpoch === 0 ? new FetchSession(broker.watch, hasTopicIds) : undefined)
+    const session = caller.fetchSession
+    const isKept = session?.update(request) === true
+    if (isKept && !session.isEmpty) return fetchInSession(call, request, session)
+    caller.replaceFetchSession(undefined)
+    if (isFull || isKept) return fetchAlone(call, request)
     return { ...kafka.defaultFetchResponse(), errorCode: kafkaOnly.FETCH_SESSION_ID_NOT_FOUND }
   },
 })
 
-class Poll {
-  private readonly call: ListenerCall
-  private readonly wanted: FetchPartitionState[] = []
-  /** The partitions that have changed since their last survey. */
-  private readonly changed = new Set<FetchPartitionState>()
-  private isOver = false
-  private wake: (() => void) | undefined
-  private readonly onChange = (wanted: FetchPartitionState): void => {
-    this.changed.add(wanted)
-    this.wake?.()
-  }
-  private readonly end = (): void => {
-    this.isOver = true
-    this.wake?.()
-  }
+function refusalOf(session: FetchSession | undefined, request: kafka.FetchRequest, hasTopicIds: boolean): number {
+  if (session?.id !== request.sessionId) return kafkaOnly.FETCH_SESSION_ID_NOT_FOUND
+  if (session.epoch !== request.sessionEpoch) return kafkaOnly.INVALID_FETCH_SESSION_EPOCH
+  return session.hasTopicIds === hasTopicIds ? 0 : kafkaOnly.FETCH_SESSION_TOPIC_ID_ERROR
+}
 
-  constructor(call: ListenerCall) {
-    this.call = call
-  }
-
-  async run(request: kafka.FetchRequest): Promise<kafka.FetchResponse> {
-    const { broker, caller } = this.call
-    const { principal } = caller
-    const responses = request.topics.map((topic) => this.addTopic(topic, request.isolationLevel))
-    const waitMs = Math.min(request.maxWaitMs, broker.config.maxFetchWaitMs)
-    this.isOver ||= waitMs <= 0 || this.wanted.length === 0
-    const timer = this.isOver ? undefined : setTimeout(this.end, waitMs)
-    caller.onAbort = this.end
-    let mayPause = false
-    try {
-      for (;;) {
-        await this.awaitRecords(request.minBytes)
-        if (caller.principal !== principal) this.refuseForbidden()
-        const ready = this.wanted.filter(({ hasRecords }) => hasRecords)
-        if (ready.length === 0 || caller.isClosed) break
-        const gathering = new FetchReader(this.call, ready, request.maxBytes)
-        await gathering.run()
-        mayPause = !gathering.hasRecords && (gathering.hasEmptyBatches || gathering.isFull)
-        // Don't respond early for an empty batch at the end of a log: kafka-go would go back to offset 1.
-        if (!mayPause || gathering.isFull || this.isOver) break
-      }
-    } finally {
-      clearTimeout(timer)
-    }
-    for (const { answer, partitionId } of this.wanted) {
-      if (answer.errorCode === errorTable.NOT_LEADER_OR_FOLLOWER.code) caller.notLeaderOf(partitionId)
-    }
-    if (mayPause && waitMs > 0) await delay(Math.min(waitMs, noRecordsPauseMs))
-    return { throttleTimeMs: 0, errorCode: 0, sessionId: 0, responses, nodeEndpoints: [] }
-  }
-
-  private async awaitRecords(minBytes: number): Promise<void> {
-    const { watch } = this.call.broker
-    this.changed.clear()
-    for (const one of this.wanted) watch.add(one)
-    try {
-      await watch.survey(this.wanted)
-      const beyond = this.wanted.filter(({ isBeyondEnd }) => isBeyondEnd)
-      if (beyond.length > 0) await mapWithYields(this.call, beyond, (one) => this.confirmEnd(one))
-      await this.waitFor(minBytes)
-    } finally {
-      for (const one of this.wanted) watch.delete(one)
-    }
-  }
-
-  private addTopic(
-    asked: kafka.FetchRequestFetchTopic,
-    isolationLevel: number,
-  ): kafka.FetchResponseFetchableTopicResponse {
-    const topic = findTopic(this.call, row, asked.topic, asked.topicId)
-    const partitions = asked.partitions.map((one) => {
-      const partition = typeof topic === 'number' ? topic : (topic.partitions[one.partition] ?? unknownTopic)
-      if (typeof partition === 'number') {
-        this.isOver = true
-        return answerOf(one.partition, partition)
-      }
-      const wanted = new FetchPartitionState(partition.partitionId, one, isolationLevel, this.onChange)
-      this.wanted.push(wanted)
-      return wanted.answer
-    })
+async function fetchAlone(call: ListenerCall, request: kafka.FetchRequest): Promise<kafka.FetchResponse> {
+  const poll = new Poll(call, request)
+  const responses = request.topics.map((asked) => {
+    const partitions = asked.partitions.map((one) => poll.add(asked, one).answer)
     return { topic: asked.topic, topicId: asked.topicId, partitions }
-  }
+  })
+  await poll.run()
+  return { ...kafka.defaultFetchResponse(), responses }
+}
 
-  /** The token's rights may have changed during the wait. */
-  private refuseForbidden(): void {
-    for (const wanted of this.wanted) {
-      const topic = this.call.broker.image().partitionById(wanted.partitionId)?.topic
-      if (topic === undefined) wanted.note(unknownTopic, -1, -1)
-      else if (!isAuthorized(this.call, row, topic.name))
-        wanted.note(errorTable.TOPIC_AUTHORIZATION_FAILED.code, -1, -1)
-    }
+async function fetchInSession(
+  call: ListenerCall,
+  request: kafka.FetchRequest,
+  session: FetchSession,
+): Promise<kafka.FetchResponse> {
+  const poll = new Poll(call, request)
+  const states = new Map<SessionPartition, FetchPartitionState>()
+  const add = (partition: SessionPartition): FetchPartitionState => {
+    const state = poll.add(partition.topic, partition.asked)
+    if (state.partitionId >= 0) session.found(partition, state.partitionId)
+    states.set(partition, state)
+    return state
   }
-
-  /**
-   * OFFSET_OUT_OF_RANGE makes a consumer reset its position. A leader that was replaced without knowing it lacks the
-   * newest records, so confirm the end with the majority first.
-   */
-  private async confirmEnd(wanted: FetchPartitionState): Promise<void> {
-    try {
-      const { offset } = await this.call.broker.services.questions.offsetAt(wanted.partitionId, latest)
-      if (wanted.offset <= offset) return
-      wanted.note(errorTable.OFFSET_OUT_OF_RANGE.code, offset, wanted.answer.logStartOffset)
-    } catch (error) {
-      wanted.note(StreamBusError.from(error).code, -1, -1)
+  for (const partition of session.beginFetch(performance.now())) add(partition)
+  session.onChange = () => poll.wake?.()
+  await poll.run(() => {
+    for (const partition of session.takeUncovered()) {
+      const state = add(partition)
+      if (state.partitionId >= 0) state.changed(partition.end!)
     }
-    this.call.broker.watch.delete(wanted)
-    this.isOver = true
+  })
+  const topics = new Map<string, kafka.FetchResponseFetchableTopicResponse>()
+  const waiting: SessionPartition[] = []
+  const served: SessionPartition[] = []
+  for (const [partition, { answer, availableBytes }] of states) {
+    if (answer.records!.length > 0) served.push(partition)
+    else if (availableBytes > 0 || answer.errorCode !== 0) waiting.push(partition)
+    if (!partition.tell(answer)) continue
+    const { topic, topicId } = partition.topic
+    const key = session.hasTopicIds ? topicId : topic
+    if (!topics.has(key)) topics.set(key, { topic, topicId, partitions: [] })
+    topics.get(key)!.partitions.push(answer)
   }
-
-  private async waitFor(minBytes: number): Promise<void> {
-    const { changed } = this
-    while (!this.isOver) {
-      const isExact = changed.size === 0
-      if ((isExact || (minBytes <= 1 && changed.size <= maxUnsurveyed)) && this.has(minBytes)) return
-      if (isExact) await new Promise<void>((resolve) => (this.wake = resolve))
-      else {
-        const surveyed = this.call.broker.watch.survey(changed)
-        changed.clear()
-        await surveyed
-        // Check here, because busy partitions may keep changing during every survey.
-        if (this.has(minBytes)) return
-      }
-    }
-  }
-
-  /** An error ends the wait too. */
-  private has(minBytes: number): boolean {
-    let sizeBytes = 0
-    for (const { answer, availableBytes, surveyedBytes } of this.wanted) {
-      sizeBytes += minBytes <= 1 ? availableBytes : surveyedBytes
-      if (answer.errorCode !== 0 || sizeBytes >= minBytes) return true
-    }
-    return false
-  }
+  session.endFetch(waiting, served)
+  return { ...kafka.defaultFetchResponse(), sessionId: session.id, responses: [...topics.values()] }
 }

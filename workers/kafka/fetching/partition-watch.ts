@@ -16,13 +16,16 @@ import {
 import { FetchFlag } from '#core/storage/transactions/committed-reads.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
 
-export interface Watcher {
+export interface ChangeListener {
   readonly partitionId: number
+  /** Called at least for the first change after each survey of the partition. */
+  changed(end: PartitionEnd): void
+}
+
+export interface Watcher extends ChangeListener {
   readonly offset: number
   readonly readsUncommitted: boolean
   surveyed(end: PartitionEnd): void
-  /** Called at least for the first change after each survey. */
-  changed(end: PartitionEnd): void
 }
 
 const throttled = {
@@ -34,20 +37,20 @@ const throttled = {
 
 export class PartitionWatch {
   private readonly router: Router
-  private readonly watchers = new Map<number, Set<Watcher>>()
+  private readonly watchers = new Map<number, Set<ChangeListener>>()
 
   constructor(router: Router) {
     this.router = router
     for (const proxy of router.proxies) this.awaitChanges(proxy)
   }
 
-  add(watcher: Watcher): void {
+  add(watcher: ChangeListener): void {
     const others = this.watchers.get(watcher.partitionId)
-    if (others === undefined) this.watchers.set(watcher.partitionId, new Set<Watcher>().add(watcher))
+    if (others === undefined) this.watchers.set(watcher.partitionId, new Set<ChangeListener>().add(watcher))
     else others.add(watcher)
   }
 
-  delete(watcher: Watcher): void {
+  delete(watcher: ChangeListener): void {
     const all = this.watchers.get(watcher.partitionId)
     if (all?.delete(watcher) === true && all.size === 0) this.watchers.delete(watcher.partitionId)
   }

@@ -2,7 +2,7 @@
  * Prepares the batches of one partition for a Kafka client: which of them it gets, and which aborted transactions.
  * Runs on: Kafka worker. Touches: the block it is given.
  */
-import type { Block } from '#core/frontend/shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import type { FetchResponseAbortedTransaction } from '#core/wire/kafka/messages.generated.js'
 import { batchRecordCount, batchSizeBytes, forEachBatch } from '#core/storage/log/record-batch.js'
 import type { AbortedRange } from '#core/storage/transactions/aborted.js'

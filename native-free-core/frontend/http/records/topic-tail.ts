@@ -5,7 +5,7 @@
 import type { Offsets } from '#core/client/resume-token.js'
 import { earliestOffset } from '#core/client/subscription.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { Block } from '../../shards/block-pool.js'
+import type { Block } from '#core/base/bytes/block-pool.js'
 import type { ReadEncoding } from '../../requests/json-rules.js'
 import { subscribeFiltered } from '../../operations/subscribe-filtered.js'
 import { subscribe } from '../../operations/subscribe.js'

@@ -5,7 +5,7 @@
 import { setImmediate as settled } from 'node:timers/promises'
 import { expect } from 'chai'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { BlockPool } from '#core/frontend/shards/block-pool.js'
+import { BlockPool } from '#core/base/bytes/block-pool.js'
 import type { EventLoop } from '#core/frontend/event-loop.js'
 import type { Fetch, FetchOptions, FetchSink } from '#core/frontend/reads/fetch.js'
 import { LiveReaders } from '#core/frontend/streams/live-readers.js'

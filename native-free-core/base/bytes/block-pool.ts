@@ -1,0 +1,82 @@
+/**
+ * Reusable buffers for bytes on their way to or from sockets. Each has space for a header in front.
+ * Runs on: front-end threads, clients. Touches: its own memory.
+ */
+import { assert } from '../errors/assert.js'
+
+/** Space before the batches, for the header of the message that carries them. */
+export const headroomBytes = 64
+const smallestBytes = 16 * 1024
+const keptBytes = 8 << 20
+const spareBytes = 24 << 20
+
+/** Batches in bytes[start, end). */
+export interface Block {
+  readonly bytes: Uint8Array
+  readonly view: DataView
+  readonly start: number
+  end: number
+}
+
+export class BlockPool {
+  private readonly kept = new FreeBlocks(keptBytes)
+  /** What a burst needs beyond that. The next full garbage collection takes it away. */
+  private spare: WeakRef<FreeBlocks> | undefined
+
+  /** A block for `lengthBytes`; give it back with `release`. */
+  take(lengthBytes: number): Block {
+    const size = sizeFor(lengthBytes + headroomBytes)
+    const block = this.kept.take(size) ?? this.spare?.deref()?.take(size)
+    if (block === undefined) return newBlock(size, lengthBytes)
+    block.end = headroomBytes + lengthBytes
+    return block
+  }
+
+  release(block: Block): void {
+    if (this.kept.add(block)) return
+    let spare = this.spare?.deref()
+    if (spare === undefined) this.spare = new WeakRef((spare = new FreeBlocks(spareBytes)))
+    spare.add(block)
+  }
+}
+
+class FreeBlocks {
+  private readonly bySize = new Map<number, Block[]>()
+  private leftBytes: number
+
+  constructor(maxBytes: number) {
+    this.leftBytes = maxBytes
+  }
+
+  take(size: number): Block | undefined {
+    const block = this.bySize.get(size)?.pop()
+    if (block !== undefined) this.leftBytes += size
+    return block
+  }
+
+  /** Returns false if there are too many. */
+  add(block: Block): boolean {
+    const size = block.bytes.length
+    if (size > this.leftBytes) return false
+    const blocks = this.bySize.get(size)
+    if (blocks === undefined) this.bySize.set(size, [block])
+    else {
+      assert(!blocks.includes(block), 'a block is released twice')
+      blocks.push(block)
+    }
+    this.leftBytes -= size
+    return true
+  }
+}
+
+function newBlock(size: number, lengthBytes: number): Block {
+  const bytes = new Uint8Array(size)
+  return { bytes, view: new DataView(bytes.buffer), start: headroomBytes, end: headroomBytes + lengthBytes }
+}
+
+/** Rounds up to a power of two, so that blocks can be reused. */
+function sizeFor(bytes: number): number {
+  let size = smallestBytes
+  while (size < bytes) size *= 2
+  return size
+}

@@ -1,0 +1,135 @@
+/**
+ * One WebSocket of the front end `ws`.
+ * Runs on: main. Touches: its socket.
+ */
+import type { Socket as NetSocket } from 'node:net'
+import type { RawData, WebSocket } from 'ws'
+import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
+import { BlockPool } from '#core/base/bytes/block-pool.js'
+import { loadMasking } from '#src/client/platform/node-masking.js'
+import type { Acceptance, Socket, SocketHandler, TransportOptions } from './transport.js'
+import { WsFrameReader } from './ws-frame-reader.js'
+
+type Limits = Pick<TransportOptions, 'maxPayloadBytes' | 'maxUnprovenBytes'>
+
+const pooledFromBytes = 8192
+/** A block may be twice as large as its frame, so a reader that is further behind gets exact copies. */
+const maxPooledBytes = 4 << 20
+const blocks = new BlockPool()
+
+export class WsSocket implements Socket {
+  private readonly ws: WebSocket
+  private readonly limits: Limits
+  private readonly onTrust: () => void
+  /** Undefined if ws reads all frames, as it does without the optional package bufferutil. */
+  private readonly frames: WsFrameReader | undefined
+  private handler: SocketHandler | undefined
+  private pendingBytes = 0
+  private partialBytes = 0
+  /** How much more the peer may send before it has authenticated. */
+  private unprovenBytes: number
+  private isOpen = true
+
+  constructor(ws: WebSocket, raw: NetSocket, limits: Limits, onTrust: () => void) {
+    this.ws = ws
+    this.limits = limits
+    this.onTrust = onTrust
+    this.unprovenBytes = limits.maxUnprovenBytes
+    this.frames = this.readFrames(raw)
+    if (this.frames === undefined) {
+      raw.prependListener('data', ({ length }: Buffer) => this.beforeRead(length))
+      raw.on('data', ({ length }: Buffer) => this.afterRead(length))
+    }
+    ws.on('message', (data: RawData, isBinary: boolean) => this.receive(data as Buffer, isBinary))
+    // On a protocol violation, ws itself closes the connection with the code from the RFC.
+    ws.on('error', () => undefined)
+    ws.on('close', () => this.end())
+  }
+
+  private readFrames(raw: NetSocket): WsFrameReader | undefined {
+    const masking = loadMasking()
+    if (masking === undefined) return undefined
+    const frames = new WsFrameReader(masking.unmask, {
+      onBinary: (payload) => {
+        if (this.ws.readyState === this.ws.OPEN) this.receive(payload, true)
+      },
+      onOther: (piece) => void raw.emit('data', piece),
+    })
+    const onChunk = (chunk: Uint8Array): void => {
+      this.beforeRead(chunk.length)
+      frames.push(chunk)
+      this.afterRead(chunk.length)
+    }
+    return readIntoSharedBuffer(raw, onChunk) ? frames : undefined
+  }
+
+  private beforeRead(sizeBytes: number): void {
+    this.handler?.onPartial?.((this.partialBytes += sizeBytes))
+  }
+
+  private afterRead(sizeBytes: number): void {
+    this.unprovenBytes -= sizeBytes
+    if (this.unprovenBytes < 0) this.ws.terminate()
+  }
+
+  open(acceptance: Acceptance): void {
+    const handler = acceptance.open(this)
+    if (this.isOpen && this.ws.readyState === this.ws.OPEN) this.handler = handler
+    else handler.onClose()
+  }
+
+  private receive(message: Uint8Array, isBinary: boolean): void {
+    this.handler?.onMessage(message, isBinary)
+    this.handler?.onPartial?.((this.partialBytes = 0))
+  }
+
+  trust(): void {
+    this.unprovenBytes = Number.POSITIVE_INFINITY
+    if (this.frames !== undefined) this.frames.maxPayloadBytes = this.limits.maxPayloadBytes
+    this.onTrust()
+  }
+
+  cutOff(): void {
+    this.ws.terminate()
+  }
+
+  /** ws keeps the buffer until the system has taken it, so this copies the bytes to let the caller reuse them. */
+  send(bytes: Uint8Array): boolean {
+    if (bytes.length < pooledFromBytes || this.pendingBytes > maxPooledBytes) return this.put(Buffer.from(bytes), true)
+    const block = blocks.take(bytes.length)
+    block.bytes.set(bytes)
+    return this.put(Buffer.from(block.bytes.buffer, 0, bytes.length), true, () => blocks.release(block))
+  }
+
+  sendText(text: string): boolean {
+    return this.put(Buffer.from(text), false)
+  }
+
+  private put(data: Buffer, isBinary: boolean, onSent?: () => void): boolean {
+    if (!this.isOpen || this.ws.readyState !== this.ws.OPEN) return false
+    this.pendingBytes += data.length
+    this.ws.send(data, { binary: isBinary }, (error) => {
+      this.pendingBytes -= data.length
+      if (!error) onSent?.()
+      this.handler?.onDrain()
+    })
+    return true
+  }
+
+  bufferedBytes(): number {
+    return this.pendingBytes
+  }
+
+  close(code: number, reason: string): void {
+    if (!this.isOpen) return
+    this.ws.close(code, reason.slice(0, 100))
+    this.end()
+  }
+
+  private end(): void {
+    const { handler } = this
+    this.isOpen = false
+    this.handler = undefined
+    handler?.onClose()
+  }
+}
