@@ -68,7 +68,7 @@ function rateRows(given: Options): Row<Stage>[] {
       subjects: all,
       warmUpRounds,
       figures: titled(['recordsPerSecond']),
-      aims: [{ figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka' } }],
+      aims: [{ figure: 'recordsPerSecond', atLeast: 4, over: { subject: 'kafka' } }],
       measure: async (stage, { subject }) => ({ recordsPerSecond: await stage[subject]!.flatOut(times) }),
     },
     ...[10_000, 50_000].map(
@@ -80,7 +80,9 @@ function rateRows(given: Options): Row<Stage>[] {
         figures: { ...figures, recordsPerSecond: { title: 'records/s', isHigherBetter: true, isDetail: true } },
         aims: [
           { figure: 'p50Ms', atMost: 2 },
+          { figure: 'p50Ms', atMost: 1.5, over: { subject: 'nats' } },
           { figure: 'p99Ms', atMost: 0.5, over: { subject: 'kafka' } },
+          { figure: 'p99Ms', atMost: 1, over: { subject: 'nats' } },
         ],
         measure: async (stage, { subject }) => ({ ...(await stage[subject]!.atRate(rate, times)), wantedRate: rate }),
       }),

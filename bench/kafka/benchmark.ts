@@ -55,7 +55,7 @@ function rowOf(load: Load, seconds: number): Row<Stage> {
       cpuMsPerMB: { title: 'server CPU, ms per MB', isDetail: true },
     },
     aims: [
-      { figure: 'recordsPerSecond', atLeast: 0.8, over: { subject: 'kafka' } },
+      { figure: 'recordsPerSecond', atLeast: 1.2, over: { subject: 'kafka' } },
       { figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka-synced' } },
     ],
     // The warm-up round creates the topic, and fills it.

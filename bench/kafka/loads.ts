@@ -1,7 +1,9 @@
 /**
- * The loads that Kafka's own performance tools put on a broker.
+ * The loads that Kafka's own performance tools and librdkafka put on a broker.
  * Runs on: main. Touches: the JVM that runs the tools.
  */
+import { join } from 'node:path'
+import { consumeWithKcat, produceWithKcat } from './kcat.js'
 import type { Kafka } from '../single/kafka.js'
 import type { ServerProcess } from '../support/server-process.js'
 import type { Figures } from '../runner/benchmark.js'
@@ -13,6 +15,8 @@ export interface Load {
   readonly batchBytes: number
   readonly partitions: number
   readonly isConsuming?: true
+  /** librdkafka, with its own batch size, instead of Kafka's Java tools. */
+  readonly isKcat?: true
 }
 
 const large = { recordBytes: 100, batchBytes: 262_144, partitions: 1 }
@@ -26,6 +30,8 @@ export const loads: readonly Load[] = [
   { id: 'consume', title: 'consume 100 B', ...large, isConsuming: true },
   { id: 'wide', title: 'produce 100 B, 1,000 partitions', ...usual, partitions: 1000 },
   { id: 'consume-wide', title: 'consume 100 B, 1,000 partitions', ...usual, partitions: 1000, isConsuming: true },
+  { id: 'kcat', title: 'librdkafka, produce 100 B', ...large, isKcat: true },
+  { id: 'kcat-consume', title: 'librdkafka, consume 100 B', ...large, isKcat: true, isConsuming: true },
 ]
 
 export interface Subject {
@@ -80,13 +86,17 @@ export class Trial {
 
   private async produce(): Promise<number> {
     const { recordBytes, batchBytes, isConsuming } = this.load
-    const rate = await this.tools.produceInto(this.topic, recordBytes, batchBytes, lingerMs, this.records, 0)
+    const file = join(this.tools.options.folder, 'lines.txt')
+    const rate = await (this.load.isKcat
+      ? produceWithKcat(this.subject.broker, this.topic, file, recordBytes, this.records)
+      : this.tools.produceInto(this.topic, recordBytes, batchBytes, lingerMs, this.records, 0))
     if (!isConsuming) this.records = Math.ceil(rate * this.seconds)
     return rate
   }
 
   /** The tool's last column leaves out the time that it took to join the group. */
   private async consume(): Promise<number> {
+    if (this.load.isKcat) return consumeWithKcat(this.subject.broker, this.topic, this.records)
     const { printed = '' } = await this.tools.command('consumer-tool', { topic: this.topic, records: this.records })
     const columns = printed.split(',').map(Number)
     if (columns.at(-6) !== this.records) throw new Error(`the broker didn't return all records: ${printed}`)

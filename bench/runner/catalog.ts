@@ -16,6 +16,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
     () => import('../cluster/benchmark.js'),
   ],
   kafka: ["Kafka's own tools against our Kafka listener and against Kafka", () => import('../kafka/benchmark.js')],
+  secure: ['one broker with TLS and a token, beside Kafka with SASL_SSL', () => import('../secure/benchmark.js')],
   groups: ['consumer groups beside Kafka', () => import('../groups/benchmark.js')],
   transactions: ['transactions and an exactly-once copy beside Kafka', () => import('../transactions/benchmark.js')],
   streams: ["streams beside their protocol's reference server", () => import('../streams/benchmark.js')],

@@ -121,10 +121,12 @@ public class KafkaDriver {
 
   /** Kafka's own tool; what it prints is the answer. */
   static String produce(Map<String, String> given, ByteArrayOutputStream printed) throws Exception {
-    List<String> args = new ArrayList<>(List.of("--bootstrap-server", bootstrap, "--topic", given.get("topic"),
-      "--throughput", "-1", "--num-records", given.get("records"), "--warmup-records", given.get("warmUpRecords"),
+    List<String> args = new ArrayList<>(List.of("--bootstrap-server", given.getOrDefault("bootstrap", bootstrap),
+      "--topic", given.get("topic"), "--throughput", "-1",
+      "--num-records", given.get("records"), "--warmup-records", given.get("warmUpRecords"),
       "--payload-file", given.get("payloads"), "--reporting-interval", "100000", "--command-property", "acks=all",
       "batch.size=" + given.get("batchBytes"), "linger.ms=" + given.get("lingerMs")));
+    if (given.containsKey("config")) args.addAll(List.of("--command-config", given.get("config")));
     var tool = Class.forName("org.apache.kafka.tools.ProducerPerformance").getMethod("main", String[].class);
     tool.invoke(null, (Object) args.toArray(new String[0]));
     return "{\"printed\":\"" + escaped(printed.toString()) + "\"}";

@@ -85,7 +85,12 @@ function rowFor(row: LoadRow): Row<Stage> {
 function aimsOnWs({ subjects, figures }: LoadRow): Aim[] {
   const onWs = { subject: 'streambus-ws', over: { subject: 'streambus' } }
   if (!subjects.includes('streambus-ws')) return []
-  if (figures[0] === 'recordsPerSecond') return [{ ...onWs, figure: 'recordsPerSecond', atLeast: 0.7 }]
+  if (figures[0] === 'recordsPerSecond') {
+    return [
+      { ...onWs, figure: 'recordsPerSecond', atLeast: 0.9 },
+      { ...onWs, figure: 'brokerSecondsPerMillion', atMost: 1 / 0.9 },
+    ]
+  }
   return ['p50Ms', 'p99Ms'].filter((name) => figures.includes(name)).map((figure) => ({ ...onWs, figure, atMost: 1.5 }))
 }
 

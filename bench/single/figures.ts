@@ -12,6 +12,10 @@ const titles: Readonly<Record<string, Figure>> = {
   mebibytesPerSecond: { ...detail('MiB/s'), isHigherBetter: true },
   brokerSecondsPerMillion: { title: 'server CPU, s per million' },
   clientSecondsPerMillion: detail('client CPU, s per million'),
+  mainSecondsPerMillion: { title: 'main, s per million' },
+  shardSecondsPerMillion: { title: 'the shard, s per million' },
+  otherSecondsPerMillion: { title: 'other threads, s per million' },
+  shardsPerMain: { title: 'shards that keep main busy', isHigherBetter: true },
   p50Ms: { title: 'P50, ms' },
   p99Ms: { title: 'P99, ms' },
   p999Ms: detail('P99.9, ms'),
@@ -62,6 +66,24 @@ export function figuresOf(result: RunResult): Figures {
   }
   const defined = Object.entries(found).filter((entry): entry is [string, number] => Number.isFinite(entry[1]))
   return Object.fromEntries(defined)
+}
+
+/** Main has the id of the process. With one partition, the busiest other thread is its shard. */
+export function threadFigures(
+  pid: number,
+  before: ReadonlyMap<number, number>,
+  after: ReadonlyMap<number, number>,
+  records: number,
+): Record<string, number> {
+  const costOf = (id: number): number => ((after.get(id)! - (before.get(id) ?? 0)) * 1000) / records
+  const others = [...after.keys()].filter((id) => id !== pid).map(costOf)
+  const shard = Math.max(...others)
+  return {
+    mainSecondsPerMillion: costOf(pid),
+    shardSecondsPerMillion: shard,
+    otherSecondsPerMillion: others.reduce((sum, cost) => sum + cost, -shard),
+    shardsPerMain: shard / costOf(pid),
+  }
 }
 
 function latencyFigures(latency: LatencyResult | undefined): Record<string, number> {

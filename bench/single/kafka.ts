@@ -45,6 +45,10 @@ export interface KafkaOptions {
   readonly cache: string
   /** HOST:PORT of one that runs already. */
   readonly address: string | undefined
+  /** Changes the broker's properties. */
+  readonly adapt?: (properties: string) => string
+  /** Another listener for Kafka's producer tool, with the file of its settings. */
+  readonly producer?: { readonly bootstrap: string; readonly config: string }
 }
 
 /** What the driver answers about a load. */
@@ -131,7 +135,8 @@ export class Kafka {
     warmUpRecords: number,
   ): Promise<number> {
     const payloads = this.payloads(recordBytes)
-    const answer = await this.command('produce', { topic, records, warmUpRecords, payloads, batchBytes, lingerMs })
+    const given = { topic, records, warmUpRecords, payloads, batchBytes, lingerMs, ...this.options.producer }
+    const answer = await this.command('produce', given)
     const printed = answer.printed ?? ''
     const rates = [...printed.matchAll(/([\d.]+) records\/sec/g)]
     const rate = Number(rates.at(-1)?.[1])
@@ -174,7 +179,8 @@ export class Kafka {
   async startServer(folder: string): Promise<ServerProcess> {
     const [port, controllerPort] = [await freePort(), await freePort()]
     const config = join(folder, 'kafka.properties')
-    writeFileSync(config, propertiesOf(port, controllerPort, join(folder, 'data')))
+    const properties = propertiesOf(port, controllerPort, join(folder, 'data'))
+    writeFileSync(config, this.options.adapt?.(properties) ?? properties)
     const classpath = `${this.jars}/*`
     const tool = ['-cp', classpath, 'kafka.tools.StorageTool']
     const id = (await runTool('java', [...tool, 'random-uuid'])).trim().split('\n').at(-1)!

@@ -20,6 +20,8 @@ export interface ProduceLoad {
    * round. Absent: flat out.
    */
   readonly rate?: number | { readonly halfOf: RowId }
+  /** Gives the CPU time of each thread instead of the rate. */
+  readonly isByThread?: true
 }
 
 export type LoadSpec =
@@ -80,6 +82,12 @@ const gcFigures = [
 /** Of a row's flat out rate, where the aim is a share of it. */
 const ownMaximum = (row: RowId) => ({ row })
 
+/** What this machine allows: its disk with a journal and segments, and its loopback. The lower one is the limit. */
+const sharesOfLimits: readonly Aim[] = [
+  { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'raw-journal', subject: 'machine' } },
+  { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'sink-uws', subject: 'machine' } },
+]
+
 const throughputRows: readonly Row[] = [
   {
     id: 'produce-100',
@@ -88,9 +96,10 @@ const throughputRows: readonly Row[] = [
     subjects: [...both, ...kafkas, 'nats', 'nats-synced'],
     figures: throughput,
     aims: [
-      { figure: 'recordsPerSecond', atLeast: 2, over: { subject: 'kafka' } },
+      { figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka' } },
       { figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka-synced' } },
       { figure: 'brokerSecondsPerMillion', atMost: 0.3 },
+      ...sharesOfLimits,
     ],
   },
   {
@@ -141,8 +150,18 @@ const throughputRows: readonly Row[] = [
     figures: throughput,
     aims: [
       { figure: 'recordsPerSecond', atLeast: 2, over: { subject: 'kafka-synced' } },
-      { figure: 'recordsPerSecond', atLeast: 1.1, over: { subject: 'kafka' } },
+      { figure: 'recordsPerSecond', atLeast: 1.5, over: { subject: 'kafka' } },
+      { figure: 'brokerSecondsPerMillion', atMost: 1, over: { subject: 'kafka' } },
+      ...sharesOfLimits,
     ],
+  },
+  {
+    id: 'threads',
+    name: 'produce 100 B, CPU by thread',
+    load: { ...large, partitions: 1, isByThread: true },
+    subjects: both,
+    figures: ['mainSecondsPerMillion', 'shardSecondsPerMillion', 'otherSecondsPerMillion', 'shardsPerMain'],
+    aims: [{ figure: 'shardsPerMain', atLeast: 8 }],
   },
   {
     id: 'produce-1k-os',
@@ -214,6 +233,10 @@ const rates: readonly Rate[] = [
 /** A synced write in place of what is due each millisecond: what the disk alone does to the tail. */
 const rawJournalRow = (rateId: string): RowId => `raw-journal-${rateId}`
 const maxTimesRaw = 10
+const belowPeers: readonly Aim[] = [
+  { figure: 'p50Ms', atMost: 1, over: { subject: 'kafka' } },
+  { figure: 'p99Ms', atMost: 1, over: { subject: 'nats' } },
+]
 
 function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partitions: number): Row {
   const [p50Ms, p99Ms, p999Ms] = bounds
@@ -233,6 +256,7 @@ function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partition
       { figure: 'p999Ms', atMost: p999Ms },
       { figure: 'p99Ms', atMost: maxTimesRaw, over: never },
       ...cpuBound,
+      ...(rate === 10_000 && partitions === 1 ? belowPeers : []),
     ],
   }
 }

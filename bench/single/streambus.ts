@@ -9,6 +9,8 @@ import { brokerConfigOf, memoryBoundBytes } from '#core/base/config/broker-confi
 import { type Admin, type Client, connect } from '#src/client/index.js'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
+import { threadCpuMs } from '#src/tools/bench/process-cpu.js'
+import { threadFigures } from './figures.js'
 import { runTool } from '../support/processes.js'
 import { CrashedFolder } from './crashed-folder.js'
 import type { ProduceLoad } from './rows.js'
@@ -90,7 +92,7 @@ export class StreamBus extends ServerSubject {
     switch (load.kind) {
       case 'produce':
       case 'replay':
-        return this.produce(request, load)
+        return load.isByThread ? this.byThread(request, load) : this.produce(request, load)
       case 'consume':
         return this.consume(request, load.isDecoded)
       case 'one-at-a-time':
@@ -117,6 +119,22 @@ export class StreamBus extends ServerSubject {
     const time = ['--seconds', seconds, '--warm-up', warmUp]
     try {
       return await this.bench(['produce', '--topic', topic, ...shape, ...how, ...pace, ...time], seconds)
+    } finally {
+      await admin.deleteTopic(topic)
+    }
+  }
+
+  /** Nothing is warmed up or read back, so that all CPU time belongs to the counted records. */
+  private async byThread(request: Request, { recordBytes, batchBytes, lingerMs }: ProduceLoad): Promise<RunResult> {
+    const { topic, seconds } = request
+    const { pid } = this.ownServer()
+    const admin = await this.freshTopic(topic, 1)
+    const shape = ['--record-bytes', recordBytes, '--batch-bytes', batchBytes, '--linger', lingerMs]
+    const before = threadCpuMs(pid)
+    try {
+      const time = ['--seconds', seconds, '--warm-up', 0, '--no-verify']
+      const { records } = await this.bench(['produce', '--topic', topic, ...shape, ...time], seconds)
+      return this.figures(request, threadFigures(pid, before, threadCpuMs(pid), records.acknowledged))
     } finally {
       await admin.deleteTopic(topic)
     }
@@ -204,6 +222,7 @@ export async function startBrokerOf(
   root: string,
   folder: string,
   environment: NodeJS.ProcessEnv = {},
+  probe = isReady,
 ): Promise<ServerProcess> {
   const port = await freePort()
   const env = {
@@ -214,7 +233,7 @@ export async function startBrokerOf(
     ...environment,
   }
   const args = [join(root, 'bin/streambus.js'), 'broker']
-  return ServerProcess.start(process.execPath, args, port, isReady, { env })
+  return ServerProcess.start(process.execPath, args, port, probe, { env })
 }
 
 /** A short run asks for short times everywhere. */

@@ -4,6 +4,7 @@
  */
 import type { ChildProcess, SpawnOptions } from 'node:child_process'
 import { connect } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 import { largestResidentMiBOf, residentMiBOf } from '#src/tools/bench/process-cpu.js'
 import { cpuSecondsOf, end, isRunning, pause, Said, start } from './processes.js'
 
@@ -13,6 +14,8 @@ const answerLimitMs = 5_000
 
 /** How to ask a server whether it is ready: what is sent, and what the answer must hold. */
 export interface Probe {
+  /** The authority of a server with TLS. */
+  readonly ca?: Buffer
   readonly question: Uint8Array | string
   isReady(answer: Buffer): boolean
 }
@@ -83,7 +86,7 @@ export class ServerProcess {
 /** Whether the server gives the wanted answer now. */
 export function answers(port: number, probe: Probe, host = '127.0.0.1'): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port })
+    const socket = probe.ca === undefined ? connect({ host, port }) : connectTls({ host, port, ca: probe.ca })
     let answer = Buffer.alloc(0)
     const finish = (isReady: boolean) => {
       socket.destroy()
