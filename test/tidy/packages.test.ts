@@ -45,8 +45,7 @@ describe('package.json', () => {
     const engine = listFiles(['.ts']).filter((path) => /^(src|workers|native-free-core)\//.test(path))
     const text = engine.map(readText).join('\n')
     const names = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies })
-    // ws loads bufferutil by itself, to mask frames faster.
-    const unused = names.filter((name) => name !== 'bufferutil' && !new RegExp(`['"]${name}(/|['"])`).test(text))
+    const unused = names.filter((name) => !new RegExp(`['"]${name}(/|['"])`).test(text))
     expect(unused).to.deep.equal([])
   })
 

@@ -272,6 +272,12 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'cluster/kafka-endurance.test.ts > announces too many',
     },
     {
+      what: 'Partitions in all fetch sessions',
+      limit: count(fixedLimits.kafkaSessionPartitions),
+      effect: 'The next consumer fetches without a session.',
+      test: 'unit/kafka/fetch-sessions.test.ts > get none while the sessions hold too many partitions',
+    },
+    {
       what: 'Batches that wait for a shard',
       setting: 'maxInFlightBytes',
       effect: 'The broker stops reading from producers until there is room.',

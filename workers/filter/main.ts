@@ -3,6 +3,7 @@
  * Runs on: filter worker. Touches: its port; the priority of its thread.
  */
 import { parentPort, workerData } from 'node:worker_threads'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FilterSettings, ToFilter } from '#core/frontend/workers/filter-messages.js'
 import { eventLoop } from '../shared/event-loop.js'
@@ -18,6 +19,7 @@ if (port === null) throw new StreamBusError('USAGE', 'filters run in a worker th
 
 setTimeout(lowerThreadPriority, fullSpeedMs)
 installNativeCrc32c()
+setNativeCopy(Buffer.prototype)
 const thread = new FilterThread(workerData as FilterSettings, eventLoop, (message, transfer) =>
   port.postMessage(message, transfer === undefined ? [] : [transfer]),
 )

@@ -3,6 +3,7 @@
  * Runs on: Kafka worker. Touches: its port.
  */
 import { workerData } from 'node:worker_threads'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import type { KafkaSettings } from '#core/frontend/workers/kafka-messages.js'
 import { openMainPort } from '../shared/front-end/main-port.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
@@ -10,5 +11,6 @@ import { KafkaThread } from './kafka-thread.js'
 
 const main = openMainPort()
 installNativeCrc32c()
+setNativeCopy(Buffer.prototype)
 // KafkaProxy passed these settings.
 void new KafkaThread(workerData as KafkaSettings, main).start()

@@ -3,6 +3,7 @@
  * Runs on: keys worker. Touches: its port.
  */
 import { parentPort, workerData } from 'node:worker_threads'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
 import type { FromKeys, KeysSettings, ToKeys } from '#core/frontend/workers/key-messages.js'
@@ -19,6 +20,7 @@ if (port === null) throw new StreamBusError('USAGE', 'the key index runs in a wo
 const settings = workerData as KeysSettings
 const metrics = new FrontEndMetrics(settings.metrics, 'frontEnd')
 installNativeCrc32c()
+setNativeCopy(Buffer.prototype)
 const thread = new KeysThread({
   logs: new ShardLogs(settings, eventLoop, metrics),
   disk: createDisk(),

@@ -3,6 +3,7 @@
  * Runs on: peer worker. Touches: its port.
  */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { PeerSettings, ToPeerWorker } from '#core/threads/mailbox/peer-messages.js'
 import { PeerThread } from './peer-thread.js'
@@ -14,6 +15,7 @@ const { settings, metadataPort } = workerData as { settings: PeerSettings; metad
 const { faults } = workerData as { faults?: SharedArrayBuffer }
 if (faults !== undefined)
   void import('../shared/injected-faults.js').then(({ applyInjectedFreezes }) => applyInjectedFreezes(faults))
+setNativeCopy(Buffer.prototype)
 const thread = new PeerThread(settings, metadataPort, (message, transfer) => port.postMessage(message, transfer))
 port.on('message', (message: ToPeerWorker) => {
   thread.receive(message)

@@ -5,6 +5,7 @@
  * The event loop gets one turn a second, for the garbage collection observer. Nothing important may depend on it.
  */
 import { parentPort, workerData } from 'node:worker_threads'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromShard, ShardSettings, ToShard } from '#core/threads/mailbox/control.js'
 import { loadDisk } from '../shared/disk.js'
@@ -34,6 +35,7 @@ async function run(thread: ShardThread): Promise<void> {
 
 try {
   installNativeCrc32c()
+  setNativeCopy(Buffer.prototype)
   const { peerRings } = settings
   const logError = (message: string): void => port.say({ kind: 'log', level: 'error', message })
   const replication = peerRings && (await import('./sets/peer-port.js')).replicationOver(peerRings, logError)

@@ -3,6 +3,7 @@
  * Runs on: main. Touches: sockets, rings, journals' memory (reads). Never: the disk.
  */
 import { resolve } from 'node:path'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { KeyTarget } from '#core/frontend/keys/key-index.js'
@@ -155,6 +156,7 @@ export class Gateway {
   }
 
   private constructor(options: GatewayOptions) {
+    setNativeCopy(Buffer.prototype)
     const { config } = options
     const { nowMs } = eventLoop
     this.config = config

@@ -55,10 +55,10 @@ export const differences: readonly Difference[] = [
   {
     subject: 'Fetches',
     behaviour:
-      'The broker declines fetch sessions, as Kafka may. A fetch waits at most `maxFetchWaitMs` (30 s), and returns ' +
+      'A fetch session ends with its connection. A fetch waits at most `maxFetchWaitMs` (30 s), and returns ' +
       "at most `maxFetchBytes` (8 MiB) in whole batches. Each partition's first batch may exceed the limit for that " +
       'partition.',
-    reason: 'Clients work without sessions, and half a batch is of no use to them.',
+    reason: 'Clients begin a new session when they reconnect, and half a batch is of no use to them.',
     lines: [/\(new session\) .* sessionId: /, /\(two partitions, 1000000 and 1 bytes\) .*records\[0\]: Kafka none/],
   },
   {

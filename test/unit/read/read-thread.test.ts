@@ -79,8 +79,7 @@ describe('the read thread', () => {
     )
   })
 
-  /** The error code. */
-  function read(path: string, partitionId = 1, isRepeated = false, offset = baseOffsetOf(path)): number {
+  function ask(path: string, partitionId = 1, isRepeated = false, offset = baseOffsetOf(path)): void {
     const bytes = new TextEncoder().encode(path)
     const at = requests.claim(RequestType.coldRead, ColdReadRequest.pathAt + bytes.length)
     const { view } = requests
@@ -93,6 +92,11 @@ describe('the read thread', () => {
     view.setFloat64(at + ColdReadRequest.highWatermarkAt, 100, true)
     requests.bytes.set(bytes, at + ColdReadRequest.pathAt)
     requests.publish()
+  }
+
+  /** The error code. */
+  function read(...request: Parameters<typeof ask>): number {
+    ask(...request)
     expect(thread.step()).to.equal(0)
     expect(replies.next()).to.equal(true)
     const code = replies.view.getInt32(replies.bodyPosition + errorCodeAt, true)
@@ -117,6 +121,20 @@ describe('the read thread', () => {
       nowMs += sleepMs
     }
   }
+
+  it('sleeps while its answers have no space, and goes on when they are taken', () => {
+    const askedCount = 200
+    for (let count = 0; count < askedCount; count++) ask(paths[0]!)
+    const answered: number[] = []
+    do {
+      while (thread.step() === 0);
+      let count = 0
+      for (; replies.next(); replies.release()) count++
+      answered.push(count)
+    } while (answered.at(-1)! > 0)
+    expect(answered[0]).to.be.within(1, askedCount - 1)
+    expect(answered.reduce((sum, count) => sum + count)).to.equal(askedCount)
+  })
 
   it('closes a segment that was removed, soon, though others are read all the time', () => {
     expect([read(paths[0]!), read(paths[1]!)]).to.deep.equal([0, 0])

@@ -5,6 +5,7 @@
 const { loadFile, loadNative, remove, unpack } = require('./assets.cjs')
 
 const natives = {
+  bufferutil: 'bufferutil',
   koffi: 'koffi',
   '@node-rs/crc32': 'crc32',
   snappy: 'snappy',
