@@ -164,9 +164,10 @@ export class Router {
   }
 
   private flushSessions(): void {
-    if (this.unflushed.size === 0) return
-    for (const session of this.unflushed) session.flush()
-    this.unflushed.clear()
+    if (this.unflushed.size > 0) {
+      for (const session of this.unflushed) session.flush()
+      this.unflushed.clear()
+    }
     this.stages?.sent()
   }
 }

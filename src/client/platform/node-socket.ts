@@ -59,7 +59,8 @@ export class NodeSocket implements Socket {
 
   send(bytes: Uint8Array, sent?: (error: Error | undefined) => void): void {
     const masking = bytes.length >= largeFrameBytes && this.isOpen ? loadMasking() : undefined
-    if (masking !== undefined) return writeLargeFrame(this.raw!, bytes, masking, fillMask, sent)
+    if (masking !== undefined && this.raw !== undefined)
+      return writeLargeFrame(this.raw, bytes, masking, fillMask, sent)
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     if (sent === undefined) this.socket.send(buffer)
     else this.socket.send(buffer, (error) => sent(error ?? undefined))
