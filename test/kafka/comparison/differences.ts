@@ -59,7 +59,7 @@ export const differences: readonly Difference[] = [
       "at most `maxFetchBytes` (8 MiB) in whole batches. Each partition's first batch may exceed the limit for that " +
       'partition.',
     reason: 'Clients begin a new session when they reconnect, and half a batch is of no use to them.',
-    lines: [/\(new session\) .* sessionId: /, /\(two partitions, 1000000 and 1 bytes\) .*records\[0\]: Kafka none/],
+    lines: [/\(two partitions, 1000000 and 1 bytes\) .*records\[0\]: Kafka none/],
   },
   {
     subject: 'Leader epochs',

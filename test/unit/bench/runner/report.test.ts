@@ -31,9 +31,9 @@ function judged(samples: readonly Sample[], wanted: RegExp) {
 
 describe('the aims of a benchmark', () => {
   it('compare with a peer in the same round, and take the median of those ratios', () => {
-    const own = rates('produce-100', 'streambus', 2e6, 1e6, 3e6)
+    const own = rates('produce-100', 'streambus', 3e6, 1.4e6, 4e6)
     const peer = rates('produce-100', 'kafka', 1e6, 0.4e6, 1e6)
-    expect(judged([...own, ...peer], /at least 2 x Kafka/)).to.deep.include({ values: [2, 2.5, 3], verdict: 'met' })
+    expect(judged([...own, ...peer], /at least 3 x Kafka 4/)).to.deep.include({ values: [3, 3.5, 4], verdict: 'met' })
   })
 
   it('say by how much one is missed', () => {
@@ -80,7 +80,7 @@ describe('the aims of a benchmark', () => {
 
   it('compare ws with uws', () => {
     const samples = [...rates('produce-100', 'streambus', 2e6), ...rates('produce-100', 'streambus-ws', 1e6)]
-    expect(judged(samples, /0\.7/)!.verdict).to.equal('missed by 28.6 %')
+    expect(judged(samples, /0\.9/)!.verdict).to.equal('missed by 44.4 %')
   })
 
   it('name rows, subjects and figures that exist, in every benchmark', async () => {
