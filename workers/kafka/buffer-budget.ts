@@ -39,7 +39,7 @@ export class BufferBudget {
     return Math.max(smallestFetchBytes, Math.min(maxFetchBytes, share))
   }
 
-  /** Whether there is memory for reads that nobody has asked for yet. */
+  /** Whether there is enough free memory to read ahead. */
   get isRoomy(): boolean {
     return this.heldBytes < this.config.maxKafkaBufferBytes / 8
   }

@@ -25,6 +25,7 @@ export function readIntoSharedBuffer(
   onChunk: (chunk: Uint8Array) => void,
 ): boolean {
   if (socket.readableLength > 0) return false
+  // No type declares these fields, so they are checked below before any is set.
   const fields = socket as unknown as PrivateFields
   const symbols = Object.getOwnPropertySymbols(socket)
   const [bufferField, callbackField] = ['kBuffer', 'kBufferCb'].map((name) =>

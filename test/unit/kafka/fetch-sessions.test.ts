@@ -175,6 +175,7 @@ describe("Kafka's consumers", () => {
       for (let offset = 2; offset < batchCount; offset += 2) {
         expect(offsetsIn(await fetchAt('lag', offset))).to.deep.equal([offset, offset + 1])
       }
+      expect((await readBytes()) - before, 'no batch is read twice').to.be.below(batchCount * 201_000)
     })
 
     it('get what they ask for after a seek', async () => {

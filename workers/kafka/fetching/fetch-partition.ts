@@ -18,6 +18,9 @@ export type NamedTopic = Pick<kafka.FetchRequestFetchTopic, 'topic' | 'topicId'>
 
 type Asked = Pick<kafka.FetchRequestFetchPartition, 'partition' | 'fetchOffset' | 'partitionMaxBytes'>
 
+/** A state that is read ahead isn't watched, and must not keep its poll's response in memory. */
+const ignoreChange = (): void => undefined
+
 export class FetchPartitionState implements Watcher {
   readonly partitionId: number
   /** The offset to read from. It advances past an empty batch at the end of the log, which the response then holds. */
@@ -63,7 +66,7 @@ export class FetchPartitionState implements Watcher {
     const endOffset = readsUncommitted ? answer.highWatermark : answer.lastStableOffset
     if (answer.errorCode !== 0 || nextOffset >= endOffset) return undefined
     const asked = { partition: answer.partitionIndex, fetchOffset: nextOffset, partitionMaxBytes: maxBytes }
-    const rest = new FetchPartitionState(this.partitionId, asked, readsUncommitted ? 0 : readCommitted, this.onChange)
+    const rest = new FetchPartitionState(this.partitionId, asked, readsUncommitted ? 0 : readCommitted, ignoreChange)
     rest.availableBytes = this.recordCount > 0 ? Number.POSITIVE_INFINITY : this.availableBytes
     return rest
   }

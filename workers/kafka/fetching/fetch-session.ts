@@ -1,6 +1,6 @@
 /**
  * A connection's fetch session (KIP-227). The client names only the partitions whose offsets have moved, and the
- * response only those with news. Partitions where nothing happens cost a fetch nothing.
+ * response only those with news. Quiet partitions are surveyed only every `surveyAllMs`.
  * Runs on: Kafka worker. Touches: the partition watch.
  */
 import { randomInt } from 'node:crypto'
@@ -25,8 +25,8 @@ export class SessionPartition implements ChangeListener {
   partitionId = -1
   /** What the shard last reported. */
   end: PartitionEnd | undefined
-  /** What the client was last told. */
-  private told = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 }
+  /** The offsets in the last response that included this partition. */
+  private lastSent = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 }
   private readonly onChange: (partition: SessionPartition) => void
 
   constructor(
@@ -44,19 +44,19 @@ export class SessionPartition implements ChangeListener {
     this.onChange(this)
   }
 
-  /** Returns whether the answer has news for the client. */
-  tell({
+  /** Remembers the answer's offsets. Returns whether the response has to include it. */
+  noteAnswer({
     errorCode,
     records,
     highWatermark,
     lastStableOffset,
     logStartOffset,
   }: FetchPartitionState['answer']): boolean {
-    const { told } = this
-    const isSameEnd = told.highWatermark === highWatermark && told.lastStableOffset === lastStableOffset
-    if (isSameEnd && told.logStartOffset === logStartOffset && errorCode === 0) return records!.length > 0
-    // The answer after an error is news too.
-    this.told = { highWatermark: errorCode === 0 ? highWatermark : -2, lastStableOffset, logStartOffset }
+    const { lastSent } = this
+    const isSameEnd = lastSent.highWatermark === highWatermark && lastSent.lastStableOffset === lastStableOffset
+    if (isSameEnd && lastSent.logStartOffset === logStartOffset && errorCode === 0) return records!.length > 0
+    // No answer has the high watermark -2, so the first one after an error is always sent.
+    this.lastSent = { highWatermark: errorCode === 0 ? highWatermark : -2, lastStableOffset, logStartOffset }
     return true
   }
 }

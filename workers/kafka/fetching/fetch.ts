@@ -73,7 +73,7 @@ async function fetchInSession(
   for (const [partition, { answer, availableBytes }] of states) {
     if (answer.records!.length > 0) served.push(partition)
     else if (availableBytes > 0 || answer.errorCode !== 0) waiting.push(partition)
-    if (!partition.tell(answer)) continue
+    if (!partition.noteAnswer(answer)) continue
     const { topic, topicId } = partition.topic
     const key = session.hasTopicIds ? topicId : topic
     if (!topics.has(key)) topics.set(key, { topic, topicId, partitions: [] })
