@@ -10,10 +10,17 @@ import * as topicScripts from './topic-scripts.js'
 import * as transactionScripts from './transaction-scripts.js'
 
 const { consumerGroups, ...otherGroupScripts } = groupScripts
+const { newTransactions, transactionalOffsets, ...otherTransactionScripts } = transactionScripts
 
-/** The scripts of a wave run side by side. A change of any topic makes a KIP-848 group "Assigning" for a moment. */
+/**
+ * The scripts of a wave run side by side. A change of any topic makes a KIP-848 group "Assigning" for a moment.
+ * Kafka verifies the transactional writes that arrive together in one request, and picks the error codes of all by the
+ * version of the first. So each wave has one script with such writes.
+ */
 export const waves: readonly Readonly<Record<string, Script>>[] = [
-  { ...recordScripts, ...topicScripts, ...operatorScripts, ...otherGroupScripts, ...transactionScripts },
+  { ...recordScripts, ...topicScripts, ...operatorScripts, ...otherGroupScripts, ...otherTransactionScripts },
+  { newTransactions },
+  { transactionalOffsets },
   { consumerGroups },
 ]
 
