@@ -9,6 +9,7 @@ import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { FromShard, ShardSettings, ToShard } from '#core/threads/mailbox/control.js'
 import { loadDisk } from '../shared/disk.js'
+import { adviseHugePages } from '../shared/huge-pages.js'
 import { installNativeCrc32c } from '../shared/native-crc32c.js'
 import { pinThread } from '../shared/pin-thread.js'
 import { ended, threadPortOf } from '../shared/thread-port.js'
@@ -39,7 +40,8 @@ try {
   const { peerRings } = settings
   const logError = (message: string): void => port.say({ kind: 'log', level: 'error', message })
   const replication = peerRings && (await import('./sets/peer-port.js')).replicationOver(peerRings, logError)
-  await run(new ShardThread(settings, await loadDisk(settings), port, { pin: pinThread, trimMemory }, replication))
+  const tuning = { pin: pinThread, adviseHugePages, trimMemory }
+  await run(new ShardThread(settings, await loadDisk(settings), port, tuning, replication))
   port.say({ kind: 'stopped' })
 } catch (error) {
   const { code, message, remedy } = StreamBusError.from(error)

@@ -8,6 +8,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { entryBytes, entryHeaderBytes, EntryType, writeEntryHeader } from '#core/storage/journal/entry-format.js'
 import type { Journal } from '../shared/journal.js'
 import { Completions } from '#core/storage/replica/completions.js'
+import type { JournalBypass } from './journal-bypass.js'
 import type { JournalFiller } from './journal-filler.js'
 import type { Partition } from './partition.js'
 import type { Settler } from './settler.js'
@@ -21,6 +22,8 @@ export interface OpenCommitOptions {
   readonly settler: Settler
   readonly metrics: ShardMetrics
   readonly gate: WriteGate
+  /** Undefined if every commit goes through the journal. */
+  readonly bypass: JournalBypass | undefined
 }
 
 interface MetadataEntry {
@@ -43,6 +46,10 @@ export class OpenCommit {
 
   constructor(options: OpenCommitOptions) {
     this.options = options
+  }
+
+  get bypass(): JournalBypass | undefined {
+    return this.options.bypass
   }
 
   /** 0 after a failed write, because the commit that it left open no longer grows and must not delay replies. */
@@ -128,6 +135,7 @@ export class OpenCommit {
   write(): void {
     const { gate, metrics, journal, settler, filler } = this.options
     if (gate.failure !== undefined) return this.takeBack()
+    const { openBytes } = this
     metrics.beginCommit()
     try {
       metrics.timeCommit(journal)
@@ -141,16 +149,22 @@ export class OpenCommit {
     this.completions.complete()
     metrics.answered()
     for (const partition of this.partitions) partition.reads.serve()
+    if (this.hasPartitions) this.bypass?.committed(this.partitions[0]!, openBytes)
     this.partitions.length = 0
     filler.step()
   }
 
-  /** Batches of the volatile ring go into their segments at once, unsynced; then the ring is empty again. */
+  /** Batches of the volatile ring go into their segments at once; then the ring is empty again. */
   private writeVolatile(): void {
-    const { volatileRing, settler } = this.options
+    const { volatileRing, settler, metrics } = this.options
     if (!volatileRing.hasOpenCommit) return
     for (const partition of this.partitions) {
-      if (!partition.ring.isDurable) settler.volatileFlush.writeThrough(partition, this.nowMs, this.steadyMs)
+      if (partition.ring.isDurable || partition.isSettled) continue
+      const startedMs = partition.isBypassing ? performance.now() : 0
+      const sizeBytes = settler.volatileFlush.writeThrough(partition, this.nowMs, this.steadyMs)
+      if (!partition.isBypassing) continue
+      partition.log.syncRecords()
+      metrics.bypassedJournal(sizeBytes, performance.now() - startedMs)
     }
     volatileRing.commit()
     volatileRing.advanceHead(volatileRing.committedPosition)

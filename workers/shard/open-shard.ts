@@ -125,6 +125,7 @@ export function openShard(options: OpenShardOptions): OpenedShard {
     rewriteCounter: settings.rewriteCounter,
     diskReserveBytes: settings.config.diskReserveBytes,
     journalFilledBytes: filled,
+    mayBypassJournal: settings.config.journalBypass && replication === undefined,
     heapBytes: settings.config.shardHeapBytes,
     machines: options.machines ?? coordinatorMachines(settings.config, (text) => log('warn', text)),
     sets: replication && { replication, settings, image, points: points.sets, logError: (text) => log('error', text) },

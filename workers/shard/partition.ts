@@ -128,7 +128,9 @@ export class Partition {
   /** True if the open commit changes this partition. */
   isInCommit = false
   /** Bytes appended since the partition was opened. */
-  private appendedBytes = 0
+  appendedBytes = 0
+  /** False once it has got a batch of a transaction or of a coordinator. Those always go through the journal. */
+  hasOnlyPlainBatches = true
   private closedToTransactionsUntilMs = 0
   private nextProducerSearchMs = Number.NEGATIVE_INFINITY
 
@@ -323,6 +325,10 @@ export class Partition {
 
   /** Returns false if the ring has no space. */
   private place(batch: IncomingBatch, origin: Origin): boolean {
+    if (origin !== Origin.client || batch.isTransactional) {
+      this.hasOnlyPlainBatches = false
+      if (this.isBypassing) this.shard.commit.bypass?.end(this)
+    }
     if (this.isSwitching) return false
     const { ring, logEndOffset: baseOffset } = this
     const { lengthBytes, recordCount, maxTimestamp } = batch
@@ -331,6 +337,9 @@ export class Partition {
     const at = ring.indexOf(position)
     copyBytes(batch.bytes.subarray(batch.at, batch.at + lengthBytes), ring.bytes, at)
     this.stamp(ring.bytes, ring.view, at, maxTimestamp, origin)
+    if (origin === Origin.client) {
+      ring.knowCrc(at + BatchLayout.attributesAt, at + lengthBytes, ring.view.getInt32(at + BatchLayout.crcAt))
+    }
     this.extents.push(baseOffset, recordCount, position, lengthBytes, maxTimestamp, ring.floorPosition)
     this.joinCommit()
     return true
@@ -447,6 +456,11 @@ export class Partition {
   /** True if a power cut can't lose anything below the high watermark. */
   get isSynced(): boolean {
     return this.ring.isDurable && !this.isSwitching
+  }
+
+  /** True if its topic asks for synced writes, but they go straight to its segment. See JournalBypass. */
+  get isBypassing(): boolean {
+    return this.config.flush === 'commit' && !this.ring.isDurable
   }
 
   restrict(access: Access): void {

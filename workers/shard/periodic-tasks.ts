@@ -7,6 +7,7 @@ import type { BrokerClock } from '#core/base/clock/broker-clock.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { ShardLiveSettings, ShardSettings } from '#core/threads/mailbox/control.js'
 import { openBrokerClock } from '../shared/broker-clock.js'
+import { hugePageBytes } from '../shared/huge-pages.js'
 import { ClockJumpDetector, jumpText } from './clock-jump-detector.js'
 import { Compactor, type CompactorPort } from './compaction/compactor.js'
 import type { OpenedShard } from './open-shard.js'
@@ -30,6 +31,7 @@ const usualLeadMs = 3_600_000
 /** The thread's calls to the operating system. */
 export interface ThreadTuning {
   pin(core: number): void
+  adviseHugePages?(bytes: Uint8Array): void
   /** Returns the memory that was freed after startup to the system. */
   trimMemory(): void
 }
@@ -93,6 +95,8 @@ export class PeriodicTasks {
     if (nowMs >= this.pinAtMs) {
       this.pinAtMs = Number.POSITIVE_INFINITY
       if (core !== undefined) this.tuning.pin(core)
+      // Leave out the start, so that a broker with few records stays small.
+      this.tuning.adviseHugePages?.(this.opened.shard.journal.bytes.subarray(hugePageBytes))
     }
     if (nowMs >= this.nextIdleMs) {
       this.nextIdleMs = nowMs + (this.opened.files.closeIdle() ? idleFilesMs : busyIntervalMs)

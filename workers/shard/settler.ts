@@ -196,7 +196,7 @@ export class Settler {
     return Math.min(target, ...this.sets.map(({ settleLimit }) => settleLimit).filter((limit) => limit >= least))
   }
 
-  private get isUnderPressure(): boolean {
+  get isUnderPressure(): boolean {
     const { journal } = this.options
     return journal.usedBytes > journal.lapBytes / 2
   }
@@ -309,7 +309,8 @@ export class Settler {
     if (this.isHere(partition)) partition.log.synced(work)
   }
 
-  private isHere(partition: Partition): boolean {
+  /** False once the partition was deleted. */
+  isHere(partition: Partition): boolean {
     return this.options.partitions.get(partition.identity.partitionId) === partition
   }
 

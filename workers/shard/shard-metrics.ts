@@ -57,6 +57,7 @@ export class ShardMetrics {
       cold: index('streambus_fetch_cold_total'),
       parked: index('streambus_fetch_parked_total'),
       fetched: index('streambus_fetched_bytes_total'),
+      bypasses: index('streambus_commits_bypassing_journal_total'),
       commits: index('streambus_commits_total'),
       commitBytes: index('streambus_commit_bytes_total'),
       padding: index('streambus_commit_padding_bytes_total'),
@@ -128,10 +129,19 @@ export class ShardMetrics {
     const openBytes = journal.openBytes
     const started = performance.now()
     journal.commit()
-    this.writer.observe(this.at['commitTime']!, (performance.now() - started) / 1000)
-    this.writer.add(this.at['commits']!, 1)
-    this.writer.add(this.at['commitBytes']!, journal.lastCommitBytes)
+    this.committed(journal.lastCommitBytes, performance.now() - started)
     this.writer.add(this.at['padding']!, Math.max(0, journal.lastCommitBytes - openBytes))
+  }
+
+  bypassedJournal(sizeBytes: number, durationMs: number): void {
+    this.committed(sizeBytes, durationMs)
+    this.writer.add(this.at['bypasses']!, 1)
+  }
+
+  private committed(sizeBytes: number, durationMs: number): void {
+    this.writer.observe(this.at['commitTime']!, durationMs / 1000)
+    this.writer.add(this.at['commits']!, 1)
+    this.writer.add(this.at['commitBytes']!, sizeBytes)
   }
 
   /** Notes that the open commit has a batch whose request carries the time at which it entered the ring. */

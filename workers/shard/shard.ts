@@ -19,6 +19,7 @@ import type { Journal } from '../shared/journal.js'
 import { Coordinators, type MachineMakers } from './coordinators.js'
 import { BoardUpdater } from './board-updater.js'
 import { DiskReserve } from './disk-reserve.js'
+import { JournalBypass } from './journal-bypass.js'
 import { JournalFiller } from './journal-filler.js'
 import { OpenCommit } from './open-commit.js'
 import { DeadlineHeap } from './parked-fetches.js'
@@ -54,6 +55,7 @@ export interface ShardOptions {
   readonly appendCounter: SharedArrayBuffer
   readonly rewriteCounter: SharedArrayBuffer | undefined
   readonly journalFilledBytes: number
+  readonly mayBypassJournal: boolean
   /** The heap size of this thread. */
   readonly heapBytes: number
   /** The coordinators that the shard runs, keyed by the topic that holds their state. */
@@ -108,7 +110,8 @@ export class Shard implements PartitionHost {
     this.gate.beyondLapsBytes = (journal.capacityBytes - journal.lapBytes) * Math.max(2, options.shardCount)
     this.filler = new JournalFiller(journal, syncPort, options.journalFilledBytes)
     const { gate, filler } = this
-    this.commit = new OpenCommit({ journal, volatileRing, filler, settler, metrics, gate })
+    const bypass = options.mayBypassJournal ? new JournalBypass(journal, volatileRing, settler) : undefined
+    this.commit = new OpenCommit({ journal, volatileRing, filler, settler, metrics, gate, bypass })
     this.coordinators = new Coordinators(this, options.machines, options.log)
     this.streams = new StreamHosts(this, options)
     this.sets = options.sets && new ReplicaSets(this, options.sets)

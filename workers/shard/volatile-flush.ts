@@ -7,6 +7,8 @@ import type { Partition } from './partition.js'
 
 /** How long records of a topic with flush os stay out of the recovery point. */
 const osFlushMs = 60_000
+/** The same for records that bypass the journal. They are synced already, but a start after a crash verifies them. */
+const bypassFlushMs = 500
 
 export class VolatileFlush {
   /** When each partition's files are due, in monotonic time. */
@@ -16,14 +18,15 @@ export class VolatileFlush {
 
   /**
    * Writes a volatile partition's new batches into its segment, unsynced. Acknowledged records then survive a process
-   * crash, but not a machine crash. `nowMs` is wall-clock time, by which segments age.
+   * crash, but not a machine crash. `nowMs` is wall-clock time, by which segments age. Returns their size.
    */
-  writeThrough(partition: Partition, nowMs: number, steadyMs: number): void {
-    if (partition.isSettled) return
-    partition.settle(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, nowMs)
-    if (this.dueMs.has(partition)) return
+  writeThrough(partition: Partition, nowMs: number, steadyMs: number): number {
+    const all = Number.POSITIVE_INFINITY
+    const sizeBytes = partition.settle(all, all, all, nowMs)
     const { flush, flushMs } = partition.config
-    this.add(partition, steadyMs + (flush === 'interval' ? flushMs : osFlushMs))
+    const delayMs = flush === 'interval' ? flushMs : flush === 'os' ? osFlushMs : bypassFlushMs
+    if (!this.dueMs.has(partition)) this.add(partition, steadyMs + delayMs)
+    return sizeBytes
   }
 
   add(partition: Partition, dueMs: number): void {

@@ -10,6 +10,7 @@
  * It syncs nothing. docs/internals/decisions/0018 has the reasons and the figures.
  */
 import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
+import { adviseHugePages, hugePageBytes } from './huge-pages.js'
 
 /** No drive or file system requires a larger alignment for direct I/O. */
 export const directAlignment = 4096
@@ -18,7 +19,7 @@ export const directAlignment = 4096
  * 8 µs.
  */
 export const minDirectBytes = 32 * 1024
-const stagingBytes = 1024 * 1024
+const stagingBytes = 2 * 1024 * 1024
 
 /** A single write that isn't continued after a short count. Returns the number of bytes written. */
 type WriteOnce = (bytes: Uint8Array, position: number) => number
@@ -35,7 +36,12 @@ export class DirectAppend {
 
   /** Page-aligned staging memory, which all files use in turn. */
   get memory(): Buffer {
-    this.staging ??= Buffer.from(pageAlignedMemory(stagingBytes))
+    if (this.staging === undefined) {
+      // Wherever the memory begins, its middle lies in whole huge pages.
+      const padded = Buffer.from(pageAlignedMemory(stagingBytes + 2 * hugePageBytes))
+      adviseHugePages(padded)
+      this.staging = padded.subarray(hugePageBytes, hugePageBytes + stagingBytes)
+    }
     return this.staging
   }
 

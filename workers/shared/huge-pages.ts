@@ -2,7 +2,7 @@
  * Asks Linux to back memory with pages of 2 MiB, if the optional package koffi is there.
  * Runs on: shard worker. Touches: how that memory is mapped, never its contents.
  *
- * A direct write hands the drive one piece for each page. Fewer pieces make large writes faster (decision 59).
+ * A direct write hands the drive one piece for each page. Fewer pieces make large writes faster (decision 18).
  */
 import { libcFunction } from './libc.js'
 

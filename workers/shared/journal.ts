@@ -13,6 +13,7 @@
  */
 import type { JournalShape } from '#core/base/config/batch-limits.js'
 import { assert } from '#core/base/errors/assert.js'
+import { BodyCrc } from '#core/storage/journal/body-crc.js'
 import {
   commitAlignment,
   commitHeaderBytes,
@@ -121,6 +122,7 @@ export class Journal {
   readonly view: DataView
   private readonly writer: JournalWriter | undefined
   private readonly crc: Crc32c
+  private readonly bodyCrc: BodyCrc
   private readonly floorWord: Int32Array
   private readonly boundaries: BoundaryQueue
   private floor: number
@@ -151,6 +153,7 @@ export class Journal {
   constructor(options: JournalOptions) {
     const { store } = options
     this.crc = options.crc
+    this.bodyCrc = new BodyCrc(options.crc)
     this.capacityBytes = options.memory.byteLength
     this.lapBytes = options.shape?.lapBytes ?? this.capacityBytes
     this.largestEntryBytes = options.shape?.largestEntryBytes ?? this.capacityBytes / 4
@@ -306,6 +309,11 @@ export class Journal {
     return position % this.capacityBytes
   }
 
+  /** Saves the commit from reading bytes[start, end) of the newest entry, whose CRC the caller has verified. */
+  knowCrc(start: number, end: number, crc: number): void {
+    if (this.writer !== undefined) this.bodyCrc.know(start, end, crc)
+  }
+
   /** Writes the open commit and returns when it is on disk; everything reserved before is then durable. */
   commit(): void {
     if (!this.hasOpenCommit) return
@@ -337,7 +345,7 @@ export class Journal {
     header.nextPosition = nextPosition
     header.entryCount = this.entryCount
     header.previousCrc = this.previousCrc
-    header.bodyCrc = this.crc(this.bytes, at + commitHeaderBytes, at + usedBytes)
+    header.bodyCrc = this.bodyCrc.take(this.bytes, at + commitHeaderBytes, at + usedBytes)
     this.previousCrc = writeCommitHeader(this.bytes, this.view, at, header, this.crc)
     writer.write(this.bytes.subarray(at, at + totalBytes), at)
   }

@@ -124,7 +124,8 @@ export const brokerConfigTable = {
   journalMemoryBytes: integerRow(128 * MiB, 4 * MiB, 64 * GiB, 'bytes',
     'Memory for the journals of all shards together. Each shard gets an equal part, up to 64 MiB.'),
   volatileMemoryBytes: integerRow(32 * MiB, 2 * MiB, 64 * GiB, 'bytes',
-    'Memory for new records of topics with flush: os or flush: interval. Each shard gets an equal part.'),
+    'Memory for new records of topics with flush: os or flush: interval, and for those that bypass the journal. Each '
+    + 'shard gets an equal part.'),
   requestRingBytes: integerRow(8 * MiB, MiB, GiB, 'bytes',
     'The size of the ring with requests for one shard. A power of two.'),
   replyRingBytes: integerRow(4 * MiB, MiB, GiB, 'bytes',
@@ -134,6 +135,9 @@ export const brokerConfigTable = {
   directSegments: booleanRow(true,
     'Write large amounts to segments without the page cache, where the system supports it. Use false if consumers '
     + 'often read records that have just left the journal.'),
+  journalBypass: booleanRow(true,
+    'While one partition keeps a shard\'s disk busy, sync its records in its segment instead of the journal, so that '
+    + 'they are written once. Not in a cluster.'),
   settleStartPercent: integerRow(25, 1, 90, 'percent',
     'How full a journal gets before its records move to segments.'),
   settleBytesInFlight: integerRow(8 * MiB, MiB, GiB, 'bytes',

@@ -32,6 +32,7 @@ import { OpenFiles } from './open-files.js'
 import { nothingFound, openSegments } from './open-log.js'
 import { syncFile, writeWhole } from './replaced-files.js'
 import { deleteFirstSegment, hasSegmentBelow, isExpired, retentionStart } from './retention.js'
+import type { Segment } from './segment.js'
 import { SegmentList } from './segment-list.js'
 import { readBatches } from './sequential-read.js'
 import { SyncList, type SyncWork } from './sync-list.js'
@@ -70,6 +71,8 @@ export class SegmentedLog {
   private atLastTake: DurablePoint = { endOffset: 0, position: 0 }
   private readonly writer: LogWriter
   private files = new OpenFiles()
+  /** The segment that was active at the last `syncRecords`. */
+  private syncedSegment: Segment | undefined
   private isMovedAway = false
   private compacting: LogCompaction | undefined
 
@@ -299,6 +302,22 @@ export class SegmentedLog {
   synced(work: SyncWork): void {
     this.syncs.synced(work)
     if (!this.syncs.hasOutstanding) this.durable = this.atLastTake
+  }
+
+  /**
+   * Returns once every record survives a power cut. It syncs no more than an open needs, which rebuilds the rest, so
+   * the sync work stays listed. The log's own folder must already be on the medium.
+   */
+  syncRecords(): void {
+    const { disk, segments, syncs } = this
+    if (segments.active !== this.syncedSegment) {
+      for (const sealed of segments.all.slice(0, -1)) if (syncs.includes(sealed.path)) sealed.syncIfOpen()
+      disk.syncFolder(this.folder)
+      this.syncedSegment = segments.active
+    }
+    segments.active.syncIfOpen()
+    // A broker that took over the folder meanwhile may have missed these records.
+    disk.fence?.()
   }
 
   /** Does one piece of sync work on this thread. A path that is gone needs no sync. */
