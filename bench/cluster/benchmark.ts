@@ -2,22 +2,32 @@
  * `npm run bench -- cluster`: three brokers beside three nodes of Kafka and of NATS.
  * Runs on: main. Touches: the three clusters.
  */
+import { machineNames, machineRows } from '../limits/machine-rows.js'
+import { latencyShares, writeShares } from '../limits/shares.js'
 import { titled } from '../single/figures.js'
 import { kafkaNames } from '../single/kafka.js'
 import { version as natsVersion } from '../single/nats.js'
-import { defineBenchmark, definePart, type Row } from '../runner/benchmark.js'
+import { defineBenchmark, definePart, type Places, type Row } from '../runner/benchmark.js'
 import { count, type OptionValues } from '../runner/options.js'
+import { warmLimitOption } from '../support/warm-jvms.js'
 import { KafkaCluster } from './kafka.js'
 import { NatsCluster } from './nats.js'
 import { StreamBusCluster } from './streambus.js'
 import type { ClusterSubject, Fault } from './subject.js'
 
-type Stage = Readonly<Record<string, ClusterSubject>> & { readonly streambus: StreamBusCluster }
+interface Stage {
+  readonly places: Places
+  readonly streambus: StreamBusCluster
+  /** Throws the reason if the cluster did not start. */
+  clusterOf(id: string): ClusterSubject
+  stop(): Promise<unknown>
+}
 
 const options = {
   seconds: { default: 3, about: 'of each run' },
   'warm-up': { default: 1, about: 'seconds before each run' },
   'warm-rounds': { ...count(2, 'rounds that are not counted; JVMs need them'), mayBeZero: true },
+  'warm-limit': { ...warmLimitOption, default: 90 },
   failovers: count(50, "StreamBus's runs of each failover"),
   'peer-failovers': { ...count(3, 'the same for Kafka and NATS'), mayBeZero: true },
   'catch-ups': count(1, 'how often a broker goes away'),
@@ -35,26 +45,46 @@ export const benchmark = defineBenchmark({
     const faults = ['killed', 'frozen', 'cut-off'] as const
     const failovers = [100, 5000].flatMap((partitions) => faults.map((fault) => failoverRow(fault, partitions, given)))
     const part = definePart<Stage>({
-      rows: [...rateRows(given), catchUpRow(given), ...failovers],
-      async start(places, ids, rowIds) {
-        const streambus = new StreamBusCluster(places, { canBeCutOff: rowIds.some((id) => id.startsWith('cut-off')) })
-        const stage: Stage = { streambus, kafka: new KafkaCluster(places), nats: new NatsCluster(places) }
-        try {
-          for (const id of ids) await stage[id]!.start()
-        } catch (error) {
-          await stopAll(stage)
-          throw error
-        }
-        return stage
-      },
-      stop: stopAll,
+      rows: [
+        ...rateRows(given),
+        ...machineRows('raw-journal', 'loopback', 'raw-journal-10k', 'raw-journal-50k'),
+        catchUpRow(given),
+        ...failovers,
+      ],
+      start: (places, ids, rowIds) => startStage(places, ids, rowIds, given),
+      stop: (stage) => stage.stop(),
     })
-    return { subjects, parts: [part] }
+    return { subjects: { ...subjects, ...machineNames }, parts: [part] }
   },
 })
 
-function stopAll(stage: Stage): Promise<unknown> {
-  return Promise.allSettled(Object.values(stage).map((subject) => subject.stop()))
+/** A peer that doesn't start fails its own runs only. */
+async function startStage(
+  places: Places,
+  ids: readonly string[],
+  rowIds: readonly string[],
+  given: Options,
+): Promise<Stage> {
+  const streambus = new StreamBusCluster(places, { canBeCutOff: rowIds.some((id) => id.startsWith('cut-off')) })
+  const kafka = new KafkaCluster(places, given['warm-limit'])
+  const clusters: Record<string, ClusterSubject> = { streambus, kafka, nats: new NatsCluster(places) }
+  const failures = new Map<string, unknown>()
+  // Kafka goes first, so that its warm-up has the cores to itself.
+  for (const id of ['kafka', 'nats'].filter((peer) => ids.includes(peer))) {
+    await clusters[id]!.start().catch((error: unknown) => failures.set(id, error))
+  }
+  const stop = (): Promise<unknown> => Promise.allSettled(Object.values(clusters).map((cluster) => cluster.stop()))
+  try {
+    if (ids.includes('streambus')) await streambus.start()
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  const clusterOf = (id: string): ClusterSubject => {
+    if (failures.has(id)) throw failures.get(id)
+    return clusters[id]!
+  }
+  return { places, streambus, clusterOf, stop }
 }
 
 function rateRows(given: Options): Row<Stage>[] {
@@ -69,7 +99,8 @@ function rateRows(given: Options): Row<Stage>[] {
       warmUpRounds,
       figures: titled(['recordsPerSecond']),
       aims: [{ figure: 'recordsPerSecond', atLeast: 4, over: { subject: 'kafka' } }],
-      measure: async (stage, { subject }) => ({ recordsPerSecond: await stage[subject]!.flatOut(times) }),
+      shares: writeShares(100, 3),
+      measure: async (stage, { subject }) => ({ recordsPerSecond: await stage.clusterOf(subject).flatOut(times) }),
     },
     ...[10_000, 50_000].map(
       (rate): Row<Stage> => ({
@@ -84,7 +115,11 @@ function rateRows(given: Options): Row<Stage>[] {
           { figure: 'p99Ms', atMost: 0.5, over: { subject: 'kafka' } },
           { figure: 'p99Ms', atMost: 1, over: { subject: 'nats' } },
         ],
-        measure: async (stage, { subject }) => ({ ...(await stage[subject]!.atRate(rate, times)), wantedRate: rate }),
+        shares: latencyShares(`raw-journal-${rate / 1000}k`),
+        measure: async (stage, { subject }) => ({
+          ...(await stage.clusterOf(subject).atRate(rate, times)),
+          wantedRate: rate,
+        }),
       }),
     ),
     {
@@ -129,6 +164,6 @@ function failoverRow(fault: Fault, partitions: number, given: Options): Row<Stag
       { figure: 'gapMs', atMost: 1500, pool: 'largest' },
     ],
     roundsOf: (subject) => (subject === 'streambus' ? given.failovers : given['peer-failovers']),
-    measure: async (stage, { subject }) => ({ gapMs: await stage[subject]!.failover(fault, partitions) }),
+    measure: async (stage, { subject }) => ({ gapMs: await stage.clusterOf(subject).failover(fault, partitions) }),
   }
 }

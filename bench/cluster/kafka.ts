@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { collector, fetchJars, Kafka, probe } from '../single/kafka.js'
+import { clusterId, collector, fetchJars, Kafka, probe, storageTool } from '../single/kafka.js'
 import { runTool } from '../support/processes.js'
 import { ServerProcess } from '../support/server-process.js'
 import type { Figures, Places } from '../runner/benchmark.js'
@@ -19,44 +19,35 @@ import {
   type Times,
 } from './subject.js'
 
-const clusterId = 'StreamBusBenchmarkPeeA'
-const warmUpRecords = 2_000_000
-/** The driver has 90 s for each command, which cold JVMs on a busy machine can exceed with all records at once. */
-const sliceRecords = 250_000
-const warmUpLimitMs = 45_000
-
 export class KafkaCluster implements ClusterSubject {
   private readonly places: Places
+  private readonly warmLimitSeconds: number
   private nodes: ServerProcess[] = []
   private driver: Kafka | undefined
   private topicCount = 0
   /** Kafka's tool wants a number of records, not a time. */
   private lastRate = 150_000
 
-  constructor(places: Places) {
+  constructor(places: Places, warmLimitSeconds: number) {
     this.places = places
+    this.warmLimitSeconds = warmLimitSeconds
   }
 
   async start(): Promise<void> {
     const classpath = `${await fetchJars(this.places)}/*`
     const ports = await freePorts(6)
     this.nodes = await Promise.all(nodeIds.map((id) => this.startNode(id, ports, classpath)))
-    this.driver = new Kafka({ ...this.places, address: this.nodes.map(({ address }) => address).join() })
+    const address = this.nodes.map((node) => node.address).join()
+    this.driver = new Kafka({ ...this.places, address, warmLimitSeconds: this.warmLimitSeconds })
     await this.driver.startCold()
-    // Every node leads a partition, so that all JVMs compile a leader's code.
-    await this.inTopic(3, async (topic) => {
-      const endMs = performance.now() + warmUpLimitMs
-      for (let sent = 0; sent < warmUpRecords && performance.now() < endMs; sent += sliceRecords) {
-        await this.driver!.produceInto(topic, 100, 16_384, 0, sliceRecords, 0)
-      }
-    })
+    await this.driver.warm(this.nodes)
   }
 
   private async startNode(id: number, ports: readonly number[], classpath: string): Promise<ServerProcess> {
     const { folder } = this.places
     const config = join(folder, `kafka-${id}.properties`)
     writeFileSync(config, propertiesOf(id, ports, join(folder, `kafka-${id}`)))
-    await runTool('java', ['-cp', classpath, 'kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', config])
+    await runTool('java', ['-cp', classpath, ...storageTool, 'format', '-t', clusterId, '-c', config])
     const args = [...collector, '-Xmx1G', '-Xms1G', '-cp', classpath, 'kafka.Kafka', config]
     return ServerProcess.start('java', args, ports[id]!, probe, { cwd: folder })
   }

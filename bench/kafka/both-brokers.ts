@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path'
 import { freePort } from '#src/tools/bench/free-port.js'
-import { Kafka } from '../single/kafka.js'
+import { Kafka, type KafkaOptions } from '../single/kafka.js'
 import { startBrokerOf } from '../single/streambus.js'
 import type { Places } from '../runner/benchmark.js'
 
-export async function startBothBrokers(places: Places) {
-  const tools = new Kafka({ ...places, address: undefined })
+export async function startBothBrokers(places: Places, options: Partial<KafkaOptions> = {}) {
+  const tools = new Kafka({ ...places, address: undefined, ...options })
   await tools.startCold()
   const port = await freePort()
   const environment = { STREAMBUS_KAFKA_PORT: String(port) }

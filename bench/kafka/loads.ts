@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { consumeWithKcat, produceWithKcat } from './kcat.js'
 import type { Kafka } from '../single/kafka.js'
 import type { ServerProcess } from '../support/server-process.js'
+import { watchCompilers } from '../support/warm-jvms.js'
 import type { Figures } from '../runner/benchmark.js'
 
 export interface Load {
@@ -28,10 +29,11 @@ export const loads: readonly Load[] = [
   { id: '100-default', title: 'produce 100 B, default batches', ...usual },
   { id: '1k-default', title: 'produce 1 KB, default batches', ...usual, recordBytes: 1000 },
   { id: 'consume', title: 'consume 100 B', ...large, isConsuming: true },
-  { id: 'wide', title: 'produce 100 B, 1,000 partitions', ...usual, partitions: 1000 },
-  { id: 'consume-wide', title: 'consume 100 B, 1,000 partitions', ...usual, partitions: 1000, isConsuming: true },
   { id: 'kcat', title: 'librdkafka, produce 100 B', ...large, isKcat: true },
   { id: 'kcat-consume', title: 'librdkafka, consume 100 B', ...large, isKcat: true, isConsuming: true },
+  // These come last, because Kafka is busy for a while after it deleted their topics.
+  { id: 'wide', title: 'produce 100 B, 1,000 partitions', ...usual, partitions: 1000 },
+  { id: 'consume-wide', title: 'consume 100 B, 1,000 partitions', ...usual, partitions: 1000, isConsuming: true },
 ]
 
 export interface Subject {
@@ -45,6 +47,7 @@ export interface Subject {
 const lingerMs = 5
 const consumedPerSecond = 1_500_000
 const firstBytesPerSecond = 30e6
+const syncedSlowdown = 4
 
 /** One load on one subject, with a topic of its own. */
 export class Trial {
@@ -64,11 +67,14 @@ export class Trial {
     this.records = Math.ceil(seconds * (load.isConsuming ? consumedPerSecond : firstBytesPerSecond / load.recordBytes))
   }
 
-  /** Creates the topic, and fills it or warms up. */
+  /** Creates the topic, fills it, and warms up. */
   async prepare(): Promise<void> {
     const { broker, synced } = this.subject
     await this.tools.command('create', { broker, topic: this.topic, partitions: this.load.partitions, synced })
-    await this.produce()
+    // A synced topic runs the code that the JVMs have compiled for the others.
+    if (synced === 'yes') this.records = Math.ceil(this.records / syncedSlowdown)
+    if (this.load.isConsuming || synced === 'yes') await this.produce()
+    if (synced === 'no') await this.tools.warmAgain(() => this.rate())
   }
 
   async run(): Promise<Figures> {
@@ -76,12 +82,16 @@ export class Trial {
     const megabytes = (this.records * this.load.recordBytes) / 1e6
     await this.tools.command('use', { broker })
     const before = server.cpuSeconds()
-    const recordsPerSecond = await (this.load.isConsuming ? this.consume() : this.produce())
-    return { recordsPerSecond, cpuMsPerMB: ((server.cpuSeconds() - before) * 1000) / megabytes }
+    const { rate, compilingPercent } = await watchCompilers(this.tools.pids, () => this.rate())
+    return { recordsPerSecond: rate, cpuMsPerMB: ((server.cpuSeconds() - before) * 1000) / megabytes, compilingPercent }
   }
 
   async close(): Promise<void> {
     await this.tools.command('delete', { broker: this.subject.broker, topic: this.topic })
+  }
+
+  private rate(): Promise<number> {
+    return this.load.isConsuming ? this.consume() : this.produce()
   }
 
   private async produce(): Promise<number> {

@@ -6,6 +6,7 @@
  */
 import type { Limit } from '../single/rows.js'
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
+import { measureLoopback } from './loopback.js'
 import { measureMemoryCopy } from './memory-copy.js'
 import { measureJournal, measurePacedJournal, measureSyncedWrite } from './raw-journal.js'
 import { measureSink } from './sink.js'
@@ -25,6 +26,8 @@ function measure(limit: Limit, folder: string, seconds: number): LimitAnswer | P
       return measureJournal(folder, limit.commitBytes, limit.isDirect, seconds)
     case 'paced-journal':
       return measurePacedJournal(folder, limit.rate, limit.recordBytes, seconds)
+    case 'loopback':
+      return measureLoopback(Math.min(seconds, 0.5))
     case 'memory-copy':
       return measureMemoryCopy(Math.min(seconds, 1))
     case 'wake-up':

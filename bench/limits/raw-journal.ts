@@ -6,6 +6,7 @@
 import { closeSync, constants, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
+import { adviseHugePages, hugePageBytes } from '#workers/shared/huge-pages.js'
 import { BackgroundSync } from './background-sync.js'
 import type { LimitAnswer } from './main.js'
 import { latencyOf } from '#src/tools/bench/statistics.js'
@@ -29,7 +30,7 @@ class RawJournal {
   private readonly segment: number
   private readonly paths: readonly string[]
   private readonly background: BackgroundSync
-  private readonly bytes = new Uint8Array(pageAlignedMemory(mebibyte)).fill(7)
+  private readonly bytes = onHugePages(mebibyte)
   private tail = 0
   private head = 0
   /** Written into the segment of the round that runs. */
@@ -89,6 +90,13 @@ class RawJournal {
   }
 }
 
+/** The broker writes from huge pages too. Only aligned ranges get them, so the bytes lie between two margins. */
+function onHugePages(sizeBytes: number): Uint8Array {
+  const memory = new Uint8Array(pageAlignedMemory(sizeBytes + 2 * hugePageBytes))
+  adviseHugePages(memory)
+  return memory.subarray(hugePageBytes, hugePageBytes + sizeBytes).fill(7)
+}
+
 /** Past the page cache as the broker does where the file system can: all that is written here are whole blocks. */
 function openPastCache(path: string, flags: number): number {
   try {
@@ -134,7 +142,7 @@ function direct(folder: string, commitBytes: number, timed: (write: () => void) 
   const path = join(folder, 'raw-direct')
   closeSync(openSync(path, 'w'))
   const file = openPastCache(path, constants.O_RDWR)
-  const bytes = new Uint8Array(pageAlignedMemory(commitBytes)).fill(7)
+  const bytes = onHugePages(commitBytes)
   let end = 0
   try {
     return timed(() => {

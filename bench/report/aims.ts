@@ -29,8 +29,8 @@ export function judge(rows: readonly Row[], results: Results): Judgement[] {
   )
 }
 
-export function aimsTable(rows: readonly Row[], results: Results): string {
-  const lines = judge(rows, results).map((one) => [one.row.id, one.wanted, spreadText(one.values), one.verdict])
+export function aimsTable(rows: readonly Row[], results: Results, label: 'id' | 'title' = 'id'): string {
+  const lines = judge(rows, results).map((one) => [one.row[label], one.wanted, spreadText(one.values), one.verdict])
   return lines.length === 0 ? '' : table(['Row', 'Aim', 'Measured', ''], lines)
 }
 

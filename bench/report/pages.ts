@@ -8,7 +8,7 @@ import { median } from '#src/tools/bench/statistics.js'
 import { rowsOf } from '../runner/benchmark.js'
 import { catalog, planOf } from '../runner/catalog.js'
 import { type Results, root, savedResults } from '../runner/results.js'
-import { judge } from './aims.js'
+import { aimsTable, judge } from './aims.js'
 import { captionOf, figuresTable, numberText, runsOf, table, valuesOf } from './tables.js'
 
 export const pagePaths = ['docs/performance.md', 'README.md']
@@ -39,7 +39,11 @@ async function sectionOf(name: string, results: Results | undefined): Promise<st
   const verdicts = judge(rows, results).map(({ verdict }) => verdict)
   const met = verdicts.filter((verdict) => verdict === 'met').length
   const aims = verdicts.length === 0 ? '' : ` Aims met: ${met} of ${verdicts.length}.`
-  return `${captionOf(results)}${aims}\n\n${figuresTable(rows, results, ({ isDetail }) => !isDetail)}`
+  // The machine's limits appear as shares below the other rows.
+  const shown = rows.filter(({ subjects }) => !subjects.includes('machine'))
+  const tables = [figuresTable(shown, results, ({ isDetail }) => !isDetail), aimsTable(rows, results, 'title')]
+  const early = results.isUnfinished ? ' **The run ended early.**' : ''
+  return `${captionOf(results)}${aims}${early}\n\n${tables.join('\n\n').trimEnd()}`
 }
 
 const headlineSubjects = ['streambus', 'kafka', 'kafka-synced', 'nats', 'nats-synced']

@@ -4,7 +4,7 @@
  */
 import { median, spreadOf } from '#src/tools/bench/statistics.js'
 import { isRateKept } from '#src/tools/bench/verdicts.js'
-import type { Figure, Row, Sample } from '../runner/benchmark.js'
+import type { Figure, Row, Sample, Share } from '../runner/benchmark.js'
 import type { Results } from '../runner/results.js'
 
 /** A measurement is good for three digits at most. */
@@ -47,25 +47,48 @@ export function captionOf({ command, release, machine, startedAt }: Results): st
   return `\`npm run bench -- ${command.join(' ')}\`: StreamBus ${release} on ${machine}, ${startedAt.slice(0, 10)}.`
 }
 
-/** Has a line for each figure and a column for each subject. A peer's figure is bold if its median beats ours. */
+/**
+ * Has a line for each figure and each share, and a column for each subject. A peer's figure is bold if its median beats
+ * ours. A cell with fewer rounds than the first row says so.
+ */
 export function figuresTable(
   rows: readonly Row[],
   { samples, subjects }: Results,
   isShown: (figure: Figure) => boolean = () => true,
 ): string {
-  const ids = Object.keys(subjects).filter((id) => samples.some(({ subject }) => subject === id))
+  const shown = samples.filter((sample) => rows.some(({ id }) => id === sample.row))
+  const ids = Object.keys(subjects).filter((id) => shown.some(({ subject }) => subject === id))
+  const rounds = Math.max(0, ...shown.filter(({ row }) => row === shown[0]!.row).map(({ round }) => round))
   const lines = rows.flatMap((row) => {
     const columns = ids.map((id) => runsOf(samples, row.id, id))
     if (columns.flat().length === 0) return []
     const figures = Object.entries(row.figures).filter(([, figure]) => isShown(figure))
     const measured = figures.filter(([name]) => valuesOf(columns.flat(), name).length > 0)
     // A row whose runs all failed keeps one line, which says so.
-    return (measured.length > 0 ? measured : figures.slice(0, 1)).map(([name, figure], index) => {
+    const own = (measured.length > 0 ? measured : figures.slice(0, 1)).map(([name, figure], index) => {
       const ours = median(valuesOf(runsOf(samples, row.id, 'streambus'), name))
-      return [index === 0 ? row.title : '', figure.title, ...columns.map((runs) => cellOf(runs, name, figure, ours))]
+      const cells = columns.map((runs) => cellOf(runs, name, figure, ours) + (index === 0 ? ifFewer(runs, rounds) : ''))
+      return [index === 0 ? row.title : '', figure.title, ...cells]
     })
+    return [...own, ...(row.shares ?? []).flatMap((share) => shareLines(share, columns, samples))]
   })
   return table(['', '', ...ids.map((id) => subjects[id]!)], lines)
+}
+
+function ifFewer({ length }: readonly Sample[], rounds: number): string {
+  return length > 0 && length < rounds ? `; ${length} ${length === 1 ? 'round' : 'rounds'}` : ''
+}
+
+/** Returns no line if the limit was not measured. The peers have no share, because they don't sync as we do. */
+function shareLines(share: Share, columns: readonly (readonly Sample[])[], samples: readonly Sample[]): string[][] {
+  const limits = valuesOf(runsOf(samples, share.row, 'machine'), share.figure)
+  const limit = median(limits)
+  if (limit === undefined) return []
+  const cells = columns.map((runs) => {
+    const ours = runs[0]?.subject.startsWith('streambus') ? median(valuesOf(runs, share.of)) : undefined
+    return ours === undefined ? '-' : numberText((ours * share.factor) / limit)
+  })
+  return [['', share.title.replace('LIMIT', spreadText(limits)), ...cells]]
 }
 
 function cellOf(runs: readonly Sample[], name: string, figure: Figure, ours: number | undefined): string {

@@ -41,6 +41,18 @@ export interface Aim {
   readonly subject?: string
 }
 
+/** A limit of the machine that the tables show below a row, with our figure as a share of it. */
+export interface Share {
+  /** The row and the figure of the limit. Its subject is `machine`. */
+  readonly row: string
+  readonly figure: string
+  /** The word LIMIT is replaced by the limit. */
+  readonly title: string
+  /** The share is this figure of ours, times `factor`, divided by the median of the limit. */
+  readonly of: string
+  readonly factor: number
+}
+
 export interface Turn {
   readonly subject: string
   /** Measured rounds count from 1. Warm-up rounds are 0 and below. */
@@ -55,6 +67,9 @@ export interface Row<Stage = unknown> {
   readonly subjects: readonly string[]
   readonly figures: Readonly<Record<string, Figure>>
   readonly aims?: readonly Aim[]
+  readonly shares?: readonly Share[]
+  /** The subjects that `--side-rounds` applies to. */
+  readonly sideSubjects?: readonly string[]
   /** Rows that are measured whenever this one is, because it reads their figures. */
   readonly needs?: readonly string[]
   readonly warmUpRounds?: number

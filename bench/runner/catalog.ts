@@ -17,6 +17,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
   ],
   kafka: ["Kafka's own tools against our Kafka listener and against Kafka", () => import('../kafka/benchmark.js')],
   secure: ['one broker with TLS and a token, beside Kafka with SASL_SSL', () => import('../secure/benchmark.js')],
+  scaling: ['ten times the records, partitions or connections', () => import('../scaling/benchmark.js')],
   groups: ['consumer groups beside Kafka', () => import('../groups/benchmark.js')],
   transactions: ['transactions and an exactly-once copy beside Kafka', () => import('../transactions/benchmark.js')],
   streams: ["streams beside their protocol's reference server", () => import('../streams/benchmark.js')],
@@ -44,6 +45,7 @@ export function optionsOf(benchmark: Benchmark) {
   return {
     ...benchmark.options,
     rounds: count(benchmark.rounds, 'how often each row is measured'),
+    'side-rounds': { ...count(0, 'fewer rounds for side subjects, such as synced peers; 0 is all'), mayBeZero: true },
     only: { default: '', about: 'some rows, separated by commas' },
     subjects: { default: '', about: 'some subjects, separated by commas' },
     ...placeOptions,

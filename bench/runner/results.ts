@@ -20,6 +20,8 @@ export interface Results {
   readonly machine: string
   /** The column heads by id, with the peers' versions at the time of the run. */
   readonly subjects: Readonly<Record<string, string>>
+  /** The benchmark was still running when this was written. */
+  readonly isUnfinished?: true
   readonly samples: readonly Sample[]
 }
 

@@ -6,6 +6,8 @@ import { type Row, type Sample, type Turn, VoidRun } from './benchmark.js'
 
 export interface Rounds {
   readonly rounds: number
+  /** For the rows' side subjects. Without it, or with 0, they get all rounds. */
+  readonly sideRounds?: number
   readonly subjects: readonly string[]
   /** Receives each measured run. */
   readonly samples: Sample[]
@@ -29,13 +31,16 @@ export async function measureRounds(rows: readonly Row[], stage: unknown, run: R
       if (round > 0) run.samples.push(sample)
       run.afterRun(sample, row, (performance.now() - startMs) / 1000)
     }
-    for (const row of group) await row.finish?.(stage)
+    // A row that can't clean up must not cost the later rows their runs.
+    for (const row of group) await row.finish?.(stage).catch((error) => console.error(`after ${row.id}: ${error}`))
   }
 }
 
 /** Another subject goes first in each round, so that none always inherits what the row before left behind. */
 function* turnsOf(rows: readonly Row[], run: Rounds): Generator<[Row, string, number]> {
-  const roundsOf = (row: Row, subject: string): number => row.roundsOf?.(subject) ?? run.rounds
+  const sideRounds = Math.min(run.rounds, run.sideRounds || run.rounds)
+  const roundsOf = (row: Row, subject: string): number =>
+    row.roundsOf?.(subject) ?? (row.sideSubjects?.includes(subject) ? sideRounds : run.rounds)
   const first = 1 - Math.max(0, ...rows.map((row) => row.warmUpRounds ?? 0))
   const last = Math.max(0, ...rows.flatMap((row) => row.subjects.map((subject) => roundsOf(row, subject))))
   for (let round = first; round <= last; round++) {

@@ -7,27 +7,40 @@ import { rmSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { abortOnSignals, endAll, start } from '../support/processes.js'
 import { writePages } from '../report/pages.js'
-import { namesIn, parseOptions, usageOf } from './options.js'
+import { count, namesIn, parseOptions, usageOf } from './options.js'
 import { savedPath } from './results.js'
 import { interruptedExitCode } from './run-benchmark.js'
 
-/** Each benchmark has its options, and the minutes that it takes on two cores. */
-export const releaseRuns: Readonly<Record<string, readonly [args: string, minutes: number]>> = {
-  single: ['--only produce-100,produce-1k,consume-100,rate-10k-p1,start,memory --seconds 1', 6],
-  cluster: ['--only flat-out,rate-10000,killed-100 --seconds 2 --warm-rounds 1 --failovers 3', 5],
-  kafka: ['--only 100-default,1k-default,consume', 1.5],
-  groups: ['--only join,commits', 2],
-  transactions: ['--only commit-1,commit-50 --seconds 1', 1.5],
-  streams: ['--only append-1,append-64 --seconds 1.5', 1],
-  keys: ['', 1],
-  compaction: ['--keys 1000000 --seconds 2', 1],
-  partitions: ['--counts 3000', 2],
-  search: ['--only scan --records 2000000', 0.5],
+const singleRows = [
+  'produce-100,produce-1k,threads,threads-sockets,consume-100,rate-10k-p1,pauses',
+  'loopback,sink-uws,raw-journal,raw-journal-10k,start,memory',
+].join()
+const kafkaRows = '100-default,1k-default,consume,kcat,kcat-consume,wide,consume-wide,raw-journal,loopback'
+const clusterRows = 'flat-out,rate-10000,raw-journal,loopback,raw-journal-10k,killed-100'
+
+/** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
+export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
+  single: [`--only ${singleRows} --seconds 1 --side-rounds 2`, 7, 10],
+  cluster: [
+    `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
+    7,
+    5.5,
+  ],
+  kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 2`, 7, 5],
+  secure: ['--seconds 1 --side-rounds 3', 7, 2.5],
+  scaling: ['', 3, 0.7],
+  groups: ['--only join,commits', 3, 2],
+  transactions: ['--only commit-1,commit-50 --seconds 1', 3, 1.5],
+  streams: ['--only append-1,append-64 --seconds 1.5', 3, 1],
+  keys: ['', 3, 1],
+  compaction: ['--keys 1000000 --seconds 2', 3, 1],
+  partitions: ['--counts 3000', 3, 2],
+  search: ['--only scan --records 2000000', 3, 0.5],
 }
 
 const table = {
   only: { default: '', about: `some of ${Object.keys(releaseRuns).join(',')}` },
-  rounds: { default: 3, about: 'how often each row is measured', isWhole: true },
+  rounds: { ...count(0, "how often each row is measured; 0 is each benchmark's own 7 or 3"), mayBeZero: true },
   minutes: { default: 0, about: "leave out the benchmarks that wouldn't end by then; 0 is no limit", mayBeZero: true },
 } as const
 
@@ -46,13 +59,16 @@ export async function runAll(args: readonly string[]): Promise<number> {
   let exitCode = 0
   for (const name of names) {
     if (signal.aborted) break
-    const [words, minutes] = releaseRuns[name]!
+    const [words, ownRounds, minutes] = releaseRuns[name]!
+    const rounds = options.rounds || ownRounds
     const startMinutes = process.uptime() / 60
-    if (options.minutes > 0 && startMinutes + (minutes * options.rounds) / table.rounds.default > options.minutes) {
+    if (options.minutes > 0 && startMinutes + (minutes * rounds) / ownRounds > options.minutes) {
       outcomes.push(`${name}: left out for lack of time`)
       continue
     }
-    const isGood = await runInProcess(`${name} ${words} --rounds ${options.rounds} --save`.split(/ +/))
+    // With --json each run is saved as it ends, so a crash keeps the runs before it.
+    const isGood = await runInProcess([...`${name} ${words} --rounds ${rounds}`.split(/ +/), '--json', savedPath(name)])
+    await writePages()
     if (!isGood) exitCode = 1
     outcomes.push(
       `${name}: ${isGood ? 'saved' : 'FAILED'} after ${(process.uptime() / 60 - startMinutes).toFixed(1)} min`,
@@ -68,5 +84,11 @@ async function runInProcess(command: readonly string[]): Promise<boolean> {
   // In a group of its own, the child gets Ctrl-C once, from this process.
   const child = start(process.execPath, [program, ...command], { stdio: 'inherit', detached: true })
   const [code] = await once(child, 'exit')
+  try {
+    // Servers that a crash left behind would disturb the next benchmark.
+    process.kill(-child.pid!, 'SIGKILL')
+  } catch {
+    // The group is empty.
+  }
   return code === 0
 }

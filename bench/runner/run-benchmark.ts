@@ -41,9 +41,10 @@ export async function runBenchmark(name: string, args: readonly string[]): Promi
   const signal = abortOnSignals(endAll)
   const afterRun: Rounds['afterRun'] = (sample, row, seconds) => {
     printProgress(sample, row, seconds)
-    if (options.json !== '') writeResults(options.json, results)
+    if (options.json !== '') writeResults(options.json, { ...results, isUnfinished: true })
   }
-  const run = { rounds: options.rounds, subjects, samples, signal, beforeRun: syncDisks, afterRun }
+  const { rounds, 'side-rounds': sideRounds } = options
+  const run = { rounds, sideRounds, subjects, samples, signal, beforeRun: syncDisks, afterRun }
   for (const part of plan.parts) {
     const places = { root, folder: mkdtempSync(join(folder, 'part-')), cache: resolve(options.cache) }
     await measurePart({ ...part, rows: part.rows.filter((row) => rows.includes(row)) }, places, run)
@@ -51,6 +52,7 @@ export async function runBenchmark(name: string, args: readonly string[]): Promi
 
   console.log(reportOf(plan, results))
   if (signal.aborted) return interruptedExitCode
+  if (options.json !== '') writeResults(options.json, results)
   if (options.save && samples.some(({ figures }) => figures !== undefined)) {
     writeResults(savedPath(name), results)
     await writePages()

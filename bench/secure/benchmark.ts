@@ -5,11 +5,14 @@
 import { join } from 'node:path'
 import type { RunResult } from '#src/tools/bench/run-result.js'
 import { type Load, Trial } from '../kafka/loads.js'
+import { machineNames, machineRows } from '../limits/machine-rows.js'
+import { writeShares } from '../limits/shares.js'
 import { defineBenchmark, definePart, type Figures, type Row } from '../runner/benchmark.js'
 import { figuresOf, titled } from '../single/figures.js'
 import { kafkaNames } from '../single/kafka.js'
 import { type SecureStage, startSecureBrokers } from './stage.js'
 import { runTool } from '../support/processes.js'
+import { warmLimitOption } from '../support/warm-jvms.js'
 
 const large = { batchBytes: 262_144, partitions: 1 }
 const loads: readonly Load[] = [
@@ -19,14 +22,14 @@ const loads: readonly Load[] = [
 
 export const benchmark = defineBenchmark({
   rounds: 7,
-  options: { seconds: { default: 1.5, about: 'roughly the length of a run' } },
-  plan({ seconds }) {
+  options: { seconds: { default: 1.5, about: 'roughly the length of a run' }, 'warm-limit': warmLimitOption },
+  plan({ seconds, 'warm-limit': warmLimitSeconds }) {
     const part = definePart<SecureStage>({
-      rows: loads.map((load) => rowOf(load, seconds)),
-      start: startSecureBrokers,
+      rows: [...loads.map((load) => rowOf(load, seconds)), ...machineRows('raw-journal', 'loopback')],
+      start: (places) => startSecureBrokers(places, warmLimitSeconds),
       stop: ({ kafka }) => kafka.server!.stop('SIGKILL'),
     })
-    return { subjects: { streambus: 'StreamBus', kafka: kafkaNames.kafka }, parts: [part] }
+    return { subjects: { streambus: 'StreamBus', kafka: kafkaNames.kafka, ...machineNames }, parts: [part] }
   },
 })
 
@@ -37,26 +40,27 @@ function rowOf(load: Load, seconds: number): Row<SecureStage> {
     title: load.title,
     subjects: ['streambus', 'kafka'],
     isAlone: true,
-    figures: titled(['recordsPerSecond', 'brokerSecondsPerMillion']),
+    figures: titled(['recordsPerSecond', 'brokerSecondsPerMillion', 'compilingPercent']),
+    shares: writeShares(load.recordBytes),
     aims: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
-    // The JVM needs them to compile its TLS.
-    warmUpRounds: 3,
+    warmUpRounds: 1,
     async measure(stage, { subject }) {
       if (subject === 'streambus') return produceToStreamBus(stage, load, seconds)
       if (trial === undefined) {
         trial = new Trial(stage.kafka, load, stage.kafkaSubject, seconds)
         await trial.prepare()
+        return {}
       }
-      const { recordsPerSecond, cpuMsPerMB } = await trial.run()
-      return { recordsPerSecond: recordsPerSecond!, brokerSecondsPerMillion: (cpuMsPerMB! * load.recordBytes) / 1000 }
+      const { cpuMsPerMB, ...figures } = await trial.run()
+      return { ...figures, brokerSecondsPerMillion: (cpuMsPerMB! * load.recordBytes) / 1000 }
     },
     finish: async () => trial?.close(),
   }
 }
 
-async function produceToStreamBus({ root, env }: SecureStage, load: Load, seconds: number): Promise<Figures> {
+async function produceToStreamBus({ places, env }: SecureStage, load: Load, seconds: number): Promise<Figures> {
   const shape = ['--record-bytes', load.recordBytes, '--batch-bytes', load.batchBytes, '--linger', 5, '--partitions', 1]
   const args = ['bench', 'produce', ...shape, '--seconds', seconds, '--warm-up', 0.8, '--json']
-  const out = await runTool(process.execPath, [join(root, 'bin/streambus.js'), ...args.map(String)], { env })
+  const out = await runTool(process.execPath, [join(places.root, 'bin/streambus.js'), ...args.map(String)], { env })
   return figuresOf(JSON.parse(out) as RunResult)
 }

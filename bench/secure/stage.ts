@@ -7,12 +7,12 @@ import { join } from 'node:path'
 import { freePort } from '#src/tools/bench/free-port.js'
 import type { Subject } from '../kafka/loads.js'
 import type { Places } from '../runner/benchmark.js'
-import { Kafka } from '../single/kafka.js'
+import { Kafka, type KafkaOptions } from '../single/kafka.js'
 import { isReady, startBrokerOf } from '../single/streambus.js'
 import { runTool } from '../support/processes.js'
 
 export interface SecureStage {
-  readonly root: string
+  readonly places: Places
   /** Makes the command line reach the broker. */
   readonly env: NodeJS.ProcessEnv
   readonly kafka: Kafka
@@ -21,7 +21,7 @@ export interface SecureStage {
 
 const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 
-export async function startSecureBrokers(places: Places): Promise<SecureStage> {
+export async function startSecureBrokers(places: Places, warmLimitSeconds: number): Promise<SecureStage> {
   const { root, folder } = places
   const [certificate, key, tokens] = [join(folder, 'tls.crt'), join(folder, 'tls.key'), join(folder, 'tokens.yaml')]
   const name = ['-subj', '/CN=localhost', '-addext', 'subjectAltName=IP:127.0.0.1']
@@ -52,11 +52,11 @@ export async function startSecureBrokers(places: Places): Promise<SecureStage> {
     STREAMBUS_TLS_CA: certificate,
     STREAMBUS_TOKEN: token,
   }
-  return { root, env, ...(await startKafka(places, certificate, key, token)) }
+  return { places, env, ...(await startKafka({ ...places, warmLimitSeconds }, certificate, key, token)) }
 }
 
 /** Topics are created over the plain listener. Only the producer uses the other one. */
-async function startKafka(places: Places, certificate: string, key: string, password: string) {
+async function startKafka(places: Omit<KafkaOptions, 'address'>, certificate: string, key: string, password: string) {
   const [keyStore, config] = [join(places.folder, 'kafka.pem'), join(places.folder, 'producer.properties')]
   writeFileSync(keyStore, readFileSync(key, 'utf8') + readFileSync(certificate, 'utf8'))
   const secure = `127.0.0.1:${await freePort()}`
@@ -80,5 +80,6 @@ async function startKafka(places: Places, certificate: string, key: string, pass
       .replace('protocol.map=', 'protocol.map=SASL_SSL:SASL_SSL,') + brokerLines.join('\n')
   const kafka = new Kafka({ ...places, address: undefined, adapt, producer: { bootstrap: secure, config } })
   await kafka.startCold()
+  await kafka.warm()
   return { kafka, kafkaSubject: { broker: kafka.server!.address, server: kafka.server!, synced: 'no' } as const }
 }

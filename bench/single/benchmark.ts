@@ -3,6 +3,7 @@
  * Runs on: main. Touches: the subjects.
  */
 import { calibrationMs } from '#src/tools/bench/environment.js'
+import { readShares, writeShares } from '../limits/shares.js'
 import {
   type Aim,
   defineBenchmark,
@@ -10,13 +11,15 @@ import {
   type Figures,
   type Places,
   type Row,
+  type Share,
   type Turn,
   VoidRun,
 } from '../runner/benchmark.js'
 import type { OptionValues } from '../runner/options.js'
+import { warmLimitOption } from '../support/warm-jvms.js'
 import { figuresOf, titled } from './figures.js'
 import { Kafka, kafkaNames, KafkaSubject } from './kafka.js'
-import { MachineSubject } from './machine.js'
+import { machineName, MachineSubject } from './machine.js'
 import { NatsSubject, version as natsVersion } from './nats.js'
 import { rateOf } from './rate-of.js'
 import { type Row as LoadRow, maximumRowOf, rows, type SubjectId } from './rows.js'
@@ -26,6 +29,7 @@ import type { Subject } from './subject.js'
 const options = {
   seconds: { default: 2, about: 'of each run; runs that measure latency take three times as long' },
   'warm-up': { default: 0.8, about: 'seconds before each run' },
+  'warm-limit': warmLimitOption,
   'crash-gigabytes': { default: 0.2, about: 'of data under the start after kill -9; the aim is meant for 5' },
   streambus: { default: '', about: 'HOST:PORT of a running broker, which is measured instead of a new one' },
   kafka: { default: '', about: 'the same for Kafka' },
@@ -52,7 +56,7 @@ export const benchmark = defineBenchmark({
       nats: given.nats ? `NATS at ${given.nats}` : `NATS ${natsVersion}`,
       // A NATS server that is already running decides itself whether it syncs.
       ...(!given.nats && { 'nats-synced': 'NATS, synced' }),
-      machine: 'This machine',
+      machine: machineName,
     }
     const part = definePart({
       start: (places, ids) => Stage.start(places, ids, given),
@@ -67,7 +71,7 @@ function rowFor(row: LoadRow): Row<Stage> {
   const figures = titled(row.figures)
   // The page shows a throughput once, and not again beside each latency.
   for (const name of row.secondsFactor === undefined ? [] : ['recordsPerSecond', 'brokerSecondsPerMillion']) {
-    figures[name] = { ...figures[name]!, isDetail: true }
+    if (name in figures) figures[name] = { ...figures[name]!, isDetail: true }
   }
   const maximum = maximumRowOf(row)
   return {
@@ -76,9 +80,17 @@ function rowFor(row: LoadRow): Row<Stage> {
     subjects: row.subjects,
     figures,
     aims: [...row.aims, ...aimsOnWs(row)],
+    shares: row.shares ?? sharesOf(row),
+    sideSubjects: ['kafka-synced', 'nats-synced', ...(row.sideSubjects ?? [])],
     needs: maximum === undefined ? [] : [maximum],
     measure: (stage, turn) => stage.measure(row, turn),
   }
+}
+
+function sharesOf({ load, figures }: LoadRow): Share[] {
+  if (figures[0] !== 'recordsPerSecond') return []
+  if (load.kind === 'consume') return readShares(100)
+  return 'flush' in load ? (load.flush === 'commit' ? writeShares : readShares)(load.recordBytes) : []
 }
 
 /** The front end `ws` is compared with `uws` in the same round. */
@@ -134,7 +146,8 @@ class Stage {
     const result = await within(runLimitMs + gigabytes * limitMsPerGigabyte, subject.measure(request))
     const { failed, lost, duplicated, outOfOrder } = result.records
     if (failed || lost || duplicated || outOfOrder) throw new Error(`wrong records: ${JSON.stringify(result.records)}`)
-    if (result.void !== undefined) throw new VoidRun(result.void)
+    // A late load spoils latencies only.
+    if (result.void !== undefined && !row.figures[0]!.includes('Gc')) throw new VoidRun(result.void)
     return { ...figuresOf(result), calibrationMs: calibration }
   }
 
@@ -155,7 +168,7 @@ class Stage {
 
 function subjectsIn(places: Places, given: Options): Record<SubjectId, Subject> {
   const own = { ...places, crashGigabytes: given['crash-gigabytes'], warmSeconds: given.seconds < 1 ? 1 : 3 }
-  const kafka = new Kafka({ ...places, address: given.kafka || undefined })
+  const kafka = new Kafka({ ...places, address: given.kafka || undefined, warmLimitSeconds: given['warm-limit'] })
   return {
     streambus: new StreamBus({ ...own, frontEnd: 'uws', address: given.streambus || undefined }),
     'streambus-ws': new StreamBus({ ...own, frontEnd: 'ws', address: undefined }),

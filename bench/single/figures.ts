@@ -16,6 +16,9 @@ const titles: Readonly<Record<string, Figure>> = {
   shardSecondsPerMillion: { title: 'the shard, s per million' },
   otherSecondsPerMillion: { title: 'other threads, s per million' },
   shardsPerMain: { title: 'shards that keep main busy', isHigherBetter: true },
+  socketSecondsPerMillion: { title: 'the socket thread, s per million' },
+  shardsPerSocketThread: { title: 'shards that keep a socket thread busy', isHigherBetter: true },
+  compilingPercent: detail('JVMs compiling, % of a core'),
   p50Ms: { title: 'P50, ms' },
   p99Ms: { title: 'P99, ms' },
   p999Ms: detail('P99.9, ms'),
@@ -31,8 +34,8 @@ const titles: Readonly<Record<string, Figure>> = {
   doorbellP99Ms: { title: 'doorbell, P99, ms' },
   ...Object.fromEntries(
     ['shard', 'main'].flatMap((thread) => [
-      [`${thread}GcPausesOver1Ms`, detail(`${thread}, GC pauses over 1 ms`)],
-      [`${thread}GcLongestMs`, detail(`${thread}, longest GC pause, ms`)],
+      [`${thread}GcPausesOver1Ms`, { title: `${thread}, GC pauses over 1 ms` }],
+      [`${thread}GcLongestMs`, { title: `${thread}, longest GC pause, ms` }],
       [`${thread}GcPausedPercent`, detail(`${thread}, paused for GC, %`)],
       [`${thread}HeapBytesPerRecord`, detail(`${thread}, heap bytes per record`)],
     ]),
@@ -68,21 +71,23 @@ export function figuresOf(result: RunResult): Figures {
   return Object.fromEntries(defined)
 }
 
-/** Main has the id of the process. With one partition, the busiest other thread is its shard. */
+/** Main has the id of the process. With one partition, the shard is the busiest thread besides main and the sockets'. */
 export function threadFigures(
   pid: number,
   before: ReadonlyMap<number, number>,
   after: ReadonlyMap<number, number>,
   records: number,
+  socketId?: number,
 ): Record<string, number> {
   const costOf = (id: number): number => ((after.get(id)! - (before.get(id) ?? 0)) * 1000) / records
-  const others = [...after.keys()].filter((id) => id !== pid).map(costOf)
+  const others = [...after.keys()].filter((id) => id !== pid && id !== socketId).map(costOf)
   const shard = Math.max(...others)
   return {
     mainSecondsPerMillion: costOf(pid),
     shardSecondsPerMillion: shard,
     otherSecondsPerMillion: others.reduce((sum, cost) => sum + cost, -shard),
     shardsPerMain: shard / costOf(pid),
+    ...(socketId && { socketSecondsPerMillion: costOf(socketId), shardsPerSocketThread: shard / costOf(socketId) }),
   }
 }
 

@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline'
 import type { LatencyResult, RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { cpuSecondsOf, end, isRunning, runTool, Said, start } from '../support/processes.js'
+import { warmJvms, warmLimitOption } from '../support/warm-jvms.js'
 import type { ProduceLoad } from './rows.js'
 import { type Probe, ServerProcess } from '../support/server-process.js'
 import { type Driven, ServerSubject } from './server-subject.js'
@@ -20,14 +21,18 @@ export const version = '4.3.1'
 /** Kafka syncs only where the name says so. */
 export const kafkaNames = { kafka: `Kafka ${version}`, 'kafka-synced': 'Kafka, synced' }
 export const collector = ['-server', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20', '-Djava.awt.headless=true']
+export const clusterId = 'StreamBusBenchmarkPeeA'
+/** A tool that ends within seconds is faster without the optimizing compiler. */
+export const storageTool = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', 'kafka.tools.StorageTool']
 const answerLimitMs = 90_000
 const payloadCount = 2000
 /** Of the first run of a row; later ones go by the rate of the one before. */
 const guessedBytesPerSecond = 70e6
 /** A synced append of each small batch. */
 const guessedSyncedBatches = 700
-const warmUpRecords = 1_500_000
-const warmUpRuns = 2
+const firstWarmUpRecords = 100_000
+const warmUpRunSeconds = 1.5
+const laterWarmUpShare = 1 / 6
 const warmUpTimes = { warmUpSeconds: 0, seconds: 1 }
 /** No name that somebody's own topic has. */
 const consumedTopic = `bench-${process.pid}-consumed`
@@ -45,6 +50,7 @@ export interface KafkaOptions {
   readonly cache: string
   /** HOST:PORT of one that runs already. */
   readonly address: string | undefined
+  readonly warmLimitSeconds?: number
   /** Changes the broker's properties. */
   readonly adapt?: (properties: string) => string
   /** Another listener for Kafka's producer tool, with the file of its settings. */
@@ -68,6 +74,7 @@ export class Kafka {
   private driver: ChildProcess | undefined
   private answers: AsyncIterableIterator<string> | undefined
   private jars = ''
+  private warmUpTopics = 0
   private starting: Promise<void> | undefined
 
   readonly options: KafkaOptions
@@ -89,7 +96,17 @@ export class Kafka {
   private async bringUp(): Promise<void> {
     await this.startCold()
     await this.produceInto(consumedTopic, 100, 262_144, 5, consumedRecords, 0)
+    for (const synced of ['no', 'yes']) {
+      await this.inWarmUpTopic({ synced }, async (topic) => {
+        await this.command('rate', { topic, rate: 10_000, partitions: 1, recordBytes: 100, ...warmUpTimes })
+        await this.command('one', { topic, recordBytes: 100, ...warmUpTimes })
+      })
+    }
+    await this.command('consume', { topic: consumedTopic, ...warmUpTimes })
     await this.warm()
+    for (const recordBytes of [1024, 100]) {
+      await this.inWarmUpTopic({}, (topic) => this.warmAgain(this.warmUpLoad(topic, recordBytes, 262_144)))
+    }
   }
 
   /** Starts the broker and the driver, and leaves the warm-up to the caller. */
@@ -99,6 +116,7 @@ export class Kafka {
     if (address === undefined && this.server?.isRunning !== true) {
       this.server = await this.startServer(mkdtempSync(join(folder, 'kafka-')))
     }
+    if (this.driver !== undefined) await end(this.driver)
     const bootstrap = address ?? this.server!.address
     const source = join(root, 'bench/single/KafkaDriver.java')
     const args = [...collector, '-Xmx1G', '-cp', `${this.jars}/*`, source, bootstrap]
@@ -107,22 +125,49 @@ export class Kafka {
     const said = new Said(this.driver)
     this.answers = createInterface({ input: this.driver.stdout! })[Symbol.asyncIterator]()
     await this.command('create', { topic: consumedTopic, partitions: 1, synced: 'no' }).catch((error: Error) => {
-      throw new Error(`${error.message}: ${said.text}`)
+      // The topic is still there if only the driver had ended.
+      if (!error.message.includes('TopicExists')) throw new Error(`${error.message}: ${said.text}`)
     })
   }
 
-  private async warm(): Promise<void> {
-    for (let run = 0; run < warmUpRuns; run++) {
-      for (const synced of ['no', 'yes']) {
-        const topic = `bench-${process.pid}-warm-up-${run}-${synced}`
-        await this.command('create', { topic, partitions: 1, synced })
-        await this.produceInto(topic, 100, 262_144, 5, warmUpRecords, 0)
-        await this.command('rate', { topic, rate: 10_000, partitions: 1, recordBytes: 100, ...warmUpTimes })
-        await this.command('one', { topic, recordBytes: 100, ...warmUpTimes })
-        await this.command('delete', { topic })
-      }
-      await this.command('consume', { topic: consumedTopic, ...warmUpTimes })
+  /**
+   * The first warm-up, with the producer's default batches: a JVM compiles a method after a number of calls. Each of
+   * a cluster's `nodes` leads a partition, so that all of them compile a leader's code.
+   */
+  warm(nodes: readonly ServerProcess[] = []): Promise<void> {
+    const copies = Math.max(1, nodes.length)
+    const pids = [...this.pids, ...nodes.map(({ pid }) => pid)]
+    return this.inWarmUpTopic({ partitions: copies, copies }, (topic) =>
+      warmJvms(pids, this.warmLimitSeconds, this.warmUpLoad(topic, 100, 16_384)),
+    )
+  }
+
+  /** Each new kind of load makes the JVMs compile some more. */
+  warmAgain(load: () => Promise<number>): Promise<void> {
+    return warmJvms(this.pids, this.warmLimitSeconds * laterWarmUpShare, load)
+  }
+
+  private get warmLimitSeconds(): number {
+    return this.options.warmLimitSeconds ?? warmLimitOption.default
+  }
+
+  private warmUpLoad(topic: string, recordBytes: number, batchBytes: number): () => Promise<number> {
+    let records = firstWarmUpRecords
+    return async () => {
+      const rate = await this.produceInto(topic, recordBytes, batchBytes, 5, records, 0)
+      records = Math.ceil(rate * warmUpRunSeconds)
+      return rate
     }
+  }
+
+  private async inWarmUpTopic(
+    given: Record<string, string | number>,
+    load: (topic: string) => Promise<void>,
+  ): Promise<void> {
+    const topic = `bench-${process.pid}-warm-up-${this.warmUpTopics++}`
+    await this.command('create', { topic, partitions: 1, synced: 'no', ...given })
+    await load(topic)
+    await this.command('delete', { topic })
   }
 
   /** Kafka's own tool; resolves with its records a second after the warm-up. */
@@ -171,6 +216,11 @@ export class Kafka {
     return answer
   }
 
+  /** Of the JVMs that were started here. */
+  get pids(): number[] {
+    return [this.server?.pid, this.driver?.pid].filter((pid) => pid !== undefined)
+  }
+
   driverCpuSeconds(): number {
     return cpuSecondsOf(this.driver!.pid!)
   }
@@ -182,9 +232,7 @@ export class Kafka {
     const properties = propertiesOf(port, controllerPort, join(folder, 'data'))
     writeFileSync(config, this.options.adapt?.(properties) ?? properties)
     const classpath = `${this.jars}/*`
-    const tool = ['-cp', classpath, 'kafka.tools.StorageTool']
-    const id = (await runTool('java', [...tool, 'random-uuid'])).trim().split('\n').at(-1)!
-    await runTool('java', [...tool, 'format', '--standalone', '-t', id, '-c', config])
+    await runTool('java', ['-cp', classpath, ...storageTool, 'format', '--standalone', '-t', clusterId, '-c', config])
     const args = [...collector, '-Xmx1G', '-Xms1G', '-cp', classpath, 'kafka.Kafka', config]
     return ServerProcess.start('java', args, port, probe, { cwd: folder })
   }

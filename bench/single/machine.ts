@@ -9,6 +9,7 @@ import type { LimitAnswer } from '../limits/main.js'
 import { runTool } from '../support/processes.js'
 import { cannotMeasure, type Request, runResultOf, type Subject } from './subject.js'
 
+export const machineName = 'This machine'
 const besidesSeconds = 30
 
 export class MachineSubject implements Subject {

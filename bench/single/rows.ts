@@ -2,7 +2,8 @@
  * The one table of what `npm run bench -- single` measures: each row's load, who is measured with it, and its aims.
  * Runs on: main, and tests. Touches: nothing.
  */
-import type { Aim } from '../runner/benchmark.js'
+import { latencyShares } from '../limits/shares.js'
+import type { Aim, Share } from '../runner/benchmark.js'
 
 export type SubjectId = 'streambus' | 'streambus-ws' | 'kafka' | 'kafka-synced' | 'nats' | 'nats-synced' | 'machine'
 export type RowId = string
@@ -22,6 +23,8 @@ export interface ProduceLoad {
   readonly rate?: number | { readonly halfOf: RowId }
   /** Gives the CPU time of each thread instead of the rate. */
   readonly isByThread?: true
+  /** With `isByThread`: a second broker is measured, which has one thread for its sockets. */
+  readonly hasSocketThread?: true
 }
 
 export type LoadSpec =
@@ -49,7 +52,7 @@ export type Limit =
     }
   | { readonly what: 'journal'; readonly commitBytes: number; readonly isDirect: boolean }
   | { readonly what: 'paced-journal'; readonly rate: number; readonly recordBytes: number }
-  | { readonly what: 'memory-copy' | 'wake-up' | 'synced-write' }
+  | { readonly what: 'loopback' | 'memory-copy' | 'wake-up' | 'synced-write' }
 
 export interface Row {
   readonly id: RowId
@@ -59,6 +62,10 @@ export interface Row {
   /** The figures that tables show, the first one is the row's. */
   readonly figures: readonly string[]
   readonly aims: readonly Aim[]
+  /** Rows that produce or consume flat out get theirs from their load. */
+  readonly shares?: readonly Share[]
+  /** Besides the synced peers, these get only `--side-rounds`. */
+  readonly sideSubjects?: readonly SubjectId[]
   /** How many times as long as other rows it is measured. */
   readonly secondsFactor?: number
 }
@@ -79,6 +86,8 @@ const gcFigures = [
   'shardHeapBytesPerRecord',
   'mainHeapBytesPerRecord',
 ]
+const threadFigures = ['mainSecondsPerMillion', 'shardSecondsPerMillion', 'otherSecondsPerMillion', 'shardsPerMain']
+const onBoth = (aim: Aim): Aim[] => [aim, { ...aim, subject: 'streambus-ws' }]
 /** Of a row's flat out rate, where the aim is a share of it. */
 const ownMaximum = (row: RowId) => ({ row })
 
@@ -94,6 +103,7 @@ const throughputRows: readonly Row[] = [
     name: 'produce 100 B, flat out',
     load: { ...large, partitions: 1 },
     subjects: [...both, ...kafkas, 'nats', 'nats-synced'],
+    sideSubjects: ['nats'],
     figures: throughput,
     aims: [
       { figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka' } },
@@ -147,11 +157,12 @@ const throughputRows: readonly Row[] = [
     name: 'produce 1 KB, flat out',
     load: { ...large, recordBytes: 1024, partitions: 1 },
     subjects: [...both, ...kafkas, 'nats'],
+    sideSubjects: ['nats'],
     figures: throughput,
     aims: [
       { figure: 'recordsPerSecond', atLeast: 2, over: { subject: 'kafka-synced' } },
-      { figure: 'recordsPerSecond', atLeast: 1.5, over: { subject: 'kafka' } },
-      { figure: 'brokerSecondsPerMillion', atMost: 1, over: { subject: 'kafka' } },
+      ...onBoth({ figure: 'recordsPerSecond', atLeast: 1.5, over: { subject: 'kafka' } }),
+      ...onBoth({ figure: 'brokerSecondsPerMillion', atMost: 1, over: { subject: 'kafka' } }),
       ...sharesOfLimits,
     ],
   },
@@ -160,8 +171,16 @@ const throughputRows: readonly Row[] = [
     name: 'produce 100 B, CPU by thread',
     load: { ...large, partitions: 1, isByThread: true },
     subjects: both,
-    figures: ['mainSecondsPerMillion', 'shardSecondsPerMillion', 'otherSecondsPerMillion', 'shardsPerMain'],
+    figures: threadFigures,
     aims: [{ figure: 'shardsPerMain', atLeast: 8 }],
+  },
+  {
+    id: 'threads-sockets',
+    name: 'the same with `socketThreads: 1`',
+    load: { ...large, partitions: 1, isByThread: true, hasSocketThread: true },
+    subjects: ['streambus-ws'],
+    figures: [...threadFigures, 'socketSecondsPerMillion', 'shardsPerSocketThread'],
+    aims: [{ figure: 'shardsPerMain', atLeast: 8, subject: 'streambus-ws' }],
   },
   {
     id: 'produce-1k-os',
@@ -179,6 +198,7 @@ const consumeRows: readonly Row[] = [
     name: 'consume 100 B, by batch',
     load: { kind: 'consume', isDecoded: false },
     subjects: [...both, 'kafka'],
+    sideSubjects: ['streambus-ws'],
     figures: throughput,
     aims: [{ figure: 'recordsPerSecond', atLeast: 1, over: { subject: 'kafka' } }],
   },
@@ -247,7 +267,9 @@ function rateRow({ id, name, rate, recordBytes, bounds, peers }: Rate, partition
     name: partitions === 1 ? name : `${name}, ${partitions} partitions`,
     load: { ...large, recordBytes, partitions, lingerMs: 0, rate },
     subjects: partitions === 1 ? [...both, ...peers] : both,
+    sideSubjects: ['streambus-ws'],
     figures: latency,
+    shares: latencyShares(rawJournalRow(id)),
     // A percentile of a thousandth needs as many requests; there are a thousand a second.
     secondsFactor: 3,
     aims: [
@@ -284,6 +306,18 @@ const latencyRows: readonly Row[] = [
       { figure: 'p99Ms', atMost: 1 },
     ],
   },
+  {
+    id: 'pauses',
+    name: 'GC pauses at 50,000/s of 100 B',
+    load: { ...large, partitions: 1, lingerMs: 0, rate: 50_000 },
+    subjects: both,
+    sideSubjects: ['streambus-ws'],
+    figures: gcFigures,
+    secondsFactor: 4,
+    aims: ['mainGcPausesOver1Ms', 'shardGcPausesOver1Ms'].flatMap((figure) =>
+      onBoth({ figure, atMost: 0, pool: 'per-minute' }),
+    ),
+  },
   maximum,
   {
     id: 'half',
@@ -313,6 +347,7 @@ const sinkFigures = ['recordsPerSecond', 'mebibytesPerSecond', 'brokerSecondsPer
 const sink = { what: 'sink', batchBytes: 262_144, recordBytes: 100 } as const
 
 const limitRows: readonly Row[] = [
+  limitRow('loopback', 'one TCP connection over loopback', { what: 'loopback' }, ['mebibytesPerSecond']),
   limitRow('sink-uws', 'WebSocket sink on uws, same frames', { ...sink, frontEnd: 'uws' }, sinkFigures),
   limitRow('sink-ws', 'WebSocket sink on ws, same frames', { ...sink, frontEnd: 'ws' }, sinkFigures),
   limitRow(
@@ -351,6 +386,7 @@ const startRows: readonly Row[] = [
     name: 'start on an empty folder',
     load: { kind: 'start' },
     subjects: [...both, 'kafka', 'nats'],
+    sideSubjects: [...both, 'kafka', 'nats'],
     figures: ['readyMs', 'idleMiB'],
     aims: [
       { figure: 'readyMs', atMost: 250 },
@@ -382,8 +418,12 @@ const memoryRows: readonly Row[] = [
     name: 'peak memory in a round',
     load: { kind: 'memory' },
     subjects: [...both, 'kafka', 'nats', 'nats-synced'],
+    sideSubjects: ['nats'],
     figures: ['largestResidentMiB'],
-    aims: [{ figure: 'largestResidentMiB', atMost: 400, pool: 'largest' }],
+    aims: [
+      { figure: 'largestResidentMiB', atMost: 400, pool: 'largest' },
+      ...onBoth({ figure: 'largestResidentMiB', atMost: 0.5, over: { subject: 'kafka' } }),
+    ],
   },
 ]
 

@@ -11,6 +11,7 @@ import type { RunResult } from '#src/tools/bench/run-result.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { threadCpuMs } from '#src/tools/bench/process-cpu.js'
 import { threadFigures } from './figures.js'
+import { socketThreadOf } from './socket-thread.js'
 import { runTool } from '../support/processes.js'
 import { CrashedFolder } from './crashed-folder.js'
 import type { ProduceLoad } from './rows.js'
@@ -46,6 +47,8 @@ export interface StreamBusOptions {
   readonly crashGigabytes: number
   /** Of load before the first row, and as long again for what is consumed later, from memory. */
   readonly warmSeconds: number
+  /** Settings besides the front end. */
+  readonly environment?: NodeJS.ProcessEnv
 }
 
 export class StreamBus extends ServerSubject {
@@ -53,6 +56,7 @@ export class StreamBus extends ServerSubject {
   protected server: ServerProcess | undefined
   private client: Client | undefined
   private crashed: CrashedFolder | undefined
+  private withSocketThread: StreamBus | undefined
 
   private readonly options: StreamBusOptions
 
@@ -71,15 +75,20 @@ export class StreamBus extends ServerSubject {
   }
 
   async start(): Promise<void> {
-    const { address, folder, frontEnd, warmSeconds } = this.options
-    if (address === undefined) this.server = await this.startServer(join(folder, `streambus-${frontEnd}`))
+    const { warmSeconds } = this.options
+    await this.startWarm()
+    await this.freshTopic(consumedTopic, 1)
+    await this.bench(['produce', '--topic', consumedTopic, '--no-verify', '--seconds', warmSeconds], warmSeconds)
+  }
+
+  private async startWarm(): Promise<void> {
+    const { address, folder, frontEnd, warmSeconds, environment } = this.options
+    if (address === undefined) this.server = await this.startServer(join(folder, `streambus-${frontEnd}`), environment)
     this.client = await connect({ servers: [this.address], clientName: 'bench-all' })
     const topic = `bench-${process.pid}-warm-up`
     const admin = await this.freshTopic(topic, 1)
     await this.bench(['produce', '--topic', topic, '--no-verify', '--seconds', warmSeconds], warmSeconds)
     await admin.deleteTopic(topic)
-    await this.freshTopic(consumedTopic, 1)
-    await this.bench(['produce', '--topic', consumedTopic, '--no-verify', '--seconds', warmSeconds], warmSeconds)
   }
 
   /** `environment`: configuration keys on top. */
@@ -92,6 +101,7 @@ export class StreamBus extends ServerSubject {
     switch (load.kind) {
       case 'produce':
       case 'replay':
+        if (load.hasSocketThread) return (await this.brokerWithSocketThread()).byThread(request, load)
         return load.isByThread ? this.byThread(request, load) : this.produce(request, load)
       case 'consume':
         return this.consume(request, load.isDecoded)
@@ -125,19 +135,29 @@ export class StreamBus extends ServerSubject {
   }
 
   /** Nothing is warmed up or read back, so that all CPU time belongs to the counted records. */
-  private async byThread(request: Request, { recordBytes, batchBytes, lingerMs }: ProduceLoad): Promise<RunResult> {
+  private async byThread(request: Request, load: ProduceLoad): Promise<RunResult> {
     const { topic, seconds } = request
     const { pid } = this.ownServer()
     const admin = await this.freshTopic(topic, 1)
-    const shape = ['--record-bytes', recordBytes, '--batch-bytes', batchBytes, '--linger', lingerMs]
+    const shape = ['--record-bytes', load.recordBytes, '--batch-bytes', load.batchBytes, '--linger', load.lingerMs]
     const before = threadCpuMs(pid)
     try {
       const time = ['--seconds', seconds, '--warm-up', 0, '--no-verify']
       const { records } = await this.bench(['produce', '--topic', topic, ...shape, ...time], seconds)
-      return this.figures(request, threadFigures(pid, before, threadCpuMs(pid), records.acknowledged))
+      const after = threadCpuMs(pid)
+      const socketId = load.hasSocketThread && socketThreadOf(pid, [...after.keys()])
+      return this.figures(request, threadFigures(pid, before, after, records.acknowledged, socketId))
     } finally {
       await admin.deleteTopic(topic)
     }
+  }
+
+  /** Starts it on first use. */
+  private async brokerWithSocketThread(): Promise<StreamBus> {
+    const folder = join(this.options.folder, 'socket-thread')
+    this.withSocketThread ??= new StreamBus({ ...this.options, folder, environment: { STREAMBUS_SOCKET_THREADS: '1' } })
+    if (!this.withSocketThread.isUp) await this.withSocketThread.startWarm()
+    return this.withSocketThread
   }
 
   private async consume(request: Request, isDecoded: boolean): Promise<RunResult> {
@@ -204,6 +224,7 @@ export class StreamBus extends ServerSubject {
   }
 
   async stop(): Promise<void> {
+    await this.withSocketThread?.stop()
     const isForeign = this.options.address !== undefined
     if (isForeign)
       await this.client

@@ -117,6 +117,25 @@ describe('the table of a benchmark', () => {
     expect(figuresTable(rows, resultsOf(samples)).match(/\*\*.*?\*\*/g)).to.deep.equal(['**3**', '**11**'])
   })
 
+  it("shows our share of the machine's limits, and none for a peer", () => {
+    const samples = [
+      ...rates('produce-1k', 'streambus', 102_400),
+      ...rates('produce-1k', 'kafka', 1000),
+      ...rounds('raw-journal', 'machine', { mebibytesPerSecond: 400 }),
+      ...rounds('rate-10k-p1', 'streambus', { p50Ms: 0.6 }),
+      ...rounds('raw-journal-10k', 'machine', { p50Ms: 0.2 }),
+    ]
+    expect(figuresTable(rows, resultsOf(samples)))
+      .to.contain("| % of the disk's 400 MiB/s | 25 | - |")
+      .and.contain("| times the disk's P50 of 0.2 ms | 3 | - |")
+      .and.not.contain('loopback')
+  })
+
+  it('says which cells had fewer rounds', () => {
+    const samples = [...rates('produce-100', 'streambus', 5, 5, 5), ...rates('produce-100', 'nats', 1, 1)]
+    expect(figuresTable(rows, resultsOf(samples))).to.contain('| 5 (5 to 5) | 1 (1 to 1); 2 rounds |')
+  })
+
   it('says beside a latency that the rate was not kept', () => {
     const samples = rounds('rate-10k-p1', 'nats', { p99Ms: 3, wantedRate: 10_000, recordsPerSecond: 1500 })
     expect(figuresTable(rows, resultsOf(samples))).to.contain('| P99, ms | 3, at 1,500/s |')
@@ -141,6 +160,13 @@ describe('the pages with results', () => {
     expect(made)
       .to.contain(`${marked('keys', line)}between\n`)
       .and.contain('| One broker: records/s | 2 M |')
+  })
+
+  it('judge each aim, and say if the run ended early', async () => {
+    const samples = [...rates('produce-100', 'streambus', 3e6), ...rates('produce-100', 'kafka', 1e6)]
+    expect(await rendered(marked('single'), () => ({ ...resultsOf(samples), isUnfinished: true })))
+      .to.match(/\| produce 100 B, flat out \| records\/s: at least 3 x Kafka [\d.]+ \| 3 \| met \|/)
+      .and.contain('The run ended early.')
   })
 
   it('refuse a marker that names no benchmark', async () => {

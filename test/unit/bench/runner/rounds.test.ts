@@ -14,11 +14,19 @@ function rowOf(id: string, more: Partial<Row> = {}): Row {
   return { id, title: id, subjects: ['x', 'y'], figures: {}, measure: () => Promise.resolve({ n: 1 }), ...more }
 }
 
-async function run(rows: readonly Row[], subjects = ['x', 'y'], signal = new AbortController().signal) {
+async function run(rows: readonly Row[], subjects = ['x', 'y'], signal = new AbortController().signal, sideRounds = 0) {
   const samples: Sample[] = []
   const order: string[] = []
   const afterRun = ({ row, round, subject }: Sample) => void order.push(`${row}${round}${subject}`)
-  await measureRounds(rows, undefined, { rounds: 2, subjects, samples, signal, beforeRun: async () => {}, afterRun })
+  await measureRounds(rows, undefined, {
+    rounds: 2,
+    sideRounds,
+    subjects,
+    samples,
+    signal,
+    beforeRun: async () => {},
+    afterRun,
+  })
   return { samples, order: order.join(' ') }
 }
 
@@ -43,6 +51,17 @@ describe('the rounds of a benchmark', () => {
       ['late again', true],
       { n: 1 },
     ])
+  })
+
+  it('are fewer for side subjects only if that was asked for', async () => {
+    const rows = [rowOf('a', { sideSubjects: ['y'] })]
+    expect((await run(rows)).order).to.equal('a1x a1y a2y a2x')
+    expect((await run(rows, undefined, undefined, 1)).order).to.equal('a1x a1y a2x')
+  })
+
+  it('go on after a row failed to clean up', async () => {
+    const first = rowOf('a', { finish: () => Promise.reject(new Error('expected by the test')) })
+    expect((await run([first, rowOf('b', { isAlone: true })], ['x'])).order).to.equal('a1x a2x b1x b2x')
   })
 
   it('drop the run that was interrupted', async () => {
@@ -74,6 +93,12 @@ describe('the command line of a benchmark', () => {
     for (const [name, [args]] of Object.entries(releaseRuns)) {
       const { plan, options } = await planOf(`${name} ${args}`.trim().split(' '))
       expect(chosenRows(plan, options.only, ['streambus']), name).not.to.have.length(0)
+      const rows = chosenRows(plan, options.only, Object.keys(plan.subjects))
+      const limits = rows.flatMap(({ shares = [] }) => shares.map(({ row }) => row))
+      expect(
+        rows.map(({ id }) => id),
+        name,
+      ).to.include.members(limits)
     }
   })
 })
