@@ -27,7 +27,7 @@ const options = {
   seconds: { default: 3, about: 'of each run' },
   'warm-up': { default: 1, about: 'seconds before each run' },
   'warm-rounds': { ...count(2, 'rounds that are not counted; JVMs need them'), mayBeZero: true },
-  'warm-limit': { ...warmLimitOption, default: 90 },
+  'warm-limit': { ...warmLimitOption, default: 75 },
   failovers: count(50, "StreamBus's runs of each failover"),
   'peer-failovers': { ...count(3, 'the same for Kafka and NATS'), mayBeZero: true },
   'catch-ups': count(1, 'how often a broker goes away'),
@@ -100,6 +100,7 @@ function rateRows(given: Options): Row<Stage>[] {
       figures: titled(['recordsPerSecond']),
       aims: [{ figure: 'recordsPerSecond', atLeast: 4, over: { subject: 'kafka' } }],
       shares: writeShares(100, 3),
+      sideSubjects: ['nats'],
       measure: async (stage, { subject }) => ({ recordsPerSecond: await stage.clusterOf(subject).flatOut(times) }),
     },
     ...[10_000, 50_000].map(

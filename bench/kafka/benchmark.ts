@@ -33,6 +33,7 @@ export const benchmark = defineBenchmark({
           kafka: { ...kafka, synced: 'no' },
           'kafka-synced': { ...kafka, synced: 'yes' },
         } as const
+        await tools.warmSynced()
         await tools.warm()
         return { places, tools, subjects }
       },
@@ -48,8 +49,8 @@ function rowOf(load: Load, seconds: number): Row<Stage> {
   return {
     id: load.id,
     title: load.title,
-    // Syncing makes no difference to a reader.
-    subjects: load.isConsuming ? ['streambus', 'kafka'] : ['streambus', 'kafka', 'kafka-synced'],
+    // Syncing makes no difference to a reader. Synced topics warm up first, because they make Kafka compile again.
+    subjects: load.isConsuming ? ['streambus', 'kafka'] : ['kafka-synced', 'streambus', 'kafka'],
     sideSubjects: ['kafka-synced'],
     isAlone: true,
     figures: {
@@ -74,6 +75,8 @@ function rowOf(load: Load, seconds: number): Row<Stage> {
       return {}
     },
     async finish() {
+      // Deleting a thousand partitions would keep both brokers busy during the next row.
+      if (load.partitions > 1) return
       for (const trial of trials.values()) await trial.close()
     },
   }

@@ -31,7 +31,7 @@ export const loads: readonly Load[] = [
   { id: 'consume', title: 'consume 100 B', ...large, isConsuming: true },
   { id: 'kcat', title: 'librdkafka, produce 100 B', ...large, isKcat: true },
   { id: 'kcat-consume', title: 'librdkafka, consume 100 B', ...large, isKcat: true, isConsuming: true },
-  // These come last, because Kafka is busy for a while after it deleted their topics.
+  // These come last, because their topics stay.
   { id: 'wide', title: 'produce 100 B, 1,000 partitions', ...usual, partitions: 1000 },
   { id: 'consume-wide', title: 'consume 100 B, 1,000 partitions', ...usual, partitions: 1000, isConsuming: true },
 ]

@@ -13,14 +13,14 @@ import { interruptedExitCode } from './run-benchmark.js'
 
 const singleRows = [
   'produce-100,produce-1k,threads,threads-sockets,consume-100,rate-10k-p1,pauses',
-  'loopback,sink-uws,raw-journal,raw-journal-10k,start,memory',
+  'loopback,raw-journal,raw-journal-10k,start,memory',
 ].join()
 const kafkaRows = '100-default,1k-default,consume,kcat,kcat-consume,wide,consume-wide,raw-journal,loopback'
 const clusterRows = 'flat-out,rate-10000,raw-journal,loopback,raw-journal-10k,killed-100'
 
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
-  single: [`--only ${singleRows} --seconds 1 --side-rounds 2`, 7, 10],
+  single: [`--only ${singleRows} --seconds 1 --side-rounds 1`, 7, 9.5],
   cluster: [
     `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
     7,

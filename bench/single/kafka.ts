@@ -32,7 +32,7 @@ const guessedBytesPerSecond = 70e6
 const guessedSyncedBatches = 700
 const firstWarmUpRecords = 100_000
 const warmUpRunSeconds = 1.5
-const laterWarmUpShare = 1 / 6
+const laterWarmUpShare = 1 / 5
 const warmUpTimes = { warmUpSeconds: 0, seconds: 1 }
 /** No name that somebody's own topic has. */
 const consumedTopic = `bench-${process.pid}-consumed`
@@ -95,6 +95,7 @@ export class Kafka {
 
   private async bringUp(): Promise<void> {
     await this.startCold()
+    await this.warmSynced()
     await this.produceInto(consumedTopic, 100, 262_144, 5, consumedRecords, 0)
     for (const synced of ['no', 'yes']) {
       await this.inWarmUpTopic({ synced }, async (topic) => {
@@ -140,6 +141,13 @@ export class Kafka {
     return this.inWarmUpTopic({ partitions: copies, copies }, (topic) =>
       warmJvms(pids, this.warmLimitSeconds, this.warmUpLoad(topic, 100, 16_384)),
     )
+  }
+
+  /** Comes before `warm`: the first synced append makes the broker discard code that it has compiled. */
+  warmSynced(): Promise<void> {
+    return this.inWarmUpTopic({ synced: 'yes' }, async (topic) => {
+      await this.produceInto(topic, 100, 16_384, 5, firstWarmUpRecords / 4, 0)
+    })
   }
 
   /** Each new kind of load makes the JVMs compile some more. */

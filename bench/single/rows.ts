@@ -103,7 +103,6 @@ const throughputRows: readonly Row[] = [
     name: 'produce 100 B, flat out',
     load: { ...large, partitions: 1 },
     subjects: [...both, ...kafkas, 'nats', 'nats-synced'],
-    sideSubjects: ['nats'],
     figures: throughput,
     aims: [
       { figure: 'recordsPerSecond', atLeast: 3, over: { subject: 'kafka' } },
