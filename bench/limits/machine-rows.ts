@@ -10,13 +10,14 @@ import { rowOf } from '../single/rows.js'
 export const machineNames = { machine: machineName }
 
 const seconds = 1
+const rounds = 3
 
 export function machineRows(...ids: readonly string[]): Row<{ readonly places: Places }>[] {
   return ids.map(rowOf).map((row) => ({
     id: row.id,
     title: row.name,
     subjects: row.subjects,
-    sideSubjects: row.subjects,
+    roundsOf: () => rounds,
     figures: titled(row.figures),
     async measure({ places }, { round }) {
       const request = { row, round, seconds, topic: '', warmUpSeconds: 0, rate: undefined }

@@ -40,9 +40,10 @@ export const benchmark = defineBenchmark({
   options: {
     counts: { default: '3000,30000', about: 'numbers of partitions, separated by commas' },
     brokers: wholeNumber(3, 'and as many copies'),
+    'skip-empty': { default: false, about: 'no restart while the partitions are empty' },
     program: { default: '', about: 'the bin/streambus.js of another checkout' },
   },
-  plan({ counts, brokers, program }) {
+  plan({ counts, brokers, program, 'skip-empty': skipsEmpty }) {
     if (!/^[1-9]\d*(,[1-9]\d*)*$/.test(counts)) throw new UsageError(`--counts is "${counts}"; use a list like 10,3000`)
     const rows = counts.split(',').map(
       (id): Row<Places> => ({
@@ -51,7 +52,13 @@ export const benchmark = defineBenchmark({
         subjects: ['streambus'],
         figures,
         measure: ({ root, folder }) =>
-          measure(resolve(program || join(root, 'bin/streambus.js')), folder, brokers, Number(id)),
+          measure(
+            resolve(program || join(root, 'bin/streambus.js')),
+            folder,
+            brokers,
+            Number(id),
+            skipsEmpty ? [] : ['empty'],
+          ),
       }),
     )
     return { subjects: { streambus: 'StreamBus' }, parts: [definePart({ start: placesOnly, rows })] }
@@ -79,7 +86,8 @@ class Run {
     }
   }
 
-  async measure(): Promise<Figures> {
+  /** `firstStates` are those in which a broker is killed before any record is written. */
+  async measure(firstStates: readonly 'empty'[]): Promise<Figures> {
     await this.untilLeadersRest()
     const before = await this.sets()
     const startedMs = performance.now()
@@ -89,7 +97,7 @@ class Run {
     await this.untilQuiet()
     this.found['foldersSeconds'] = secondsSince(startedMs)
     this.found['createElections'] = electionsBetween(before, await this.sets())
-    await this.killAndReturn('empty')
+    for (const state of firstStates) await this.killAndReturn(state)
     await this.fill()
     await this.killAndReturn('written')
     await this.killAndReturn('settled')
@@ -196,7 +204,13 @@ function secondsSince(startedMs: number): number {
   return (performance.now() - startedMs) / 1000
 }
 
-async function measure(program: string, parent: string, size: number, count: number): Promise<Figures> {
+async function measure(
+  program: string,
+  parent: string,
+  size: number,
+  count: number,
+  firstStates: readonly 'empty'[],
+): Promise<Figures> {
   const folder = mkdtempSync(join(parent, 'cluster-'))
   const cluster = await LocalCluster.start({
     program: [program],
@@ -207,7 +221,7 @@ async function measure(program: string, parent: string, size: number, count: num
   let client: Client | undefined
   try {
     client = await connect({ servers: cluster.servers })
-    return await new Run(cluster, client, count).measure()
+    return await new Run(cluster, client, count).measure(firstStates)
   } finally {
     await client?.close()
     // A clean stop would sync files that are about to be deleted.

@@ -58,7 +58,8 @@ export function figuresTable(
 ): string {
   const shown = samples.filter((sample) => rows.some(({ id }) => id === sample.row))
   const ids = Object.keys(subjects).filter((id) => shown.some(({ subject }) => subject === id))
-  const rounds = Math.max(0, ...shown.filter(({ row }) => row === shown[0]!.row).map(({ round }) => round))
+  const first = rows.find(({ id }) => shown.some(({ row }) => row === id))
+  const rounds = Math.max(0, ...shown.filter(({ row }) => row === first?.id).map(({ round }) => round))
   const lines = rows.flatMap((row) => {
     const columns = ids.map((id) => runsOf(samples, row.id, id))
     if (columns.flat().length === 0) return []

@@ -45,7 +45,10 @@ export function optionsOf(benchmark: Benchmark) {
   return {
     ...benchmark.options,
     rounds: count(benchmark.rounds, 'how often each row is measured'),
-    'side-rounds': { ...count(0, 'fewer rounds for side subjects, such as synced peers; 0 is all'), mayBeZero: true },
+    'side-rounds': {
+      ...count(0, 'fewer rounds for side subjects, such as synced peers; 0 is all'),
+      mayBeZero: true,
+    } as const,
     only: { default: '', about: 'some rows, separated by commas' },
     subjects: { default: '', about: 'some subjects, separated by commas' },
     ...placeOptions,

@@ -71,7 +71,7 @@ export function figuresOf(result: RunResult): Figures {
   return Object.fromEntries(defined)
 }
 
-/** Main has the id of the process. With one partition, the shard is the busiest thread besides main and the sockets'. */
+/** Main has the id of the process. With one partition, the busiest other thread without sockets is its shard. */
 export function threadFigures(
   pid: number,
   before: ReadonlyMap<number, number>,

@@ -23,7 +23,7 @@ export function isWarm(runs: readonly WarmUpRun[]): boolean {
   return last !== undefined && last.compilingPercent <= maxCompilingPercent && last.rate <= bestBefore * maxGain
 }
 
-/** Repeats `load`, which resolves with its rate. After `limitSeconds` it stops and prints that the JVMs are not warm. */
+/** Repeats `load`, which resolves with its rate. Gives up after `limitSeconds`, and prints so. */
 export async function warmJvms(
   pids: readonly number[],
   limitSeconds: number,
