@@ -103,8 +103,11 @@ export class Kafka {
         await this.command('one', { topic, recordBytes: 100, ...warmUpTimes })
       })
     }
-    await this.command('consume', { topic: consumedTopic, ...warmUpTimes })
     await this.warm()
+    await this.warmAgain(async () => {
+      const { counted = 0, seconds = 1 } = await this.command('consume', { topic: consumedTopic, ...warmUpTimes })
+      return counted / seconds
+    })
     for (const recordBytes of [1024, 100]) {
       await this.inWarmUpTopic({}, (topic) => this.warmAgain(this.warmUpLoad(topic, recordBytes, 262_144)))
     }
