@@ -164,6 +164,7 @@ export class OpenCommit {
       const sizeBytes = settler.volatileFlush.writeThrough(partition, this.nowMs, this.steadyMs)
       if (!partition.isBypassing) continue
       partition.log.syncRecords()
+      settler.bypassed(partition, sizeBytes)
       metrics.bypassedJournal(sizeBytes, performance.now() - startedMs)
     }
     volatileRing.commit()

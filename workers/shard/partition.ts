@@ -327,7 +327,7 @@ export class Partition {
   private place(batch: IncomingBatch, origin: Origin): boolean {
     if (origin !== Origin.client || batch.isTransactional) {
       this.hasOnlyPlainBatches = false
-      if (this.isBypassing) this.shard.commit.bypass?.end(this)
+      if (this.isBypassing && !this.isSwitching) this.shard.commit.bypass?.end(this)
     }
     if (this.isSwitching) return false
     const { ring, logEndOffset: baseOffset } = this

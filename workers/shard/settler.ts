@@ -105,6 +105,8 @@ export class Settler {
   /** Callbacks for finished syncs, oldest first. */
   private readonly synced: (() => void)[] = []
   private syncsLeft = syncsPerTurn
+  /** Since the last round began. */
+  private bypassedBytes = 0
 
   constructor(options: SettlerOptions) {
     this.options = options
@@ -167,6 +169,7 @@ export class Settler {
       this.target = journal.headPosition
     else return false
     this.setPoints = this.sets.map((set) => set.pointAt(this.target))
+    this.bypassedBytes = 0
     this.phase = 'writing'
     return true
   }
@@ -198,7 +201,13 @@ export class Settler {
 
   get isUnderPressure(): boolean {
     const { journal } = this.options
-    return journal.usedBytes > journal.lapBytes / 2
+    return journal.usedBytes + this.bypassedBytes > journal.lapBytes / 2
+  }
+
+  /** Records that bypass the journal need rounds too: for their recovery point, snapshots and retention. */
+  bypassed(partition: Partition, sizeBytes: number): void {
+    this.bypassedBytes += sizeBytes
+    if (this.isUnderPressure) this.volatileFlush.add(partition, 0)
   }
 
   /** True if nothing is waiting for the round, so commits take priority. */

@@ -79,10 +79,10 @@ describe('an append past the page cache', () => {
   })
 
   it('takes more than its memory holds', () => {
-    const seen = new Seen(4_000_000)
-    const views = [new Uint8Array(3_500_000).map((_, index) => index % 251), new Uint8Array(5).fill(9)]
+    const seen = new Seen(7_000_000)
+    const views = [new Uint8Array(6_500_000).map((_, index) => index % 251), new Uint8Array(5).fill(9)]
     new DirectAppend().append(views, 100, seen.calls)
-    const found = Buffer.from(seen.content.subarray(100, 3_500_105))
+    const found = Buffer.from(seen.content.subarray(100, 6_500_105))
     expect(found.equals(Buffer.concat(views))).to.equal(true)
     expect(seen.direct.length).to.equal(4)
   })

@@ -1,0 +1,174 @@
+/**
+ * A partition that saturates its shard is synced in its segment instead of the journal, and loses nothing by that.
+ * Runs on: the test process, shards inline on a disk in memory.
+ */
+import { expect } from 'chai'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { SegmentedLog } from '#workers/shared/segmented-log/segmented-log.js'
+import { PowerCut } from '../../../bench/support/memory-disk.js'
+import { OneTopic } from '../../../bench/support/one-topic.js'
+import { patch } from '../../simulation/canaries.js'
+
+const largeBytes = 9000
+const recordsAt = 61
+
+class BusyTopic extends OneTopic {
+  /** The records of each acknowledged batch, by offset. */
+  readonly acknowledged = new Map<number, Uint8Array>()
+
+  constructor(seed: number) {
+    super(seed)
+    this.start({})
+  }
+
+  get partition() {
+    return this.broker.shards[0]!.shard.partitions.get(this.partitionId)!
+  }
+
+  get isDown() {
+    return this.broker.failure !== undefined
+  }
+
+  write(valueBytes: number, syncThread: 'runs' | 'waits' = 'runs') {
+    const builder = new RecordBatchBuilder()
+    builder.append(null, this.random.bytes(valueBytes), this.broker.nowMs)
+    const batch = builder.finish()
+    let isAnswered = false
+    this.broker.produce(this.partitionId, batch, ({ code, offset }) => {
+      isAnswered = true
+      if (code === 0) this.acknowledged.set(offset, batch.subarray(recordsAt))
+    })
+    this.broker.turnAt(this.broker.nowMs + 1, syncThread)
+    this.broker.until(() => isAnswered || this.isDown, 'produce')
+  }
+
+  /** The sync thread only runs when a write has to wait for it, so the journal fills up. */
+  saturate(valueBytes = largeBytes) {
+    for (let left = 400; left > 0 && !this.partition.isBypassing && !this.isDown; left--) this.write(valueBytes, 'waits')
+  }
+
+  missing() {
+    return [...this.acknowledged].flatMap(([offset, records]) => {
+      let bytes: Uint8Array | undefined
+      this.broker.fetch(this.partitionId, offset, (answer) => (bytes = answer.bytes))
+      this.broker.until(() => bytes !== undefined, 'fetch')
+      return Buffer.from(records).equals(bytes!.subarray(recordsAt, recordsAt + records.length)) ? [] : [offset]
+    })
+  }
+}
+
+/** Goes in and out of the bypass until a fault at a random disk call, several times. Returns what was lost. */
+function play(seed: number) {
+  const one = new BusyTopic(seed)
+  const { random } = one
+  let crashesInBypass = 0
+  for (let life = 0; life < 3; life++) {
+    const fault = random.pick(['power cut', 'power cut', 'kill', 'EIO'] as const)
+    let callsLeft = random.between(1, 900)
+    one.fault = () => (--callsLeft === 0 ? fault : undefined)
+    try {
+      for (let phase = 0; phase < 4 && !one.isDown; phase++) {
+        one.saturate()
+        for (let left = random.below(60); left > 0 && !one.isDown; left--) one.write(largeBytes)
+        for (let left = random.below(40); left > 0 && !one.isDown; left--) one.write(100)
+      }
+    } catch (error) {
+      if (!(error instanceof PowerCut)) throw error
+    }
+    if (one.partition.isBypassing) crashesInBypass++
+    one.fault = () => undefined
+    if (fault === 'power cut') one.cutPower()
+    else one.kill()
+    one.start({})
+  }
+  one.cutPower()
+  one.start({})
+  return { missing: one.missing(), crashesInBypass }
+}
+
+describe('a partition that saturates its shard', () => {
+  const seeds = Array.from({ length: Number(process.env['STREAMBUS_SEEDS'] ?? 10) }, (_, index) => index + 1)
+
+  it('writes nothing to the journal, until its commits are small again', () => {
+    const one = new BusyTopic(1)
+    const { journal } = one.broker.shards[0]!.shard
+    one.saturate()
+    const position = journal.committedPosition
+    for (let count = 0; count < 40; count++) one.write(largeBytes)
+    expect(journal.committedPosition).to.equal(position)
+    for (let count = 0; count < 40; count++) one.write(100)
+    expect(one.partition.isBypassing).to.equal(false)
+    expect(journal.committedPosition).to.be.above(position)
+    expect(one.missing()).to.deep.equal([])
+  })
+
+  it('stays in the journal if its commits are small, or if settling keeps up', () => {
+    const one = new BusyTopic(2)
+    one.saturate(100)
+    expect(one.partition.isBypassing).to.equal(false)
+    for (let count = 0; count < 50; count++) {
+      one.turns(60)
+      one.write(5000)
+    }
+    expect(one.partition.isBypassing).to.equal(false)
+  })
+
+  it('loses no acknowledged record to power cuts, kills and disk errors', () => {
+    let crashesInBypass = 0
+    for (const seed of seeds) {
+      const outcome = play(seed)
+      expect(outcome.missing, `seed ${seed}`).to.deep.equal([])
+      crashesInBypass += outcome.crashesInBypass
+    }
+    expect(crashesInBypass).to.be.at.least(seeds.length)
+  })
+
+  it('would lose some without the sync of its segment', () => {
+    const restore = patch(SegmentedLog.prototype, 'syncRecords', () => () => undefined)
+    try {
+      expect(seeds.some((seed) => play(seed).missing.length > 0)).to.equal(true)
+    } finally {
+      restore()
+    }
+  })
+
+  it('acknowledges nothing when that sync fails', () => {
+    const one = new BusyTopic(3)
+    one.saturate()
+    one.fault = (operation, path) => (operation === 'sync' && path.endsWith('.log') ? 'EIO' : undefined)
+    expect(one.produce(largeBytes).code).not.to.equal(0)
+    expect(one.broker.failure?.message).to.include('sync')
+  })
+
+  it("returns to the journal for a coordinator's batch, and stays there", () => {
+    const one = new BusyTopic(4)
+    one.saturate()
+    const builder = new RecordBatchBuilder()
+    builder.append(null, new Uint8Array(10), one.broker.nowMs)
+    const batch = builder.finish()
+    one.broker.until(() => one.broker.append(one.partitionId, batch, () => undefined), 'the batch is taken')
+    expect(one.partition.isBypassing).to.equal(false)
+    one.saturate()
+    expect(one.partition.isBypassing).to.equal(false)
+  })
+
+  it('keeps its log start, and its syncs when the topic is altered', () => {
+    for (const seed of seeds) {
+      const one = new BusyTopic(seed)
+      one.saturate()
+      one.write(largeBytes)
+      const logStartOffset = one.deleteRecords(-1)
+      one.acknowledged.clear()
+      for (const flush of ['os', 'commit']) {
+        one.alter({ flush })
+        one.write(largeBytes)
+      }
+      one.saturate()
+      one.alter({ 'retention.ms': '-1' })
+      one.write(largeBytes)
+      one.cutPower()
+      one.start({})
+      expect([one.bounds()[0], one.missing()], `seed ${seed}`).to.deep.equal([logStartOffset, []])
+    }
+  })
+})
