@@ -297,6 +297,7 @@ export class Broker implements ClusterAccess {
       startReader: () => fleet.startReader(),
       otherFrontEnds: () => fleet.frontEndMetrics,
       startFilters: (listener, router) => startFilterWorker(fleet, this.config, this.dataFolder, listener, router),
+      startWorker: this.startWorker(),
       localKeys: this.keys!,
       startForwarding: (services) => this.member?.startForwarding(services),
       consoleFiles: consolePages(),

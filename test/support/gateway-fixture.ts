@@ -23,10 +23,16 @@ import { Gateway } from '#src/broker/gateway/gateway.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import type { TlsMaterial } from '#src/broker/gateway/transport.js'
 import { uwsBinaryPath } from '#src/broker/gateway/uws-transport.js'
+import { type StartWorker, workersIn } from '#src/broker/test-hooks.js'
+import { findWorkers } from '#src/broker/worker-files.js'
 import { FakeShard, type FakeShardOptions } from './fake-shard.js'
 
+/** Set STREAMBUS_SOCKET_THREADS to run the suites with socket threads. That leaves out uws. */
+const socketThreads = Number(process.env['STREAMBUS_SOCKET_THREADS'] ?? 0)
+
 /** The front ends that this Node.js can run: the parity suite runs on each. */
-export const frontEnds: readonly ('uws' | 'ws')[] = uwsBinaryPath() === undefined ? ['ws'] : ['uws', 'ws']
+export const frontEnds: readonly ('uws' | 'ws')[] =
+  uwsBinaryPath() === undefined || socketThreads > 0 ? ['ws'] : ['uws', 'ws']
 
 const topicId = '0123456789abcdef0123456789abcdef'
 const clusterId = 'fedcba9876543210fedcba9876543210'
@@ -45,6 +51,7 @@ export interface FixtureOptions {
   readonly firstFailureDelayMs?: number
   readonly tls?: TlsMaterial
   readonly consoleFiles?: ConsoleFiles
+  readonly startWorker?: StartWorker
 }
 
 export class GatewayFixture {
@@ -70,7 +77,7 @@ export class GatewayFixture {
   }
 
   static async open(options: FixtureOptions = {}): Promise<GatewayFixture> {
-    const config = brokerConfigOf({ port: 0, dataFolder: '/nowhere', ...options.config })
+    const config = brokerConfigOf({ port: 0, dataFolder: '/nowhere', socketThreads, ...options.config })
     const doorbell = createDoorbell()
     const shardCount = options.shardCount ?? 1
     const shards = Array.from({ length: shardCount }, () => new FakeShard({ ...options.shard, mainDoorbell: doorbell }))
@@ -90,6 +97,7 @@ export class GatewayFixture {
       firstFailureDelayMs: options.firstFailureDelayMs ?? 1,
       tls: options.tls,
       consoleFiles: options.consoleFiles,
+      startWorker: options.startWorker ?? workersIn(findWorkers()),
       startReader: () => {
         throw new Error('a fake shard has no segments')
       },

@@ -3,7 +3,7 @@
  * Runs on: every thread. Touches: nothing.
  * Keys are camelCase with the unit at the end. Generates validation, docs/reference/configuration.md and `--help`.
  */
-import { defaultMaxDecompressedBytes, peerRingBytes } from './buffer-sizes.js'
+import { defaultMaxDecompressedBytes, peerRingBytes, socketRingBytes } from './buffer-sizes.js'
 import { fixedLimits } from './fixed-limits.js'
 import { peerLimits } from './peer-limits.js'
 import {
@@ -75,6 +75,9 @@ export const brokerConfigTable = {
   frontEnd: choiceRow('auto', ['auto', 'uws', 'ws'],
     'The WebSocket server: uws (uWebSockets.js, faster), ws, or auto. auto chooses ws with TLS, with tokens, beyond '
     + 'loopback, and where the binary of uws does not fit; docs/operating/security.md explains why.'),
+  socketThreads: integerRow(0, 0, 64, 'count',
+    'Threads that take TCP, TLS and framing off the main thread, for WebSocket and HTTP. They run ws, and need Linux. '
+    + 'With 0 the main thread does that work; docs/operating/scale.md says when to raise it.'),
   allowInsecure: booleanRow(false,
     'Listen to other machines without TLS or without tokens. Anybody who reaches the port can then read or write.'),
   tlsCertificateFile: stringRow('',
@@ -270,11 +273,13 @@ export function memoryBoundBytes(config: BrokerConfig, shardCount: number, conne
   const reader = readRequestRingBytes + readReplyRingBytes(config.requestRingBytes)
   const sockets =
     connectionCount * (config.maxSendBufferBytes + 4 * config.maxFrameBytes) + unauthenticatedConnectionBytes(config)
+  const socketRings = config.socketThreads * 2 * (socketRingBytes + config.maxFrameBytes)
   // One batch that is being unpacked, and one that garbage collection has not freed yet.
   const unpacked = 2 * defaultMaxDecompressedBytes
   const kafka = config.kafkaPort < 0 ? 0
     : rings - peerRings * shardCount + reader + kafkaWaitingBytes(config) + unpacked + 2 * config.maxKafkaBufferBytes
   return journals + rings + reader + config.maxInFlightBytes + unpacked + sockets + linkBytes(config) + kafka
+    + socketRings
 }
 
 /** The Kafka listener stops reading at maxInFlightBytes. This leaves room for what it has read by then. */

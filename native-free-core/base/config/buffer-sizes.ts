@@ -8,3 +8,6 @@ export const defaultMaxDecompressedBytes = 64 * 1024 * 1024
 
 /** The size of each ring between a shard and the peer worker. */
 export const peerRingBytes = 16 << 20
+
+/** The size of each ring between main and a socket thread. The ring to main can also take one frame of any size. */
+export const socketRingBytes = 2 << 20

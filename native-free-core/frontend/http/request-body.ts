@@ -58,10 +58,15 @@ export class RequestBody {
     this.notify()
   }
 
+  /** Sets how many bytes may be unread before the transport is paused. */
+  limitUnread(capacityBytes: number): void {
+    this.capacityBytes = capacityBytes
+    this.regulate()
+  }
+
   /** Reads the whole body, and calls `onHeld` with the buffered size whenever that grows. */
   async whole(maxBytes: number, onHeld?: (sizeBytes: number) => void): Promise<Uint8Array> {
-    this.capacityBytes = maxBytes
-    this.regulate()
+    this.limitUnread(maxBytes)
     while (!this.isComplete && this.heldBytes <= maxBytes) {
       await this.change()
       onHeld?.(this.heldBytes)

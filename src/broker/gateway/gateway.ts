@@ -19,7 +19,7 @@ import { type AuditEntry, type AuditSink, AuditTrail } from '#core/frontend/auth
 import { tunnelSubprotocol } from '#core/wire/protocol/tunnel-frame.js'
 import { BinarySession } from './binary-session.js'
 import type { ConsoleFiles } from './console-page.js'
-import { chooseTransport, preloadTransport } from './choose-transport.js'
+import { type ChosenTransport, chooseTransport, preloadTransport } from './choose-transport.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
 import { eventLoop } from './event-loop.js'
 import { exposureOf } from './front-end-rule.js'
@@ -49,6 +49,7 @@ import { ticketCrypto } from './ticket-crypto.js'
 import { type TunnelOrigin, TunnelSession } from './tunnel-session.js'
 import { shuttingDown, rejectConnection } from './reject-connection.js'
 import { codecs } from './unpackers.js'
+import type { StartWorker } from '../test-hooks.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import {
   type Acceptance,
@@ -71,6 +72,8 @@ export interface GatewayOptions {
   readonly startReader: () => ReadRings
   /** Starts the thread that runs filters, when there is one. */
   readonly startFilters: (listener: FilterListener, router: Router) => FilterPort
+  /** Starts the socket threads. */
+  readonly startWorker: StartWorker
   readonly localKeys?: KeyTarget
   /** In a cluster, called before the first request. */
   readonly startForwarding?: (services: FrontEndServices) => void
@@ -99,6 +102,8 @@ export interface GatewayLog extends AuditSink {
   info(message: string): void
   warn(message: string): void
 }
+
+type ChooseThreads = (options: TransportOptions) => ChosenTransport | undefined
 
 const sessionClasses = {
   [binarySubprotocol]: BinarySession,
@@ -145,17 +150,17 @@ export class Gateway {
 
   /** Loads what the listener needs, ahead of time. */
   static preload(config: BrokerConfig): void {
-    preloadTransport(config.frontEnd, exposureOf(config))
+    if (config.socketThreads === 0) preloadTransport(config.frontEnd, exposureOf(config))
   }
 
   /** Opens the listener. Throws ADDRESS_IN_USE, UNSUITABLE_RUNTIME. */
   static async open(options: GatewayOptions): Promise<Gateway> {
-    const gateway = new Gateway(options)
+    const gateway = new Gateway(options, options.config.socketThreads > 0 ? await loadThreads(options) : undefined)
     await gateway.listen()
     return gateway
   }
 
-  private constructor(options: GatewayOptions) {
+  private constructor(options: GatewayOptions, chooseThreads: ChooseThreads | undefined) {
     setNativeCopy(Buffer.prototype)
     const { config } = options
     const { nowMs } = eventLoop
@@ -323,11 +328,12 @@ export class Gateway {
     }
     const chosen =
       options.makeTransport === undefined
-        ? chooseTransport(config.frontEnd as 'auto' | 'uws' | 'ws', transportOptions, {
+        ? (chooseThreads?.(transportOptions) ??
+          chooseTransport(config.frontEnd as 'auto' | 'uws' | 'ws', transportOptions, {
             host: config.host,
             hasTls: options.tls !== undefined,
             hasTokens: options.tokens !== undefined,
-          })
+          }))
         : { transport: options.makeTransport(transportOptions), reason: 'it was given' }
     this.transport = chosen.transport
     this.frontEnd = chosen.transport.kind
@@ -494,6 +500,13 @@ export class Gateway {
     this.connections.refused(verdict.reason, address, verdict.error.message)
     return rejectConnection(verdict.protocol, verdict.error, verdict.closeCode)
   }
+}
+
+/** A broker without socket threads doesn't load their code. */
+async function loadThreads({ config, startWorker, log }: GatewayOptions): Promise<ChooseThreads> {
+  const { chooseSocketThreads } = await import('./socket-threads/threaded-transport.js')
+  const warn = (message: string): void => log.warn(message)
+  return (options) => chooseSocketThreads(options, { count: config.socketThreads, startWorker, warn })
 }
 
 /** Sockets and files share the limit on descriptors, so segments can't use those that connections take. */

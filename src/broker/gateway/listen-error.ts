@@ -2,7 +2,7 @@
  * Turns a failure to listen on a port into an error that says what to do.
  * Runs on: main. Touches: a listening socket, for a moment.
  */
-import { createServer } from 'node:net'
+import { createServer, type Server } from 'node:net'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export function listenError(error: unknown, host: string, port: number): StreamBusError {
@@ -29,6 +29,17 @@ export function listenError(error: unknown, host: string, port: number): StreamB
     default:
       return StreamBusError.from(error)
   }
+}
+
+/** Resolves with the port. Throws ADDRESS_IN_USE and others. */
+export function listenOn(server: Server, host: string, port: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (error) => reject(listenError(error, host, port)))
+    server.listen({ host, port }, () => {
+      const address = server.address()
+      resolve(typeof address === 'object' && address !== null ? address.port : port)
+    })
+  })
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * A socket of node:http or node:http2 that carries requests.
- * Runs on: main. Touches: the socket.
+ * Runs on: main, or socket threads. Touches: the socket.
  */
 import type { ServerResponse } from 'node:http'
 import type { Http2Session } from 'node:http2'
@@ -32,10 +32,19 @@ export class NodeConnection implements HttpConnection {
   }
 
   trust(onClose: () => void): void {
+    this.whenGone(onClose)
+    this.markTrusted()
+  }
+
+  /** Calls `onClose` when the socket closes or becomes a WebSocket, and again when that WebSocket closes. */
+  whenGone(onClose: () => void): void {
     if (this.socket.destroyed) return onClose()
     this.onClose = onClose
     this.socket.on('close', onClose)
-    this.onTrust(this.socket)
+  }
+
+  markTrusted(): void {
+    if (!this.socket.destroyed) this.onTrust(this.socket)
   }
 
   /** Call it when the connection becomes a WebSocket, which is counted separately. */

@@ -1,8 +1,8 @@
 /**
  * A request and its answer on node:http or node:http2.
- * Runs on: main. Touches: its socket or HTTP/2 stream.
+ * Runs on: main, or socket threads. Touches: its socket or HTTP/2 stream.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2'
 import type { Writable } from 'node:stream'
 import type { Content, Headers } from '#core/frontend/http/call.js'
@@ -13,6 +13,10 @@ import { announcesBody, hasNoLength, lingerMs } from './transport.js'
 
 export type NodeRequest = IncomingMessage | Http2ServerRequest
 export type NodeResponse = ServerResponse | Http2ServerResponse
+
+export function headerIn(headers: IncomingHttpHeaders, name: string): string | undefined {
+  return (name === 'host' ? (headers[':authority'] ?? headers.host) : headers[name])?.toString()
+}
 
 export class NodeExchange implements Exchange {
   readonly path: string
@@ -52,9 +56,12 @@ export class NodeExchange implements Exchange {
     return this.connection.certificateName
   }
 
+  get headers(): IncomingHttpHeaders {
+    return this.request.headers
+  }
+
   header(name: string): string | undefined {
-    const { headers } = this.request
-    return (name === 'host' ? (headers[':authority'] ?? headers.host) : headers[name])?.toString()
+    return headerIn(this.headers, name)
   }
 
   private readBody(): void {

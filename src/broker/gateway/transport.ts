@@ -1,6 +1,7 @@
 /**
- * The interface between the gateway and a WebSocket and HTTP server. uws-transport and ws-transport implement it.
- * Runs on: main. Touches: nothing.
+ * The interface between the gateway and a WebSocket and HTTP server. uws-transport, ws-transport and
+ * threaded-transport implement it.
+ * Runs on: main and socket threads. Touches: nothing.
  */
 
 import { STATUS_CODES } from 'node:http'
@@ -28,6 +29,8 @@ export interface SocketHandler {
   onMessage(bytes: Uint8Array, isBinary: boolean): void
   /** Roughly this much of the next message has arrived. Only `ws` reports it. */
   onPartial?(sizeBytes: number): void
+  /** For a handler that acts on messages later: calls `task` once it has acted on all that it has got. */
+  afterMessages?(task: () => void): void
   /** Called when some of the buffered data has been sent. */
   onDrain(): void
   /** The last call; the socket must not be used any more. */

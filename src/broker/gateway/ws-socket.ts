@@ -1,11 +1,12 @@
 /**
  * One WebSocket of the front end `ws`.
- * Runs on: main. Touches: its socket.
+ * Runs on: main, or socket threads. Touches: its socket.
  */
 import type { Socket as NetSocket } from 'node:net'
 import type { RawData, WebSocket } from 'ws'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import { BlockPool } from '#core/base/bytes/block-pool.js'
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { loadMasking } from '#src/client/platform/node-masking.js'
 import type { Acceptance, Socket, SocketHandler, TransportOptions } from './transport.js'
 import { WsFrameReader } from './ws-frame-reader.js'
@@ -69,7 +70,12 @@ export class WsSocket implements Socket {
 
   private afterRead(sizeBytes: number): void {
     this.unprovenBytes -= sizeBytes
-    if (this.unprovenBytes < 0) this.ws.terminate()
+    if (this.unprovenBytes >= 0) return
+    if (this.handler?.afterMessages === undefined) return this.ws.terminate()
+    // The peer's login may be among the messages that the handler hasn't acted on yet.
+    if (this.ws.isPaused) return
+    this.ws.pause()
+    this.handler.afterMessages(() => (this.unprovenBytes < 0 ? this.ws.terminate() : this.ws.resume()))
   }
 
   open(acceptance: Acceptance): void {
@@ -97,7 +103,7 @@ export class WsSocket implements Socket {
   send(bytes: Uint8Array): boolean {
     if (bytes.length < pooledFromBytes || this.pendingBytes > maxPooledBytes) return this.put(Buffer.from(bytes), true)
     const block = blocks.take(bytes.length)
-    block.bytes.set(bytes)
+    copyBytes(bytes, block.bytes, 0)
     return this.put(Buffer.from(block.bytes.buffer, 0, bytes.length), true, () => blocks.release(block))
   }
 
