@@ -20,3 +20,10 @@ export function copyBytes(from: Uint8Array, into: Uint8Array, at: number): void 
   if (fill === undefined || from.length < nativeFromBytes) into.set(from, at)
   else fill.call(into, from, at, at + from.length)
 }
+
+/** Works like `new Uint8Array(from)`. */
+export function copyOfBytes(from: Uint8Array): Uint8Array {
+  const copy = new Uint8Array(from.length)
+  copyBytes(from, copy, 0)
+  return copy
+}

@@ -5,6 +5,7 @@
  * A shard can't do this: its event loop never turns, and native codecs free their memory only when it does. A
  * connection's batches keep their order, so those behind a compressed batch wait for it.
  */
+import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import type { EventLoop } from '../event-loop.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -109,8 +110,7 @@ export class PackedBatches {
     this.budget.usedBytes += cost
     queue.sizeBytes += cost
     this.queues.set(owner, queue)
-    const own = new Uint8Array(length)
-    own.set(bytes.subarray(start, start + length))
+    const own = copyOfBytes(bytes.subarray(start, start + length))
     const batch: WaitingBatch = {
       proxy,
       produced: { ...produced, bytes: own, start: 0 },

@@ -2,6 +2,7 @@
  * Lets any broker of a cluster serve any request: joins main's router to the channels to the other brokers.
  * Runs on: main. Touches: the router, channels, a timer.
  */
+import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { decodeUtf8 } from '#core/base/bytes/utf8.js'
 import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
 import type { Leaders } from '#core/cluster/reports/leaders.js'
@@ -90,7 +91,7 @@ export class Forwarding implements Forwarder {
     if (length > this.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
     if (brokerId === nobody && !this.dispatcher.mayHold) return throttled
     const bytes = batch.bytes.subarray(start, start + length)
-    this.dispatcher.submit(new RoutedProduce(router, owner, batch, brokerId === nobody ? new Uint8Array(bytes) : bytes))
+    this.dispatcher.submit(new RoutedProduce(router, owner, batch, brokerId === nobody ? copyOfBytes(bytes) : bytes))
     return 0
   }
 

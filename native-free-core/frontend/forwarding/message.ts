@@ -7,6 +7,7 @@
  *  | length u32 | type u32 | id u32 | subject u32 | first f64 | second f64 | bytes, padded to multiples of 8 |
  *  +------------+----------+--------+-------------+-----------+------------+- - - - - - - - - - - - - - - - -+
  */
+import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 export const MessageType = {
@@ -74,7 +75,7 @@ export function writeMessage(packet: Uint8Array, at: number, id: number, message
   view.setUint32(at + 12, message.subject, true)
   view.setFloat64(at + 16, message.first, true)
   view.setFloat64(at + 24, message.second, true)
-  packet.set(message.bytes, at + headBytes)
+  copyBytes(message.bytes, packet, at + headBytes)
 }
 
 /** Throws MALFORMED_FRAME. */

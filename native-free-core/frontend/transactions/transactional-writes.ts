@@ -6,6 +6,7 @@
  * That field carries the transaction's serial to the shard, which refuses the batch if it already has that
  * transaction's marker.
  */
+import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { CoordinatorCaller } from '../groups/group-proxy.js'
@@ -79,7 +80,7 @@ export class TransactionalWrites {
     if (!mayWait(waitingBudget, queue.sizeBytes, cost)) return errorTable.THROTTLING_QUOTA_EXCEEDED.code
     waitingBudget.usedBytes += cost
     queue.sizeBytes += cost
-    const bytes = new Uint8Array(batch.bytes.subarray(batch.start, batch.start + batch.length))
+    const bytes = copyOfBytes(batch.bytes.subarray(batch.start, batch.start + batch.length))
     if (queue.waiting.push({ writer, epoch, batch: { ...batch, bytes, start: 0 } }) === 1) void this.work(queue)
     return 0
   }

@@ -2,6 +2,7 @@
  * What the connections of all subprotocols share: limits, lifecycle and backpressure.
  * Runs on: main. Touches: its socket.
  */
+import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import type { ConnectionFramesPush } from '#core/wire/protocol/codecs.generated.js'
 import { batchWrappingBytes, largestBatchBytes } from '#core/base/config/batch-limits.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -142,7 +143,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     const isUrgent = !this.isAuthenticated || this.isUrgent(bytes)
     const mayTake = this.inbox.length === 0 && (isUrgent || !this.context.turns.isOver())
     const takenBytes = mayTake ? this.takeFrame(bytes, isBinary) : 0
-    if (takenBytes < bytes.length) this.postpone(new Uint8Array(bytes.subarray(takenBytes)), isBinary)
+    if (takenBytes < bytes.length) this.postpone(copyOfBytes(bytes.subarray(takenBytes)), isBinary)
   }
 
   private takeFrame(bytes: Uint8Array, isBinary: boolean): number {

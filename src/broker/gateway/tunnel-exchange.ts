@@ -2,6 +2,7 @@
  * One request that arrived through a WebSocket, in the form that the routes of /v1 take from every transport.
  * Runs on: main. Touches: its session.
  */
+import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import type { Content, Headers } from '#core/frontend/http/call.js'
 import type { Exchange, ExchangeListener } from '#core/frontend/http/exchange.js'
 import { RequestBody } from '#core/frontend/http/request-body.js'
@@ -56,7 +57,7 @@ export class TunnelExchange implements Exchange {
     this.headers = { ...headers, host: outlet.upgrade.host, 'content-length': String(body.length) }
     this.remoteAddress = outlet.upgrade.remoteAddress
     this.certificateName = outlet.upgrade.certificateName
-    this.body.push(new Uint8Array(body))
+    this.body.push(copyOfBytes(body))
     this.body.end()
   }
 
