@@ -23,7 +23,7 @@ import { Gateway } from '#src/broker/gateway/gateway.js'
 import type { TokenTable } from '#core/frontend/auth/token-table.js'
 import type { TlsMaterial } from '#src/broker/gateway/transport.js'
 import { uwsBinaryPath } from '#src/broker/gateway/uws-transport.js'
-import { type StartWorker, workersIn } from '#src/broker/test-hooks.js'
+import { workersIn } from '#src/broker/test-hooks.js'
 import { findWorkers } from '#src/broker/worker-files.js'
 import { FakeShard, type FakeShardOptions } from './fake-shard.js'
 
@@ -51,7 +51,6 @@ export interface FixtureOptions {
   readonly firstFailureDelayMs?: number
   readonly tls?: TlsMaterial
   readonly consoleFiles?: ConsoleFiles
-  readonly startWorker?: StartWorker
 }
 
 export class GatewayFixture {
@@ -97,7 +96,7 @@ export class GatewayFixture {
       firstFailureDelayMs: options.firstFailureDelayMs ?? 1,
       tls: options.tls,
       consoleFiles: options.consoleFiles,
-      startWorker: options.startWorker ?? workersIn(findWorkers()),
+      startWorker: (name, workerOptions) => workersIn(findWorkers())(name, workerOptions),
       startReader: () => {
         throw new Error('a fake shard has no segments')
       },

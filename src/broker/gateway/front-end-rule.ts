@@ -39,8 +39,9 @@ export function uwsRefusal(): StreamBusError {
 
 /** Throws UNSUITABLE_RUNTIME. */
 export function checkFrontEnd({ frontEnd, tlsClientCaFile, socketThreads }: BrokerConfig): void {
-  if (frontEnd === 'uws' && tlsClientCaFile !== '') throw uwsRefusal()
-  if (frontEnd !== 'uws' || socketThreads === 0) return
+  if (frontEnd !== 'uws') return
+  if (tlsClientCaFile !== '') throw uwsRefusal()
+  if (socketThreads === 0) return
   throw new StreamBusError('UNSUITABLE_RUNTIME', `frontEnd is uws, but socketThreads is ${socketThreads}`, {
     remedy: 'Socket threads run ws. Set frontEnd: auto or ws; or set socketThreads: 0.',
   })

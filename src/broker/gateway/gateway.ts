@@ -22,7 +22,7 @@ import type { ConsoleFiles } from './console-page.js'
 import { type ChosenTransport, chooseTransport, preloadTransport } from './choose-transport.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
 import { eventLoop } from './event-loop.js'
-import { exposureOf } from './front-end-rule.js'
+import { checkFrontEnd, exposureOf } from './front-end-rule.js'
 import { binarySubprotocol, OriginPolicy, jsonSubprotocol, type Subprotocol, type Verdict } from './origin-policy.js'
 import type { GatewayContext } from './gateway-context.js'
 import { type FilterListener, type FilterPort, Filters } from '#core/frontend/reads/filters.js'
@@ -504,6 +504,7 @@ export class Gateway {
 
 /** A broker without socket threads doesn't load their code. */
 async function loadThreads({ config, startWorker, log }: GatewayOptions): Promise<ChooseThreads> {
+  checkFrontEnd(config)
   const { chooseSocketThreads } = await import('./socket-threads/threaded-transport.js')
   const warn = (message: string): void => log.warn(message)
   return (options) => chooseSocketThreads(options, { count: config.socketThreads, startWorker, warn })

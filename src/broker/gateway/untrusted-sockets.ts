@@ -16,6 +16,10 @@ export class UntrustedSockets {
     this.limit = limit
   }
 
+  get count(): number {
+    return this.sockets.count
+  }
+
   /**
    * Counts a new socket, and drops this one or another if there are too many. Call the returned function when the
    * socket has authenticated or closed.
@@ -25,7 +29,7 @@ export class UntrustedSockets {
     const added = { address: plainAddress(remoteAddress ?? ''), drop }
     const nowMs = performance.now()
     sockets.add(added, added.address, nowMs)
-    const surplus = sockets.count > limit.maxUntrustedSockets ? sockets.surplus(nowMs) : undefined
+    const surplus = this.count > limit.maxUntrustedSockets ? sockets.surplus(nowMs) : undefined
     if (surplus !== undefined) {
       sockets.delete(surplus, surplus.address)
       limit.crowdedOut(surplus.address, limit.maxUntrustedSockets)

@@ -15,7 +15,14 @@ import { type TokenEntry, TokenTable } from '#core/frontend/auth/token-table.js'
 import { createToken, tokenHashing } from '#src/broker/gateway/token-hashing.js'
 import type { TlsMaterial } from '#src/broker/gateway/transport.js'
 import { Authority, type Certificate, type CertificateOptions } from '../../support/certificates.js'
-import { batchOf, codeOf, frontEnds, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
+import {
+  batchOf,
+  codeOf,
+  type FixtureOptions,
+  frontEnds,
+  GatewayFixture,
+  type RawClient,
+} from '../../support/gateway-fixture.js'
 
 let folder: string
 let ca: Authority
@@ -195,9 +202,9 @@ describe('client certificates', () => {
     fixture = undefined
   })
 
-  async function open(frontEnd = 'auto'): Promise<GatewayFixture> {
+  async function open(config: FixtureOptions['config'] = {}): Promise<GatewayFixture> {
     const tls = await materialOf('mutual', await issue(ca, 'broker'), clientCa)
-    fixture = await GatewayFixture.open({ config: { frontEnd }, tls, tokens: new TokenTable(entries, tokenHashing) })
+    fixture = await GatewayFixture.open({ config, tls, tokens: new TokenTable(entries, tokenHashing) })
     return fixture
   }
 
@@ -212,13 +219,13 @@ describe('client certificates', () => {
   }
 
   it('run on ws, and say why', async () => {
-    const { gateway } = await open('auto')
+    const { gateway } = await open({ frontEnd: 'auto', socketThreads: 0 })
     expect(gateway.frontEnd).to.equal('ws')
     expect(gateway.frontEndReason).to.contain('tlsClientCaFile is set')
   })
 
   it('are refused on uws by name', async () => {
-    const error: unknown = await open('uws').catch((thrown: unknown) => thrown)
+    const error: unknown = await open({ frontEnd: 'uws', socketThreads: 0 }).catch((thrown: unknown) => thrown)
     expect(StreamBusError.is(error) && error.name).to.equal('UNSUITABLE_RUNTIME')
     expect((error as Error).message).to.contain('does not enforce client certificates')
   })

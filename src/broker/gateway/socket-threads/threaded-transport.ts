@@ -40,7 +40,7 @@ class ThreadedTransport implements Transport {
   private options: TransportOptions
   private readonly threadOptions: ThreadOptions
   private readonly duplicate: Duplicate
-  private readonly untrusted: UntrustedSockets
+  private readonly unauthenticated: UntrustedSockets
   /** Main must not read from a connection, because those bytes would be lost. */
   private readonly server = createServer({ pauseOnConnect: true }, (socket) => this.handOver(socket))
   /** The thread that has waited longest for a connection comes first. */
@@ -54,7 +54,7 @@ class ThreadedTransport implements Transport {
     this.options = options
     this.threadOptions = threadOptions
     this.duplicate = duplicate
-    this.untrusted = new UntrustedSockets(options)
+    this.unauthenticated = new UntrustedSockets(options)
   }
 
   async listen(): Promise<number> {
@@ -98,7 +98,7 @@ class ThreadedTransport implements Transport {
 
   private handOver(socket: NetSocket): void {
     let drop = (): void => void socket.destroy()
-    const onSettled = this.untrusted.add(socket, () => drop())
+    const onSettled = this.unauthenticated.add(socket, () => drop())
     const thread = this.leastBusy()
     const descriptor = socket.destroyed || thread === undefined ? -1 : this.duplicate(socket)
     // The connection stays open for as long as the duplicate does.
