@@ -26,7 +26,7 @@ import { until } from '../../support/until.js'
 
 const MiB = 1 << 20
 const host = '127.0.0.1'
-const maxUntrustedSockets = 6
+const untrustedLimit = 6
 
 interface Peer {
   readonly socket: Socket
@@ -44,9 +44,10 @@ class TransportFixture {
   readonly transport: Transport
   crowdedOutCount = 0
   port = 0
+  trustsAll = false
   onMessage = (): void => undefined
 
-  constructor(tls?: TlsMaterial) {
+  constructor(tls?: TlsMaterial, maxUntrustedSockets = untrustedLimit) {
     const options: TransportOptions = {
       host,
       port: 0,
@@ -73,6 +74,7 @@ class TransportFixture {
   private open(socket: Socket) {
     const peer: Peer = { socket, messages: [], drainCount: 0, isClosed: false }
     this.peers.push(peer)
+    if (this.trustsAll) socket.trust()
     return {
       onMessage: (bytes: Uint8Array, isBinary: boolean): void => {
         this.onMessage()
@@ -153,9 +155,9 @@ onLinux('socket threads', () => {
   after(() => fixture.transport.close())
 
   it('get equal shares of the connections, and share one limit on untrusted sockets', async () => {
-    const sockets = Array.from({ length: maxUntrustedSockets + 2 }, () => fixture.dialSilently())
+    const sockets = Array.from({ length: untrustedLimit + 2 }, () => fixture.dialSilently())
     await until(() => sockets.filter(({ closed }) => closed).length === 2)
-    await until(() => fixture.threads.every(({ settings }) => settings.lastAdopted[0] === maxUntrustedSockets / 2))
+    await until(() => fixture.threads.every(({ settings }) => settings.lastAdopted[0] === untrustedLimit / 2))
     expect(fixture.crowdedOutCount).to.equal(2)
     await Promise.all(sockets.filter(({ closed }) => !closed).map((socket) => once(socket.end(), 'close')))
   })
@@ -250,6 +252,20 @@ onLinux('socket threads', () => {
     expect(fixture.warnings[0]).to.contain('a socket thread failed')
     await until(() => fixture.threads.length === 6)
     await fixture.dial()
+  })
+
+  it('leave connections in the queue of the kernel while they are busy, so none is crowded out', async () => {
+    const busy = await new TransportFixture(undefined, 100).listen()
+    try {
+      // A thread that is starting is as good as a busy one.
+      await Promise.all(busy.threads.map(({ worker }) => worker.terminate()))
+      await until(() => busy.threads.length === 4)
+      busy.trustsAll = true
+      await Promise.all(Array.from({ length: 300 }, () => busy.dial()))
+      expect(busy.crowdedOutCount).to.equal(0)
+    } finally {
+      await busy.transport.close()
+    }
   })
 
   it('use a new certificate at once, also in a thread that starts later', async () => {

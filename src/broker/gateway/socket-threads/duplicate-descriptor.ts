@@ -3,15 +3,16 @@
  * every socket that it has. So main closes its own, and the thread gets the duplicate.
  * Runs on: main. Touches: libc, through the optional package koffi.
  */
+import cluster from 'node:cluster'
 import { createRequire } from 'node:module'
-import type { Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 
 interface Koffi {
   load(name: null): { func(signature: string): (...args: readonly (number | string)[]) => number }
 }
 
 /** Returns -1 if the process has no descriptor left. */
-export type Duplicate = (socket: Socket) => number
+export type Duplicate = (descriptor: number) => number
 
 /** Linux's F_DUPFD_CLOEXEC. After a plain dup, child processes would keep connections open. */
 const duplicateCommand = 1030
@@ -21,16 +22,17 @@ const lowestDescriptor = 3
 /** Returns the reason if this system can't do it. */
 export function loadDuplicate(): Duplicate | string {
   if (process.platform !== 'linux') return `they need Linux, and this is ${process.platform}`
+  if (cluster.isWorker) return "a worker of node:cluster doesn't own its listening socket"
   try {
     const koffi = createRequire(import.meta.url)('koffi') as Koffi
     const fcntl = koffi.load(null).func('int fcntl(int, int, ...)')
-    return (socket) => fcntl(descriptorOf(socket), duplicateCommand, 'int', lowestDescriptor)
+    return (descriptor) => fcntl(descriptor, duplicateCommand, 'int', lowestDescriptor)
   } catch (error) {
     return `the optional package koffi can't be loaded: ${String(error).split('\n')[0]}`
   }
 }
 
 /** Node.js has no public way to read it. */
-function descriptorOf(socket: Socket): number {
+export function descriptorOf(socket: Socket | Server): number {
   return (socket as unknown as Record<'_handle', { readonly fd: number }>)['_handle'].fd
 }

@@ -55,9 +55,11 @@ export const ToMain = {
   /** Text: the line for the log. */
   warn: 3,
 
+  /** The thread has taken a TCP connection. */
+  adopted: 10,
   /** A TCP connection has authenticated. */
-  trusted: 10,
-  disconnected: 11,
+  trusted: 11,
+  disconnected: 12,
 
   /** JSON: UpgradeRequest. */
   upgrade: 20,

@@ -19,6 +19,8 @@ export interface SocketThreadHost {
   readonly doorbell: SharedArrayBuffer
   /** Asks for a turn of the links. */
   kick(): void
+  /** Called when the thread has taken a connection. */
+  onAdopted(): void
   warn(message: string): void
 }
 
@@ -29,6 +31,11 @@ interface HandedOver {
 }
 
 const maxYoungGenerationSizeMb = 16
+/**
+ * How many connections may wait for a thread. If main accepted faster than the threads shake hands, clients that return
+ * all at once would exceed maxUntrustedSockets.
+ */
+const maxWaitingConnections = 8
 /** A thread that takes longer to exit is terminated. */
 const exitWaitMs = 2000
 
@@ -75,6 +82,10 @@ export class SocketThreadProxy {
     return this.handedOver.size
   }
 
+  get canAdopt(): boolean {
+    return this.lastId - this.lastAdopted[0]! < maxWaitingConnections
+  }
+
   /** The descriptor belongs to this object from now on. Returns a function that drops the connection. */
   adopt(descriptor: number, onSettled: () => void): () => void {
     const id = ++this.lastId
@@ -99,6 +110,8 @@ export class SocketThreadProxy {
         return this.options.tlsFailed(...jsonOf<[string, string]>(bytes))
       case ToMain.warn:
         return this.host.warn(textOf(bytes))
+      case ToMain.adopted:
+        return this.host.onAdopted()
       case ToMain.trusted:
         return this.handedOver.get(id)?.onSettled()
       case ToMain.disconnected:

@@ -73,6 +73,7 @@ export class SocketThread {
     // This comes first: if the thread dies in between, a leaked descriptor is harmless, but one closed twice is not.
     this.settings.lastAdopted[0] = id
     const socket = this.server.adopt(descriptor)
+    this.link.post(ToMain.adopted, id)
     this.untrusted.set(id, socket)
     socket.once('close', () => {
       this.untrusted.delete(id)

@@ -2,18 +2,18 @@
  * The front end `ws` in socket threads. Main accepts each connection, and hands it to the thread that has the fewest.
  * Runs on: main. Touches: the listening socket, the socket threads.
  */
-import { createServer, type Socket as NetSocket } from 'node:net'
+import type { Socket as NetSocket } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import type { StartWorker } from '../../test-hooks.js'
 import type { ChosenTransport } from '../choose-transport.js'
-import { listenOn } from '../listen-error.js'
 import type { TlsMaterial, Transport, TransportOptions } from '../transport.js'
 import { UntrustedSockets } from '../untrusted-sockets.js'
 import { secureContextOf } from '../ws-server.js'
-import { type Duplicate, loadDuplicate } from './duplicate-descriptor.js'
+import { descriptorOf, type Duplicate, loadDuplicate } from './duplicate-descriptor.js'
 import { linkPump } from './link-pump.js'
 import type { MainLink } from './main-link.js'
+import { PausableListener } from './pausable-listener.js'
 import { ToThread } from './socket-messages.js'
 import { SocketThreadProxy } from './socket-thread-proxy.js'
 
@@ -41,8 +41,7 @@ class ThreadedTransport implements Transport {
   private readonly threadOptions: ThreadOptions
   private readonly duplicate: Duplicate
   private readonly unauthenticated: UntrustedSockets
-  /** Main must not read from a connection, because those bytes would be lost. */
-  private readonly server = createServer({ pauseOnConnect: true }, (socket) => this.handOver(socket))
+  private readonly listener: PausableListener
   /** The thread that has waited longest for a connection comes first. */
   private readonly threads = new Set<SocketThreadProxy>()
   private readonly links: MainLink[] = []
@@ -54,6 +53,7 @@ class ThreadedTransport implements Transport {
     this.options = options
     this.threadOptions = threadOptions
     this.duplicate = duplicate
+    this.listener = new PausableListener(duplicate, (socket) => this.handOver(socket))
     this.unauthenticated = new UntrustedSockets(options)
   }
 
@@ -61,7 +61,7 @@ class ThreadedTransport implements Transport {
     this.pump.start()
     try {
       await Promise.all(Array.from({ length: this.threadOptions.count }, () => this.startThread()))
-      return await listenOn(this.server, this.options.host, this.options.port)
+      return await this.listener.listen(this.options.host, this.options.port)
     } catch (error) {
       await this.close()
       throw error
@@ -71,14 +71,17 @@ class ThreadedTransport implements Transport {
   /** Resolves when the thread is ready. It can take connections at once: they wait in its ring. */
   private async startThread(): Promise<void> {
     const { startWorker, warn } = this.threadOptions
-    const host = { startWorker, warn, doorbell: this.doorbell, kick: () => this.pump.kick() }
+    const onAdopted = (): void => this.regulate()
+    const host = { startWorker, warn, onAdopted, doorbell: this.doorbell, kick: () => this.pump.kick() }
     const thread = new SocketThreadProxy(this.options, host)
     this.threads.add(thread)
     this.links.push(thread.link)
+    this.regulate()
     let wasReady = false
     void thread.ended.then((reason) => {
       this.threads.delete(thread)
       this.links.splice(this.links.indexOf(thread.link), 1)
+      this.regulate()
       if (!wasReady || this.isStopping) return
       warn(`a socket thread failed, and its connections are closed: ${reason}. The broker starts another.`)
       this.replaceThread()
@@ -100,19 +103,27 @@ class ThreadedTransport implements Transport {
     let drop = (): void => void socket.destroy()
     const onSettled = this.unauthenticated.add(socket, () => drop())
     const thread = this.leastBusy()
-    const descriptor = socket.destroyed || thread === undefined ? -1 : this.duplicate(socket)
+    const descriptor = socket.destroyed || thread === undefined ? -1 : this.duplicate(descriptorOf(socket))
     // The connection stays open for as long as the duplicate does.
     socket.destroy()
     if (thread === undefined || descriptor < 0) return onSettled()
     drop = thread.adopt(descriptor, onSettled)
     this.threads.delete(thread)
     this.threads.add(thread)
+    this.regulate()
   }
 
+  /** Accepts only while a thread can take the connection. */
+  private regulate(): void {
+    if (this.leastBusy() === undefined) this.listener.pause()
+    else this.listener.resume()
+  }
+
+  /** Returns undefined if no thread can take a connection now. */
   private leastBusy(): SocketThreadProxy | undefined {
     let least: SocketThreadProxy | undefined
     for (const thread of this.threads) {
-      if (least === undefined || thread.connectionCount < least.connectionCount) least = thread
+      if (thread.canAdopt && (least === undefined || thread.connectionCount < least.connectionCount)) least = thread
     }
     return least
   }
@@ -127,7 +138,7 @@ class ThreadedTransport implements Transport {
 
   stopListening(): void {
     this.isStopping = true
-    this.server.close()
+    this.listener.close()
     for (const link of this.links) link.post(ToThread.stopListening)
   }
 
