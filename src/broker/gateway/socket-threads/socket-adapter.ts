@@ -55,7 +55,7 @@ export class SocketAdapter implements SocketHandler {
     if (this.socket === undefined) this.onClose()
   }
 
-  /** Called when the TCP connection has closed. An open WebSocket may still deliver messages, and then closes itself. */
+  /** Called when the TCP connection has closed. An open WebSocket delivers its last messages, and closes itself. */
   disconnected(): void {
     if (this.socket === undefined) this.onClose()
   }
