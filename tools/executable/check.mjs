@@ -2,7 +2,9 @@
  * `npm run check:executable`: builds the single executable and uses it in an empty folder, on a machine that has, as
  * far as it can see, no Node.js: the environment is empty.
  */
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { connect as connectHttp2 } from 'node:http2'
 import { join } from 'node:path'
 import { prepare } from '../prepare.mjs'
 import { run, start, withFolder } from '../packages/sample-project.mjs'
@@ -41,6 +43,27 @@ async function check(folder) {
   expect(certified.includes('localhost.crt'), `certificate create printed ${certified}`)
   await checkBroker(machine, executable)
   await checkWithoutTemporaryFolder(machine, executable)
+  await checkLazyModules(machine, executable)
+}
+
+/** HTTP/2, a heap flag and a socket thread each load code only when they are used. */
+async function checkLazyModules(machine, executable) {
+  const environment = machine.environment({
+    NODE_OPTIONS: '--max-old-space-size=1024',
+    STREAMBUS_SOCKET_THREADS: '1',
+    STREAMBUS_TLS_CERTIFICATE_FILE: 'certificates/localhost.crt',
+    STREAMBUS_TLS_KEY_FILE: 'certificates/localhost.key',
+  })
+  const broker = await start(executable, ['broker'], /Ctrl-C stops/, environment)
+  try {
+    const ca = readFileSync(join(machine.home, 'certificates/ca.crt'))
+    const session = connectHttp2(`https://${serverOf(broker.text)}`, { ca, servername: 'localhost' })
+    const [headers] = await once(session.request({ ':path': '/health/live' }), 'response')
+    session.destroy()
+    expect(headers[':status'] === 200, `HTTP/2 got the status ${headers[':status']}`)
+  } finally {
+    await broker.end('SIGTERM')
+  }
 }
 
 /** Records through a broker, a scrub in its job worker, and nothing left behind. */
@@ -114,7 +137,7 @@ async function checkWithoutTemporaryFolder(machine, executable) {
 }
 
 function serverOf(screen) {
-  return /ws:\/\/(\S+)/.exec(screen)[1]
+  return /wss?:\/\/(\S+)/.exec(screen)[1]
 }
 
 function expect(condition, message) {

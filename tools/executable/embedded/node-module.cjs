@@ -15,6 +15,7 @@ const natives = {
 const uwsManifest = 'uWebSockets.js/package.json'
 
 function embeddedRequire(id) {
+  if (id.startsWith('node:')) return process.getBuiltinModule(id)
   if (id === 'ws') return require('ws')
   if (id === 'pino') return require('pino')
   if (id === 'string-width') return require('string-width')
