@@ -25,7 +25,7 @@ export const benchmark = defineBenchmark({
   options: { seconds: { default: 1.5, about: 'roughly the length of a run' }, 'warm-limit': warmLimitOption },
   plan({ seconds, 'warm-limit': warmLimitSeconds }) {
     const part = definePart<Stage>({
-      rows: [...loads.map((load) => rowOf(load, seconds)), ...machineRows('raw-journal', 'loopback')],
+      rows: [...loads.map((load) => rowOf(load, seconds)), ...machineRows('raw-segment', 'loopback')],
       async start(places) {
         const { tools, streambus, kafka } = await startBothBrokers(places, { adapt, warmLimitSeconds })
         const subjects = {

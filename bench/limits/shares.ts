@@ -15,8 +15,10 @@ export function readShares(recordBytes: number, copies = 1): Share[] {
   return [shareOf('loopback', "% of loopback's LIMIT MiB/s", recordBytes * copies)]
 }
 
+/** A single copy may bypass the journal, so its limit is that of a segment alone. */
 export function writeShares(recordBytes: number, copies = 1): Share[] {
-  const disk = shareOf('raw-journal', "% of the disk's LIMIT MiB/s", recordBytes * copies)
+  const row = copies === 1 ? 'raw-segment' : 'raw-journal'
+  const disk = shareOf(row, "% of the disk's LIMIT MiB/s", recordBytes * copies)
   return [disk, ...readShares(recordBytes, copies)]
 }
 

@@ -13,9 +13,9 @@ import { interruptedExitCode } from './run-benchmark.js'
 
 const singleRows = [
   'produce-100,produce-1k,threads,threads-sockets,consume-100,rate-10k-p1,pauses',
-  'loopback,raw-journal,raw-journal-10k,start,memory',
+  'loopback,raw-segment,raw-journal-10k,start,memory',
 ].join()
-const kafkaRows = '100-default,1k-default,consume,kcat,kcat-consume,wide,consume-wide,raw-journal,loopback'
+const kafkaRows = '100-default,1k-default,consume,kcat,kcat-consume,wide,consume-wide,raw-segment,loopback'
 const clusterRows = 'flat-out,rate-10000,raw-journal,loopback,raw-journal-10k,killed-100'
 
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */

@@ -25,7 +25,7 @@ export const benchmark = defineBenchmark({
   options: { seconds: { default: 1.5, about: 'roughly the length of a run' }, 'warm-limit': warmLimitOption },
   plan({ seconds, 'warm-limit': warmLimitSeconds }) {
     const part = definePart<SecureStage>({
-      rows: [...loads.map((load) => rowOf(load, seconds)), ...machineRows('raw-journal', 'loopback')],
+      rows: [...loads.map((load) => rowOf(load, seconds)), ...machineRows('raw-segment', 'loopback')],
       start: (places) => startSecureBrokers(places, warmLimitSeconds),
       stop: ({ kafka }) => kafka.server!.stop('SIGKILL'),
     })

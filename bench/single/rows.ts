@@ -91,9 +91,9 @@ const onBoth = (aim: Aim): Aim[] => [aim, { ...aim, subject: 'streambus-ws' }]
 /** Of a row's flat out rate, where the aim is a share of it. */
 const ownMaximum = (row: RowId) => ({ row })
 
-/** What this machine allows: its disk with a journal and segments, and its loopback. Only the lower one can be met. */
+/** What this machine allows: its disk, and its loopback. Only the lower one can be met. */
 const sharesOfLimits: readonly Aim[] = [
-  { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'raw-journal', subject: 'machine' } },
+  { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'raw-segment', subject: 'machine' } },
   { figure: 'mebibytesPerSecond', atLeast: 0.8, over: { row: 'sink-uws', subject: 'machine' } },
 ]
 

@@ -1,6 +1,7 @@
 /**
- * Moves partitions between the journal and the volatile ring when `flush` of their topic was altered. Meanwhile nothing
- * is appended to them, so that no record is acknowledged as synced on top of one that is not.
+ * Moves partitions between the journal and the volatile ring when `flush` of their topic was altered, or when
+ * JournalBypass asks for it. Meanwhile nothing is appended to them, so that no record is acknowledged as synced on top
+ * of one that is not.
  * Runs on: shard worker. Touches: nothing.
  */
 import type { Journal } from '../shared/journal.js'

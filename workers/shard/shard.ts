@@ -40,7 +40,7 @@ export interface ShardOptions {
   readonly disk: Disk
   readonly dataFolder: string
   readonly journal: Journal
-  /** A memory-only ring, for topics with flush `os` or `interval`. */
+  /** A memory-only ring, for topics with flush `os` or `interval`, and for JournalBypass. */
   readonly volatileRing: Journal
   readonly settler: Settler
   readonly syncPort: SyncPort

@@ -44,7 +44,8 @@ class BusyTopic extends OneTopic {
 
   /** The sync thread only runs when a write has to wait for it, so the journal fills up. */
   saturate(valueBytes = largeBytes) {
-    for (let left = 400; left > 0 && !this.partition.isBypassing && !this.isDown; left--) this.write(valueBytes, 'waits')
+    for (let left = 400; left > 0 && !this.partition.isBypassing && !this.isDown; left--)
+      this.write(valueBytes, 'waits')
   }
 
   missing() {

@@ -121,7 +121,7 @@ describe('the table of a benchmark', () => {
     const samples = [
       ...rates('produce-1k', 'streambus', 102_400),
       ...rates('produce-1k', 'kafka', 1000),
-      ...rounds('raw-journal', 'machine', { mebibytesPerSecond: 400 }),
+      ...rounds('raw-segment', 'machine', { mebibytesPerSecond: 400 }),
       ...rounds('rate-10k-p1', 'streambus', { p50Ms: 0.6 }),
       ...rounds('raw-journal-10k', 'machine', { p50Ms: 0.2 }),
     ]
