@@ -31,6 +31,7 @@ import type { Journal } from '../shared/journal.js'
 import { PartitionFolders } from '../shared/partition-folders.js'
 import { partitionKey, type RecoveryPoint } from '../shared/recovery-point.js'
 import type { OpenFiles } from '../shared/segmented-log/open-files.js'
+import type { SegmentedLog } from '../shared/segmented-log/segmented-log.js'
 import { Partition } from './partition.js'
 import type { Shard } from './shard.js'
 
@@ -214,6 +215,7 @@ export class Placement {
     const log = this.folders.openOrCreate(topic.topicId, topic.name, ids.partition, config, this.pointOf(place))
     // Some records may exist only in the page cache. Recovery left them alone, because they aren't in any journal.
     const { isUnproven, isNew } = log
+    if (isUnproven && config.flush === 'commit') shard.log('info', verifiedText(log))
     log.writeAgain()
     log.maxProducers = shard.gate.producerLimits.perPartition
     const ring = ringOf(shard, row, config)
@@ -284,6 +286,10 @@ export class Placement {
   get hasDeletedFolders(): boolean {
     return this.folders.deleted.count > 0
   }
+}
+
+function verifiedText({ folder, recovery: { verifiedBytes, tornBytes } }: SegmentedLog): string {
+  return `${folder}: verified ${verifiedBytes} bytes that no journal holds, and cut off ${tornBytes} torn bytes`
 }
 
 function holds({ sets }: Shard, topic: TopicImage, partition: PartitionImage): boolean {

@@ -22,7 +22,7 @@ export class RingSwitch {
 
   finish(isSynced: (partition: Partition) => boolean): void {
     for (const [partition, ring] of this.rings) {
-      if (!partition.isSettled || !isSynced(partition)) continue
+      if (!partition.isSettled || !isSynced(partition) || isInJournal(partition)) continue
       this.rings.delete(partition)
       partition.finishSwitch(ring)
     }
@@ -32,4 +32,9 @@ export class RingSwitch {
   delete(partition: Partition): void {
     this.rings.delete(partition)
   }
+}
+
+/** A round may end inside a commit. Recovery would find its records, and warn that the segments are newer. */
+function isInJournal({ extents, ring }: Partition): boolean {
+  return extents.count > 0 && extents.positionAt(extents.count - 1) >= ring.headPosition
 }

@@ -10,6 +10,7 @@ import {
   CoordinateRequest,
   DeleteRecordsRequest,
   FetchRequest,
+  isRead,
   ListOffsetsRequest,
   MarkerRequest,
   ProducersReply,
@@ -44,6 +45,7 @@ import type { Marker } from '#core/storage/transactions/marker.js'
  */
 const commitBudgetBytes = 1 << 20
 const requestsPerTurn = 4096
+const readsAheadPerTurn = 256
 /**
  * The time limit per front end in a cluster. No heartbeat is sent meanwhile, so a run of costly requests could cost the
  * leadership.
@@ -66,7 +68,7 @@ interface FrontEnd {
 
 export class ShardAdapter {
   private readonly shard: Shard
-  private frontEnds: readonly FrontEnd[]
+  private frontEnds: FrontEnd[]
   private readonly batch = new IncomingBatch()
   private readonly requesters = new RequesterCache()
   readonly conditions = new WriteConditions()
@@ -153,14 +155,35 @@ export class ShardAdapter {
         taken++
         if (sets !== undefined && sets.clockMs > untilMs) break
       }
+      if (this.isBlocked || commit.openBytes >= commitBudgetBytes) taken += this.serveReadsAhead(frontEnd)
     }
+    // Otherwise a front end that fills every commit would starve the others.
+    if (commit.openBytes >= commitBudgetBytes) this.frontEnds.push(this.frontEnds.shift()!)
     return taken
+  }
+
+  /**
+   * Serves the reads behind writes that must wait for a later commit. A consumer needs a round trip for each fetch, so
+   * it would get a tenth of what a fast producer writes. Reads keep their order, and see only agreed records anyway.
+   */
+  private serveReadsAhead(frontEnd: FrontEnd): number {
+    if (this.shard.unopened.size > 0) return 0
+    const { requests } = frontEnd.port
+    let served = 0
+    for (const mark = requests.mark(); served < readsAheadPerTurn && requests.lookAhead(mark); ) {
+      if (!isRead(requests.type)) continue
+      this.handle(frontEnd)
+      requests.retype(RequestType.served)
+      served++
+    }
+    return served
   }
 
   /** False when the next request needs more partitions opened than fit into this turn. */
   private openPartitionsOf({ requests }: ReplyPort): boolean {
     const { unopened } = this.shard
     const { type, view, bodyPosition: at } = requests
+    if (type === RequestType.served) return true
     if (type !== RequestType.survey && type !== RequestType.unread) {
       return unopened.tryOpen(view.getUint32(at + partitionIdAt, true))
     }
@@ -219,6 +242,8 @@ export class ShardAdapter {
         return true
       case RequestType.awaitEvents:
         this.shard.coordinators.events.await(port, requestId)
+        return true
+      case RequestType.served:
         return true
       default:
         assert(false, 'a request of unknown type in the ring')

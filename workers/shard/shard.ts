@@ -133,6 +133,8 @@ export class Shard implements PartitionHost {
     const taken = this.adapter.drain()
     const isChecking = this.retention.step()
     if (this.mayCoordinate) this.coordinators.beforeCommit(this.adapter.isCaughtUp())
+    // Readers don't wait for this turn's write.
+    this.adapter.flush()
     if (this.sets === undefined) this.commit.write()
     else this.writeWithSets(this.sets, steadyMs)
     // Wake the front ends that have replies before spending time on settling.

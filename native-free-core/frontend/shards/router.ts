@@ -73,7 +73,13 @@ export class Router {
     const budget = { usedBytes: 0, maxBytes: config.maxInFlightBytes }
     this.waitingBudget = budget
     this.shards = options.shards.map((shard) => ({
-      proxy: new ShardProxy({ ...shard, budget, nowMs, ...(stages === undefined ? {} : { stages }) }),
+      proxy: new ShardProxy({
+        ...shard,
+        budget,
+        nowMs,
+        blocks: this.blocks,
+        ...(stages === undefined ? {} : { stages }),
+      }),
       // In the order of FetchRing.
       rings: [
         new JournalReader(shard.journalMemory, shard.journalPositions),

@@ -6,12 +6,14 @@
  * threads could wait for each other's full ring. Requests that don't fit wait here, in order for each sender, bounded
  * by maxInFlightBytes. Produce requests live in slots of plain arrays, so they need no object or promise.
  */
+import { type Block, BlockPool } from '#core/base/bytes/block-pool.js'
 import { copyBytes } from '#core/base/bytes/copy-bytes.js'
 import { assert } from '#core/base/errors/assert.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import {
   errorCodeAt,
   fetchReplyReserveBytes,
+  isRead,
   partitionIdAt,
   ProduceReply,
   ProduceRequest,
@@ -86,12 +88,16 @@ export interface ShardProxyOptions {
   readonly nowMs: () => number
   /** If absent, no request is timed. */
   readonly stages?: ProduceStages
+  /** The thread's pool, for batches that wait. */
+  readonly blocks?: BlockPool
 }
 
 interface WaitingRequest {
   readonly type: number
   readonly slot: number
   readonly body: Uint8Array
+  /** The body's memory, if it is pooled. */
+  readonly block?: Block | undefined
   readonly reserveBytes: number
 }
 
@@ -109,6 +115,12 @@ export const waitingOverheadBytes = 128
 const mostOfLeft = 8
 /** All requests except produces share this sender, because a cancel must not overtake its fetch. */
 const everybody = 'everybody'
+/**
+ * New memory for each large waiting batch causes full garbage collections, which took a sixth of two cores. A block may
+ * be twice as large as its batch, so only the first waiting bytes get blocks.
+ */
+const pooledFromBytes = 16 * 1024
+const maxPooledBytes = 16 << 20
 /** The clock is checked after this many small replies. */
 const repliesPerLook = 32
 
@@ -147,6 +159,7 @@ export class ShardProxy {
   }
   private readonly stages: ProduceStages | undefined
   private readonly nowMs: () => number
+  private readonly blocks: BlockPool
 
   constructor(options: ShardProxyOptions) {
     this.requests = new RingProducer(options.requests)
@@ -155,6 +168,7 @@ export class ShardProxy {
     this.budget = options.budget
     this.stages = options.stages
     this.nowMs = options.nowMs
+    this.blocks = options.blocks ?? new BlockPool()
     this.largestBody = largestBodyBytes(this.requests.bytes.length)
     const replyCapacity = this.replies.bytes.length
     this.reserveLimit = replyCapacity - ringFrameBytes(fetchReplyReserveBytes)
@@ -196,9 +210,11 @@ export class ShardProxy {
     const enteredMs = acks === 0 || this.stages === undefined ? 0 : this.stages.enter(startedMs)
     if (acks !== 0) this.isTimed[slot] = enteredMs > 0
     if (at < 0) {
-      const body = new Uint8Array(bodyBytes)
+      const isPooled = bodyBytes >= pooledFromBytes && this.budget.usedBytes <= maxPooledBytes
+      const block = isPooled ? this.blocks.take(bodyBytes) : undefined
+      const body = block?.bytes.subarray(0, bodyBytes) ?? new Uint8Array(bodyBytes)
       writeProduce(body, new DataView(body.buffer), 0, slot, enteredMs, batch)
-      this.waiting.push(sender, { type: RequestType.produce, slot, body, reserveBytes: reserve })
+      this.waiting.push(sender, { type: RequestType.produce, slot, body, block, reserveBytes: reserve })
       return 0
     }
     const { requests } = this
@@ -221,7 +237,7 @@ export class ShardProxy {
     fill: (view: DataView, at: number) => void,
   ): number {
     const reserve = ringFrameBytes(replyBytes)
-    const mayEnter = !this.hasWaiting && this.reservedBytes + reserve <= this.reserveLimit
+    const mayEnter = this.mayPassWaiting(type) && this.reservedBytes + reserve <= this.reserveLimit
     const at = mayEnter ? this.requests.claim(type, bodyBytes) : -1
     if (at < 0 && !this.takeBudget(everybody, bodyBytes, isNeverThrottled)) return -1
     const slot = this.takeSlot(undefined, handler, 0, partitionId, 0, 0)
@@ -232,6 +248,12 @@ export class ShardProxy {
       this.enter(slot, reserve)
     }
     return slot
+  }
+
+  /** A read may pass batches that wait for space in the ring, as long as it leaves them room for their answers. */
+  private mayPassWaiting(type: number): boolean {
+    if (!this.hasWaiting) return true
+    return isRead(type) && this.waiting.sizeFor(everybody) === 0 && this.reservedBytes < this.reserveLimit / 2
   }
 
   /** A request without an answer, such as cancelFetch with the fetch's id. Always accepted. */
@@ -293,6 +315,7 @@ export class ShardProxy {
       this.enter(request.slot, request.reserveBytes)
       this.budget.usedBytes -= request.body.length + waitingOverheadBytes
       this.waiting.shift()
+      if (request.block !== undefined) this.blocks.release(request.block)
     }
   }
 

@@ -29,7 +29,15 @@ export const RequestType = {
   unread: 12,
   marker: 13,
   producers: 14,
+  /** What the shard makes of a read that it has served ahead of its turn. */
+  served: 15,
 } as const
+
+/** These requests keep their order among themselves, but may overtake all others. */
+export function isRead(type: number): boolean {
+  const { fetch, cancelFetch, survey, awaitChanges } = RequestType
+  return type === fetch || type === cancelFetch || type === survey || type === awaitChanges
+}
 
 export const ReplyType = {
   produce: 1,

@@ -148,6 +148,8 @@ export class RingConsumer {
   private readonly mask: number
   private head: number
   private frameUnits = 0
+  /** How far beyond the head `lookAhead` has been. */
+  private seenUnits = 0
   /** The frame that `next` found: its type, where its body starts in `bytes`, and the body's length. */
   type = 0
   bodyPosition = 0
@@ -187,12 +189,33 @@ export class RingConsumer {
       index = this.head & this.mask
       assert(!this.isEmpty(), 'padding without a frame behind it')
     }
-    const length = this.words[index * 2]!
-    this.type = this.words[index * 2 + 1]!
-    this.bodyBytes = length - ringFrameHeaderBytes
-    this.bodyPosition = (index << ringUnitShift) + ringFrameHeaderBytes
-    this.frameUnits = ringFrameBytes(this.bodyBytes) >> ringUnitShift
+    this.frameUnits = this.show(index)
     return true
+  }
+
+  /** Sets the public fields to the frame at `index`, and returns its units. */
+  private show(index: number): number {
+    this.type = this.words[index * 2 + 1]!
+    this.bodyBytes = this.words[index * 2]! - ringFrameHeaderBytes
+    this.bodyPosition = (index << ringUnitShift) + ringFrameHeaderBytes
+    return ringFrameBytes(this.bodyBytes) >> ringUnitShift
+  }
+
+  /** Shows the next frame before the mark that it hasn't shown yet, without taking it. False if there is none. */
+  lookAhead(mark: number): boolean {
+    assert(this.frameUnits === 0, 'a look ahead before release')
+    while (this.seenUnits < ((mark - this.head) | 0)) {
+      const index = (this.head + this.seenUnits) & this.mask
+      const isPadding = this.words[index * 2 + 1] === ringPaddingType
+      this.seenUnits += isPadding ? this.words[index * 2]! >> ringUnitShift : this.show(index)
+      if (!isPadding) return true
+    }
+    return false
+  }
+
+  /** Changes the type that `next` will find in the frame that is shown. */
+  retype(type: number): void {
+    this.words[(this.bodyPosition >> 2) - 1] = type
   }
 
   /** Leaves the frame where it is: `next` will find it again. */
@@ -209,6 +232,7 @@ export class RingConsumer {
   }
 
   private advance(units: number): void {
+    this.seenUnits = Math.max(0, this.seenUnits - units)
     this.head = (this.head + units) | 0
     Atomics.store(this.counters, ringHeadIndex, this.head)
   }

@@ -133,6 +133,18 @@ describe('a partition that saturates its shard', () => {
     }
   })
 
+  it('leaves none of its records in the journal, where recovery would take its segments for a copy', () => {
+    for (const seed of seeds) {
+      const one = new BusyTopic(seed)
+      const { settler, journal, volatileRing } = one.broker.shards[0]!.shard
+      // A round of 64 KiB ends inside the last of these commits.
+      for (let left = 6; left > 0; left--) one.write(largeBytes)
+      settler.switchRing(one.partition, volatileRing)
+      one.broker.until(() => one.partition.isBypassing, 'the switch')
+      expect(journal.usedBytes, `seed ${seed}`).to.equal(0)
+    }
+  })
+
   it('acknowledges nothing when that sync fails', () => {
     const one = new BusyTopic(3)
     one.saturate()
