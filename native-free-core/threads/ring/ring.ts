@@ -201,7 +201,7 @@ export class RingConsumer {
     return ringFrameBytes(this.bodyBytes) >> ringUnitShift
   }
 
-  /** Shows the next frame before the mark that it hasn't shown yet, without taking it. False if there is none. */
+  /** Peeks at the next frame before `mark`, continuing where the last call stopped. Returns false if there is none. */
   lookAhead(mark: number): boolean {
     assert(this.frameUnits === 0, 'a look ahead before release')
     while (this.seenUnits < ((mark - this.head) | 0)) {
@@ -213,7 +213,7 @@ export class RingConsumer {
     return false
   }
 
-  /** Changes the type that `next` will find in the frame that is shown. */
+  /** Changes the type that `next` will find in the frame that `lookAhead` found. */
   retype(type: number): void {
     this.words[(this.bodyPosition >> 2) - 1] = type
   }

@@ -107,6 +107,7 @@ class TransportFixture {
   async post(body: Uint8Array): Promise<{ exchange: Exchange; response: Promise<IncomingMessage> }> {
     const sent = request({ host, port: this.port, method: 'POST', agent: false }).end(body)
     const response = new Promise<IncomingMessage>((resolve, reject) => sent.on('response', resolve).on('error', reject))
+    // Tests that abort the exchange never await the response.
     response.catch(() => undefined)
     return { exchange: await until(() => this.exchanges.pop()), response }
   }
@@ -148,7 +149,7 @@ onLinux('socket threads', () => {
   afterEach(async () => {
     fixture.onMessage = () => undefined
     for (const { socket } of fixture.peers.splice(0)) socket.cutOff!()
-    // Until a thread has reported a close, the socket counts against the next test's limit.
+    // Until a thread has reported a close, the socket counts against the next test's limit. The count is private.
     const { unauthenticated } = fixture.transport as unknown as { unauthenticated: { count: number } }
     await until(() => unauthenticated.count === 0)
   })
@@ -301,7 +302,7 @@ onLinux('socket threads', () => {
     }
   })
 
-  it('serve a gateway, and tell its clients why it stops', async () => {
+  it('serve a gateway, and send its clients the reason when it stops', async () => {
     const served = await GatewayFixture.open({ config: { socketThreads: 1 } })
     try {
       expect([served.gateway.frontEnd, served.gateway.frontEndReason]).to.deep.equal(['ws', 'socketThreads is 1'])

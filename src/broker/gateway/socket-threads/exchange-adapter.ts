@@ -1,5 +1,5 @@
 /**
- * Stands in for the route of one request: it passes the body to main, and writes what the ExchangeProxy sends.
+ * Passes one HTTP request's body to main, and writes the response that the ExchangeProxy sends.
  * Runs on: socket threads. Touches: its exchange, the link to main.
  */
 import type { Exchange, ExchangeListener } from '#core/frontend/http/exchange.js'

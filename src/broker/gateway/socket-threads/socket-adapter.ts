@@ -1,5 +1,5 @@
 /**
- * Stands in for the session of one WebSocket: it passes events to main, and carries out what the SocketProxy sends.
+ * Passes one WebSocket's events to its session on main, and runs the commands that the SocketProxy sends.
  * Runs on: socket threads. Touches: its socket, the link to main.
  */
 import type { Acceptance, Socket, SocketHandler } from '../transport.js'
