@@ -261,7 +261,10 @@ class WebSocket:
         try:
             self.send(struct.pack('>H', 1000), 8)
         finally:
-            self.socket.close()
+            self.drop()
+
+    def drop(self) -> None:
+        self.socket.close()
 
 
 # ---- The client: docs/reference/writing-a-client.md
@@ -536,6 +539,7 @@ class Client:
                 if any(time.monotonic() - since > ANSWER_SECONDS for _, since in self.pending.values()):
                     raise TimeoutError('a request has no answer')
             except (OSError, Closed) as error:
+                self.socket.drop()
                 self.pause(error)
                 self.connect()
 

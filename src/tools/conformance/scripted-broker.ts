@@ -226,7 +226,8 @@ export class ScriptedBroker implements ConnectionOwner {
   private tick(): void {
     const nowMs = performance.now()
     for (const connection of this.connections) {
-      if (nowMs - connection.lastReceivedMs <= this.idleTimeoutMs) continue
+      // A connection that the broker has closed stays in the set until the client lets go of it.
+      if (!connection.isOpen || nowMs - connection.lastReceivedMs <= this.idleTimeoutMs) continue
       const what = `nothing came for ${this.idleTimeoutMs} ms`
       this.broken('ping', what)
       connection.fail('IDLE_TIMEOUT', what, 4408)
