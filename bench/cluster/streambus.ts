@@ -11,7 +11,7 @@ import { type Client, connect } from '#src/client/index.js'
 import type { LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
 import { pause } from '../support/processes.js'
-import { pacedWarmUp } from '../single/streambus.js'
+import { clientWarmUp } from '../single/streambus.js'
 import type { Figures, Places } from '../runner/benchmark.js'
 import { followedBy } from '../support/followed-by.js'
 import { SteadyWriter } from './steady-writer.js'
@@ -48,7 +48,7 @@ export class StreamBusCluster implements ClusterSubject {
   }
 
   async flatOut(times: Times): Promise<number> {
-    return (await this.produce({ ...times, lingerMs: 5 })).recordsPerSecond
+    return (await this.produce({ ...times, warmUpSeconds: clientWarmUp(times), lingerMs: 5 })).recordsPerSecond
   }
 
   async atRate(rate: number, times: Times): Promise<Figures> {
@@ -166,7 +166,7 @@ export class StreamBusCluster implements ClusterSubject {
 
 /** Each run has a new load thread, which needs longer to warm up than the JVM that stays. */
 function paced(times: Times): Load {
-  return { seconds: times.seconds, warmUpSeconds: pacedWarmUp(times), batchBytes: 65_536, lingerMs: 0 }
+  return { seconds: times.seconds, warmUpSeconds: clientWarmUp(times), batchBytes: 65_536, lingerMs: 0 }
 }
 
 function figuresOf({ latency, recordsPerSecond }: RunResult): Figures {

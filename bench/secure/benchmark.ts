@@ -10,6 +10,7 @@ import { writeShares } from '../limits/shares.js'
 import { defineBenchmark, definePart, type Figures, type Row } from '../runner/benchmark.js'
 import { figuresOf, titled } from '../single/figures.js'
 import { kafkaNames } from '../single/kafka.js'
+import { clientWarmUp } from '../single/streambus.js'
 import { type SecureStage, startSecureBrokers } from './stage.js'
 import { runTool } from '../support/processes.js'
 import { warmLimitOption } from '../support/warm-jvms.js'
@@ -60,7 +61,8 @@ function rowOf(load: Load, seconds: number): Row<SecureStage> {
 
 async function produceToStreamBus({ places, env }: SecureStage, load: Load, seconds: number): Promise<Figures> {
   const shape = ['--record-bytes', load.recordBytes, '--batch-bytes', load.batchBytes, '--linger', 5, '--partitions', 1]
-  const args = ['bench', 'produce', ...shape, '--seconds', seconds, '--warm-up', 0.8, '--json']
+  const warmUp = clientWarmUp({ seconds, warmUpSeconds: 0 })
+  const args = ['bench', 'produce', ...shape, '--seconds', seconds, '--warm-up', warmUp, '--json']
   const out = await runTool(process.execPath, [join(places.root, 'bin/streambus.js'), ...args.map(String)], { env })
   return figuresOf(JSON.parse(out) as RunResult)
 }

@@ -29,12 +29,8 @@ const unusableExitCode = 1
 const shardsSeconds = 2
 /** No name that somebody's own topic has. */
 const consumedTopic = `bench-${process.pid}-consumed`
-/**
- * Of load before what is measured of latency: the client is a new process for each row and compiles its code until then
- * (measured: P99 at 10,000 a second 5 to 12 ms after 0.8 s, 1.3 to 2.6 after 4 s). Drivers that stay, or were compiled
- * before, need less.
- */
-const minPacedWarmUpSeconds = 3
+/** Each run has a new client, which compiles its code for this long. The peers' drivers are compiled already. */
+const compilingSeconds = 3
 /** What a row may take besides its seconds: processes, connections, reading back. */
 const besidesSeconds = 60
 
@@ -125,8 +121,7 @@ export class StreamBus extends ServerSubject {
     const shape = ['--record-bytes', recordBytes, '--batch-bytes', batchBytes, '--linger', lingerMs]
     const how = kind === 'replay' ? ['--replay'] : []
     const pace = rate === undefined ? [] : ['--rate', rate]
-    const warmUp = rate === undefined ? request.warmUpSeconds : pacedWarmUp(request)
-    const time = ['--seconds', seconds, '--warm-up', warmUp]
+    const time = ['--seconds', seconds, '--warm-up', clientWarmUp(request)]
     try {
       return await this.bench(['produce', '--topic', topic, ...shape, ...how, ...pace, ...time], seconds)
     } finally {
@@ -169,7 +164,7 @@ export class StreamBus extends ServerSubject {
   private async oneAtATime(request: Request, recordBytes: number): Promise<RunResult> {
     const { topic, seconds } = request
     const admin = await this.freshTopic(topic, 1)
-    const time = ['--seconds', seconds, '--warm-up', pacedWarmUp(request)]
+    const time = ['--seconds', seconds, '--warm-up', clientWarmUp(request)]
     const shape = ['--record-bytes', recordBytes, '--linger', 0, ...time]
     try {
       return await this.bench(['e2e', '--topic', topic, '--one-at-a-time', ...shape], seconds)
@@ -257,7 +252,7 @@ export async function startBrokerOf(
   return ServerProcess.start(process.execPath, args, port, probe, { env })
 }
 
-/** A short run asks for short times everywhere. */
-export function pacedWarmUp({ warmUpSeconds, seconds }: Pick<Request, 'warmUpSeconds' | 'seconds'>): number {
-  return Math.max(warmUpSeconds, Math.min(minPacedWarmUpSeconds, seconds))
+/** The seconds of uncounted load for a new client. A run of less than a second is only a check, and stays short. */
+export function clientWarmUp({ warmUpSeconds, seconds }: Pick<Request, 'warmUpSeconds' | 'seconds'>): number {
+  return Math.max(warmUpSeconds, seconds < 1 ? seconds : compilingSeconds)
 }
