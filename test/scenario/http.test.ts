@@ -3,6 +3,7 @@
  * Runs on: the test process, with the broker's workers.
  */
 import { expect } from 'chai'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { RouteFinder } from '#core/frontend/http/route-finder.js'
 import { routeTable } from '#core/frontend/http/route-table.js'
 import { type Broker, startBroker } from '#src/broker/start-broker.js'
@@ -120,6 +121,17 @@ describe('the HTTP API', () => {
     expect(await http.problem(`POST ${path}`, records, as(32_768))).to.match(/^400/)
     expect(await http.problem(`POST ${path}`, records, { ...as(0), 'producer-id': '0' })).to.contain('UNKNOWN_PRODUCER')
     expect(await read(path)).to.have.length(27)
+  })
+
+  it("doesn't count the start of the filters' thread as a page's time to search", async () => {
+    // This is the broker's first filter.
+    let stallCount = 0
+    process.once('worker', () => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, fixedLimits.httpPageMs)
+      stallCount++
+    })
+    const page = await http.ok(`GET ${spread}?filter=${encodeURIComponent('key == "k3"')}`)
+    expect({ stallCount, ...page }).to.include({ stallCount: 1, upToDate: true, scanned: 300 })
   })
 
   it('pages through all partitions in the order of time, in both directions, with and without a filter', async () => {

@@ -39,8 +39,9 @@ const largestWindow = 128 * 1024
 export async function readPage(call: Call, request: PageRequest, places: readonly Place[]): Promise<Page> {
   const { loop } = call.services.context
   const isForward = request.direction === 'forward'
-  const dueMs = loop.nowMs() + fixedLimits.httpPageMs
-  const isLate = (): boolean => loop.nowMs() >= dueMs
+  let dueMs: number | undefined
+  // The time counts from the end of the first step, which may have waited for the filters' thread to start.
+  const isLate = (): boolean => loop.nowMs() >= (dueMs ??= loop.nowMs() + fixedLimits.httpPageMs)
   const reached = offsetsOf(places)
   let records: RecordText[] = []
   const chosen = busiest(places, request)
