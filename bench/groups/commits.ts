@@ -3,7 +3,10 @@
  * Runs on: main. Touches: the stage.
  */
 import type { LatencyResult } from '#src/tools/bench/run-result.js'
-import { pause } from '../support/processes.js'
+import { clockMs } from '#src/tools/bench/clock.js'
+import { Pacer } from '#src/tools/bench/load-threads.js'
+import { ThreadMemory } from '#src/tools/bench/thread-memory.js'
+import { paced } from '#src/tools/bench/thread/pace.js'
 import { latencyOf } from '#src/tools/bench/statistics.js'
 import { BareMember } from './bare-member.js'
 import type { Figures } from '../runner/benchmark.js'
@@ -33,19 +36,36 @@ function figuresOf({ p50Ms, p99Ms }: LatencyResult, commitsPerSecond: number): F
   return { commitP50Ms: p50Ms, commitP99Ms: p99Ms, commitsPerSecond }
 }
 
-/** Latency counts from when a commit was due, so it includes up to a millisecond that the timer is late. */
+/**
+ * Latency counts from when a commit was due. A pacer keeps the time as exactly as the Java driver's threads do: a timer
+ * would add up to a millisecond to our side alone.
+ */
 async function atRate(members: readonly BareMember[]): Promise<LatencyResult> {
-  const startMs = performance.now()
+  const memory = new ThreadMemory()
+  const schedule = { rate: load.rate, seconds: load.seconds, stepMs: 1, threadIndex: 0, threadCount: 1 }
+  const pacer = new Pacer([memory], schedule)
   const times: number[] = []
-  const loops = members.map(async (member, first) => {
-    for (let index = first; index < load.rate * load.seconds; index += members.length) {
-      const dueMs = startMs + (index * 1000) / load.rate
-      while (performance.now() < dueMs) await pause(dueMs - performance.now())
-      await member.commit()
-      times.push(performance.now() - dueMs)
+  const lastCommits = members.map(() => Promise.resolve())
+  let sentCount = 0
+  const send = (count: number, dueMs: number): undefined => {
+    for (let left = count; left > 0; left--) {
+      const index = sentCount++ % members.length
+      lastCommits[index] = lastCommits[index]!.then(async () => {
+        await members[index]!.commit()
+        times.push(clockMs() - dueMs)
+      })
+      // A failure is thrown below.
+      lastCommits[index].catch(() => undefined)
     }
-  })
-  await Promise.all(loops)
+  }
+  try {
+    await pacer.ready
+    const work = { send, late: () => undefined, isStopped: () => false }
+    await paced({ ...schedule, startMs: pacer.nextFrom(clockMs()) }, memory.alarm, work)
+    await Promise.all(lastCommits)
+  } finally {
+    pacer.stop()
+  }
   return latencyOf(times)
 }
 

@@ -166,14 +166,14 @@ export class LoadThreads {
  * Runs from before the first phase until the last one ends, because a pacer thread that is still starting would miss
  * ticks.
  */
-class Pacer {
+export class Pacer {
   /** Resolves when the pacer is ticking or has exited. */
   readonly ready: Promise<void>
   private readonly control = new SharedArrayBuffer(4)
   private readonly startMs = clockMs()
   private readonly intervalMs: number
 
-  constructor(memories: readonly ThreadMemory[], { rate, stepMs }: LoadPlan) {
+  constructor(memories: readonly ThreadMemory[], { rate, stepMs }: Pick<LoadPlan, 'rate' | 'stepMs'>) {
     const buffers = memories.map(({ buffer }) => buffer)
     const { control, startMs } = this
     this.intervalMs = alarmIntervalMs(rate!, stepMs)
