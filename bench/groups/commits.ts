@@ -13,16 +13,17 @@ import type { Figures } from '../runner/benchmark.js'
 import type { Prepare } from './stage.js'
 
 const load = { topic: 'committed', groups: 8, rate: 1000, pipelined: 100, seconds: 2 }
-/** The JVMs compile for a long time. */
-const kafkaWarmUpSeconds = 25
+/** The JVMs compile for a long time. Both sides get the same. */
+const warmUpSeconds = 25
 
 export const commits: Prepare = async (stage) => {
   const { kafka } = stage
   await stage.createTopic(load.topic, 1, 100)
-  await kafka?.command('commit', { ...load, synced: 'no', rate: 0, seconds: kafkaWarmUpSeconds })
+  await kafka?.command('commit', { ...load, synced: 'no', rate: 0, seconds: warmUpSeconds })
   const members: BareMember[] = []
   while (members.length < load.groups) members.push(new BareMember(await stage.connection(), `group-${members.length}`))
   for (const member of members) await member.join(load.topic)
+  await flatOut(members, warmUpSeconds)
   return async ({ subject }) => {
     if (subject === 'streambus') return figuresOf(await atRate(members), await flatOut(members))
     const synced = subject === 'kafka-synced' ? 'yes' : 'no'
@@ -69,11 +70,11 @@ async function atRate(members: readonly BareMember[]): Promise<LatencyResult> {
   return latencyOf(times)
 }
 
-async function flatOut(members: readonly BareMember[]): Promise<number> {
+async function flatOut(members: readonly BareMember[], seconds = load.seconds): Promise<number> {
   const startMs = performance.now()
   let count = 0
   const loops = members.map(async (member) => {
-    while (performance.now() - startMs < load.seconds * 1000) {
+    while (performance.now() - startMs < seconds * 1000) {
       await Promise.all(Array.from({ length: load.pipelined }, () => member.commit()))
       count += load.pipelined
     }
