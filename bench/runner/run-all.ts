@@ -20,16 +20,16 @@ const clusterRows = 'flat-out,rate-10000,raw-journal,loopback,raw-journal-10k,ki
 
 /** Each benchmark has its options, its rounds, and the minutes that they take on two cores. */
 export const releaseRuns: Readonly<Record<string, readonly [args: string, rounds: number, minutes: number]>> = {
-  single: [`--only ${singleRows} --seconds 1 --side-rounds 1`, 7, 9.8],
+  single: [`--only ${singleRows} --seconds 1 --side-rounds 1`, 7, 15],
   cluster: [
     `--only ${clusterRows} --seconds 2 --warm-rounds 1 --failovers 3 --peer-failovers 1 --side-rounds 3`,
     7,
-    5.7,
+    6.4,
   ],
-  kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 1`, 7, 5],
-  secure: ['--seconds 1', 7, 2.8],
+  kafka: [`--only ${kafkaRows} --seconds 1 --side-rounds 1`, 7, 6],
+  secure: ['--seconds 1', 7, 4.5],
   scaling: ['', 3, 0.7],
-  groups: ['--only join,commits', 3, 2],
+  groups: ['--only join,commits', 3, 2.6],
   transactions: ['--only commit-1,commit-50 --seconds 1', 3, 1.5],
   streams: ['--only append-1,append-64 --seconds 1.5', 3, 1],
   keys: ['', 3, 1],
