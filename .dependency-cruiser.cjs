@@ -6,7 +6,7 @@ const folders = ['native-free-core', 'workers', 'src', 'console', 'test', 'bench
 const forConsole = '^(native-free-core|src/client|console)/|^node_modules/(fflate|preact|@preact|uplot)/'
 
 /** Lowest first. */
-const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinators', 'client', 'frontend']
+const coreLayers = ['base', 'wire', 'storage', 'cluster', 'threads', 'coordinators', 'archive', 'client', 'frontend']
 const srcLayers = ['terminal', 'client', 'broker', 'tools', 'cli']
 
 /** One rule for each layer: it imports no layer above it, not even a type. */

@@ -20,6 +20,8 @@ export interface ClusterAccess {
   /** Undefined on a standalone broker. */
   readonly leaders?: Leaders | undefined
   readonly management?: ClusterManagement | undefined
+  /** Serves ManageArchive. Undefined without `archiveUrl`. */
+  readonly archive?: { manage(request: object): Promise<object> } | undefined
   /**
    * The metadata in force. A change usually updates the object in place, and a snapshot replaces it. So call this again
    * after an `await`, and compare `version` to detect a change.

@@ -164,6 +164,11 @@ export const clientActionRows: Readonly<Record<ErrorName, ActionRow>> = {
   KEY_CHANGED: act('give up'),
   KEY_NOT_FOUND: act('give up'),
   MIGRATION_FAILED: act('give up', 'The broker never sends this code.'),
+  ARCHIVE_UNAVAILABLE: act('retry', 'The records exist. Keep your position.'),
+  ARCHIVE_DAMAGED: act('give up'),
+  ARCHIVE_REFUSED: act('give up'),
+  TOPIC_RESTORING: act('retry'),
+  NOT_PRIMARY: act('give up'),
   TOPIC_MIGRATING: act('give up'),
   OUT_OF_MEMORY: act('fix broker'),
 }

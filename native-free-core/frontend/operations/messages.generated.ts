@@ -19,6 +19,7 @@ import { injectFault } from './inject-fault.js'
 import { getKey, putKey, listKeys } from './keys.js'
 import { listTopics } from './list-topics.js'
 import { locateTopic } from './locate-topic.js'
+import { manageArchive } from './manage-archive.js'
 import { manageCluster } from './manage-cluster.js'
 import { metadata } from './metadata.js'
 import { deleteRecords, listOffsets } from './offsets.js'
@@ -52,6 +53,7 @@ export const messages: readonly Message[] = [
   describeBrokerConfig,
   alterBrokerConfig,
   manageCluster,
+  manageArchive,
   joinGroup,
   syncGroup,
   groupHeartbeat,

@@ -1934,6 +1934,38 @@ export function readManageClusterResponse(reader: ByteReader): ManageClusterResp
   }
 }
 
+/** Lists and verifies backups, restores topics, and changes the role of a region. ClusterStatus shows the progress of long steps. */
+export interface ManageArchiveRequest {
+  /** A document with `action` and its fields. `streambus backup`, `restore` and `region` send these. */
+  readonly json: string
+}
+
+export function writeManageArchiveRequest(writer: ByteWriter, value: ManageArchiveRequest): void {
+  writer.string(value.json)
+}
+
+export function readManageArchiveRequest(reader: ByteReader): ManageArchiveRequest {
+  return {
+    json: reader.string(),
+  }
+}
+
+/** The answer to ManageArchive. */
+export interface ManageArchiveResponse {
+  /** A document: a point, a list or a plan. */
+  readonly json: string
+}
+
+export function writeManageArchiveResponse(writer: ByteWriter, value: ManageArchiveResponse): void {
+  writer.string(value.json)
+}
+
+export function readManageArchiveResponse(reader: ByteReader): ManageArchiveResponse {
+  return {
+    json: reader.string(),
+  }
+}
+
 /** Makes the client a member of a consumer group, or changes the subscription of a member. Repeating it is harmless. */
 export interface JoinGroupRequest {
   /** The group's name. */
@@ -3753,6 +3785,7 @@ export const Api = {
   DescribeBrokerConfig: 20,
   AlterBrokerConfig: 21,
   ManageCluster: 60,
+  ManageArchive: 61,
   JoinGroup: 22,
   SyncGroup: 23,
   GroupHeartbeat: 24,
@@ -3825,6 +3858,7 @@ export const codecs = {
   DescribeBrokerConfig: { request: { write: writeDescribeBrokerConfigRequest, read: readDescribeBrokerConfigRequest }, response: { write: writeDescribeBrokerConfigResponse, read: readDescribeBrokerConfigResponse } },
   AlterBrokerConfig: { request: { write: writeAlterBrokerConfigRequest, read: readAlterBrokerConfigRequest }, response: { write: writeAlterBrokerConfigResponse, read: readAlterBrokerConfigResponse } },
   ManageCluster: { request: { write: writeManageClusterRequest, read: readManageClusterRequest }, response: { write: writeManageClusterResponse, read: readManageClusterResponse } },
+  ManageArchive: { request: { write: writeManageArchiveRequest, read: readManageArchiveRequest }, response: { write: writeManageArchiveResponse, read: readManageArchiveResponse } },
   JoinGroup: { request: { write: writeJoinGroupRequest, read: readJoinGroupRequest }, response: { write: writeJoinGroupResponse, read: readJoinGroupResponse } },
   SyncGroup: { request: { write: writeSyncGroupRequest, read: readSyncGroupRequest }, response: { write: writeSyncGroupResponse, read: readSyncGroupResponse } },
   GroupHeartbeat: { request: { write: writeGroupHeartbeatRequest, read: readGroupHeartbeatRequest }, response: { write: writeGroupHeartbeatResponse, read: readGroupHeartbeatResponse } },

@@ -183,6 +183,10 @@ export const exampleMessages: Examples = {
     request: { action: 'replicate', brokerId: -1, copies: 3, names: ['orders'] },
     response: { json: '{"topics":["orders"]}' },
   },
+  ManageArchive: {
+    request: { json: '{"action":"now"}' },
+    response: { json: '{"number":412,"timeMs":1798761600000,"isWhole":true}' },
+  },
   JoinGroup: {
     request: {
       group: member.group,

@@ -628,6 +628,16 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     errors: ['INVALID_REQUEST', 'INVALID_REPLICATION_FACTOR', 'INVALID_CONFIG', 'UNKNOWN_TOPIC_OR_PARTITION',
       'TOO_MANY_PARTITIONS', ...metadataChange],
   },
+  ManageArchive: {
+    api: 61, kind: 'request', since: 3, operation: 'alter', resource: 'cluster',
+    about: 'Lists and verifies backups, restores topics, and changes the role of a region. ClusterStatus shows the '
+      + 'progress of long steps.',
+    fields: [field('json', 'string', 'A document with `action` and its fields. `streambus backup`, `restore` and '
+      + '`region` send these.')],
+    response: [field('json', 'string', 'A document: a point, a list or a plan.')],
+    errors: ['INVALID_REQUEST', 'INVALID_CONFIG', 'ARCHIVE_UNAVAILABLE', 'ARCHIVE_DAMAGED', 'ARCHIVE_REFUSED',
+      'DATA_FORMAT_TOO_NEW', ...metadataChange],
+  },
   JoinGroup: {
     api: 22, kind: 'request', since: 1, operation: 'read', resource: 'group',
     about: 'Makes the client a member of a consumer group, or changes the subscription of a member. Repeating it is '

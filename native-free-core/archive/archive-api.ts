@@ -1,0 +1,198 @@
+/**
+ * The documents of ManageArchive, and the archive's part of ClusterStatus. Times are milliseconds since 1970.
+ * Runs on: main, the archive worker, the command line, the console. Touches: types only.
+ */
+
+/** Only a primary takes writes and groups. A standby follows the other region, and a fenced cluster does neither. */
+export type RegionRole = 'primary' | 'standby' | 'fenced'
+
+export interface PointSummary {
+  readonly number: number
+  readonly timeMs: number
+  /** A whole point has all partitions, and each transaction wholly or not at all. */
+  readonly isWhole: boolean
+}
+
+export interface ArchiveProblem {
+  readonly severity: 'error' | 'warning'
+  /** Whole sentences. */
+  readonly what: string
+  readonly remedy: string
+}
+
+export interface RestoreProgress {
+  readonly point: PointSummary
+  /** The names under which they are restored; at most 100. */
+  readonly topics: readonly string[]
+  readonly partitions: number
+  readonly donePartitions: number
+  readonly totalBytes: number
+  readonly doneBytes: number
+}
+
+export interface RegionStatus {
+  readonly role: RegionRole
+  /** Rises whenever the other region becomes the primary, or this one. */
+  readonly term: number
+  /** Empty without `peerArchiveUrl`. */
+  readonly peerUrl: string
+  /** What the other region last wrote about itself. Absent while its archive is empty or out of reach. */
+  readonly peer?: { readonly role: RegionRole; readonly term: number; readonly seenMs: number } | undefined
+  /** A step that is under way. It continues after a restart. */
+  readonly change?: 'switch' | 'promote' | 'rejoin' | undefined
+  /** On a standby: it has everything that the primary had at this time. Absent until it has first caught up. */
+  readonly followedMs?: number | undefined
+}
+
+/** `archive` in the document of ClusterStatus, on every broker. Absent if the broker has no `archiveUrl`. */
+export interface ArchiveStatus {
+  readonly url: string
+  readonly isEncrypted: boolean
+  readonly intervalMs: number
+  readonly retentionMs: number
+  /** The broker's time, from which ages count. */
+  readonly nowMs: number
+  readonly newest?: PointSummary | undefined
+  /** The newest whole point has everything that the cluster had at this time. Absent if there is none yet. */
+  readonly wholeMs?: number | undefined
+  /** The time of the oldest point that is kept. */
+  readonly oldestMs?: number | undefined
+  /** The size of the records that the newest point names. */
+  readonly storedBytes: number
+  /** Roughly how much is waiting to be uploaded. */
+  readonly backlogBytes: number
+  readonly partitions: { readonly current: number; readonly behind: number; readonly diverged: number }
+  /** How long the last cut held back the ends of transactions. */
+  readonly holdMs: number
+  /** Objects that the last sweep needed and didn't find. */
+  readonly missingObjects: number
+  readonly problems: readonly ArchiveProblem[]
+  readonly restore?: RestoreProgress | undefined
+  readonly region: RegionStatus
+}
+
+/** The newest whole point at or before a time, a point by its number, or one that `backup keep` has named. */
+export type PointChoice = { readonly timeMs: number } | { readonly number: number } | { readonly name: string }
+
+export interface RestoreRequest {
+  /** Absent: the whole cluster. */
+  readonly topics?: readonly string[] | undefined
+  /** Absent: the newest whole point that has the topics. For a deleted topic, that is its last point. */
+  readonly at?: PointChoice | undefined
+  /** Another name for the one topic. Groups get no offsets for it. */
+  readonly as?: string | undefined
+  /** Deletes topics that have the same names. */
+  readonly replace?: boolean | undefined
+  /** The URL of another archive, which is only read. */
+  readonly from?: string | undefined
+  /** Makes this new, empty cluster the owner of the archive at `archiveUrl`. */
+  readonly takeOver?: boolean | undefined
+  /** Takes over although the old cluster has just written to the archive. */
+  readonly force?: boolean | undefined
+  /** Accepts a point that isn't whole. */
+  readonly rough?: boolean | undefined
+  /** Topic settings that replace the stored ones. Naming `retention.ms` accepts that old records expire. */
+  readonly configs?: Readonly<Record<string, string>> | undefined
+}
+
+export interface PlannedTopic {
+  readonly name: string
+  readonly as: string
+  readonly partitions: number
+  readonly replicationFactor: number
+  /** What has to be downloaded. The older part of a tiered topic stays in the archive. */
+  readonly sizeBytes: number
+  /** An existing topic is deleted for it. */
+  readonly isReplacing: boolean
+  /** How many offsets are skipped after the highest one that the name ever had, so that none is used twice. */
+  readonly leap: number
+}
+
+export interface RestorePlan {
+  readonly point: PointSummary
+  readonly topics: readonly PlannedTopic[]
+  /** Whole sentences about what the operator may not expect. */
+  readonly notes: readonly string[]
+  /**
+   * Above 0 if the old cluster wrote to the archive so recently that it may still run. A takeover without `force` is
+   * refused until this much time has passed without another write.
+   */
+  readonly waitMs: number
+}
+
+export interface PointList {
+  /** The newest ones, and then ever fewer back to the oldest. Newest first. */
+  readonly points: readonly PointSummary[]
+  /** How many are kept. */
+  readonly count: number
+  readonly named: readonly (PointSummary & { readonly name: string })[]
+  /** The topics that `topic undelete` can bring back. */
+  readonly deleted: readonly { readonly name: string; readonly deletedMs: number; readonly point: number }[]
+}
+
+export interface Verification {
+  readonly id: number
+  readonly point: PointSummary
+  readonly isDone: boolean
+  readonly totalBytes: number
+  readonly doneBytes: number
+  readonly records: number
+  /** At most 100 sentences, each of which names a partition and an object. */
+  readonly faults: readonly string[]
+}
+
+export interface UnsentRange {
+  readonly topic: string
+  readonly partition: number
+  readonly fromOffset: number
+  readonly endOffset: number
+}
+
+export interface RejoinPlan {
+  /** The name under which the point with these records is kept. */
+  readonly pointName: string
+  /** At most 1,000. */
+  readonly unsent: readonly UnsentRange[]
+  /** Topics that differ from the primary's. They are deleted here, and copied again. */
+  readonly recreated: readonly string[]
+}
+
+/**
+ * A request is `{ action, ...request }`. `restore`, `switch`, `promote` and `rejoin` answer once the step is stored,
+ * and ArchiveStatus shows its progress. A refusal is ARCHIVE_REFUSED, whose message ends with the remedy.
+ */
+export interface ArchiveActions {
+  /** Syncs all topics and writes a point. It isn't whole while there is a backlog: ask again. */
+  now: { request: object; answer: PointSummary }
+  list: { request: { readonly from?: string | undefined }; answer: PointList }
+  /** Starts a verification, or with `id` reports on it. */
+  verify: { request: { readonly at?: PointChoice | undefined; readonly id?: number | undefined }; answer: Verification }
+  /** Keeps a point, by default a new one, until its name is forgotten. */
+  keep: { request: { readonly name: string; readonly at?: PointChoice | undefined }; answer: PointSummary }
+  /** Forgets a name, or gives up the unnamed points before a time. The newest whole point stays. */
+  forget: {
+    request: { readonly name?: string | undefined; readonly beforeMs?: number | undefined }
+    answer: { readonly oldest: PointSummary }
+  }
+  /** Archives a diverged topic again, as it is now. */
+  reset: { request: { readonly topic: string }; answer: object }
+  /** Gives up an archive that is lost, and begins a new one in the empty store. Tiered records in it are gone. */
+  startOver: { request: object; answer: object }
+  planRestore: { request: RestoreRequest; answer: RestorePlan }
+  restore: { request: RestoreRequest; answer: RestorePlan }
+  /** Stops the restore, and deletes the topics that it has not finished. */
+  cancelRestore: { request: object; answer: object }
+  /** On an empty cluster. */
+  follow: { request: object; answer: object }
+  /** On the primary. It is done when this cluster is a standby and `peer` is the primary of the same term. */
+  switch: { request: object; answer: object }
+  /** On the standby. It is done when the role is `primary`. `followedMs` is where the loss begins. */
+  promote: { request: object; answer: { readonly followedMs: number } }
+  /** On a fenced cluster. */
+  planRejoin: { request: object; answer: RejoinPlan }
+  rejoin: { request: object; answer: RejoinPlan }
+}
+
+export type ArchiveAction = keyof ArchiveActions
+export type RequestOf<Action extends ArchiveAction> = ArchiveActions[Action]['request']
+export type AnswerOf<Action extends ArchiveAction> = ArchiveActions[Action]['answer']

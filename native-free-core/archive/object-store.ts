@@ -1,0 +1,25 @@
+/**
+ * What the archive needs of a store: a folder, or a bucket that speaks S3.
+ * Runs on: the archive worker. Touches: types only.
+ *
+ * A store retries what may pass, and gives every request a deadline. It then rejects with ARCHIVE_UNAVAILABLE, in
+ * words that name the cause and the remedy. Keys are relative, such as objects/12-ab34.
+ */
+
+export interface ByteRange {
+  readonly position: number
+  readonly sizeBytes: number
+}
+
+export interface ObjectStore {
+  /** Names the store in messages. It has no secrets. */
+  readonly url: string
+  /** Resolves when the object is durable. Readers see all of it or nothing. It replaces an object with that key. */
+  put(key: string, parts: readonly Uint8Array[]): Promise<void>
+  /** Resolves with undefined if there is no such object. A range that passes the object's end returns fewer bytes. */
+  get(key: string, range?: ByteRange): Promise<Uint8Array | undefined>
+  /** Succeeds if there is no such object. */
+  delete(key: string): Promise<void>
+  /** Yields the keys below `prefix`, which ends with a slash, in any order. It may leave out new ones. */
+  list(prefix: string): AsyncIterable<string>
+}
