@@ -35,6 +35,7 @@ const bundles = {
   'workers/shard': 'workers/shard/main.ts',
   'workers/sync': 'workers/sync/main.ts',
   'workers/keys': 'workers/keys/main.ts',
+  'workers/archive': 'workers/archive/main.ts',
   'workers/kafka': 'workers/kafka/main.ts',
   'workers/read': 'workers/read/main.ts',
   'workers/filter': 'workers/filter/main.ts',

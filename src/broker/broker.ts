@@ -33,6 +33,7 @@ import { consolePages } from './console-pages.js'
 import type { FaultInjector } from './fault-injector.js'
 import { startFilterWorker } from './threads/filter-worker.js'
 import { purgeAfterMs, DeletedTopicPurger } from './jobs/deleted-topic-purger.js'
+import type { ArchiveProxy } from './threads/archive-proxy.js'
 import { KeysProxy } from './threads/keys-proxy.js'
 import type { FrontEndHost, FrontEndProxy } from './threads/front-end-proxy.js'
 import type { LeaderJobs } from './jobs/leader-jobs.js'
@@ -97,6 +98,11 @@ export class Broker implements ClusterAccess {
    * @internal
    */
   faults: FaultInjector | undefined
+  /**
+   * Set only with `archiveUrl`.
+   * @internal
+   */
+  archive: ArchiveProxy | undefined
   private readonly live: LiveConfig
   private readonly around: BrokerDependencies
   private readonly mainDoorbell = createDoorbell()
@@ -142,6 +148,7 @@ export class Broker implements ClusterAccess {
     this.gateway?.reconfigure()
     this.fleet?.reconfigure(config)
     for (const frontEnd of this.frontEnds) frontEnd.post({ kind: 'config', config })
+    this.archive?.post({ kind: 'config', config })
     this.clockService.clock.limitHold(config.maxExpiryHoldMs)
     this.scrubber?.schedule(config.scrubIntervalMs)
     this.compactions.throttle(config.compactionBytesPerSecond)
@@ -208,6 +215,7 @@ export class Broker implements ClusterAccess {
     this.metadata = metadata
     const fleetStart = await this.startShards(fleet, metadata)
     this.keys = this.startKeys(fleet)
+    if (this.config.archiveUrl !== '') await this.startArchive(fleet)
     this.gateway = await Gateway.open(this.gatewayOptions(fleet, security, openFiles))
     this.leaderJobs = new LeaderJobs(this.gateway.services, {
       warn: (message) => log.warn(message),
@@ -218,7 +226,9 @@ export class Broker implements ClusterAccess {
     security.start(this.securedWith(this.gateway))
     if (member === undefined) await this.register(metadata)
     else this.gateway.health.catchingUp = () => member.notReady()
-    this.gateway.health.clusterSamples = () => [...this.clockService.samples(), ...(member?.samples() ?? [])]
+    const sources = [this.clockService, member, this.archive]
+    this.gateway.health.clusterSamples = () => sources.flatMap((source) => source?.samples() ?? [])
+    this.archive?.serve(this.gateway.services)
     const { gateway } = this
     const kafkaAddresses = this.config.kafkaPort < 0 ? undefined : await this.startKafka(gateway)
     this.scrubber = new Scrubber(this.config, this.dataFolder, this.jobPool, log, (count) => {
@@ -274,6 +284,7 @@ export class Broker implements ClusterAccess {
         this.gateway?.health.becomeUnready(error, shard)
       },
       onCompaction: (shard, message, reply) => this.compactions.receive(shard, message, reply),
+      onArchiveQuestion: (question) => this.archive?.post(question),
       onCleared: (version) => (member ?? this.purger).cleared(version),
       // The main thread learns of a deletion before any shard moves the files.
       onReadFailed: (partitionId, message) => {
@@ -386,6 +397,14 @@ export class Broker implements ClusterAccess {
     return new KeysProxy({ fleet, holder, config, dataFolder, image: () => this.image(), warn })
   }
 
+  private async startArchive(fleet: WorkerFleet): Promise<void> {
+    const { ArchiveProxy } = await import('./threads/archive-proxy.js')
+    const { member, config, dataFolder } = this
+    const metadata = { image: () => this.image(), change: (command: MetadataCommand) => this.changes!.change(command) }
+    this.archive = new ArchiveProxy({ fleet, member, config, dataFolder, log: this.around.log, ...metadata })
+    await this.archive.start()
+  }
+
   /** False for a cluster on one machine, whose brokers would all pin the same cores. */
   private get mayPin(): boolean {
     return this.config.pinShards && (this.member === undefined || !isLoopbackAddress(this.address().host))
@@ -430,10 +449,12 @@ export class Broker implements ClusterAccess {
         // Front ends come first: a reader must learn of a deletion before a shard moves the files.
         onChanges: (changes) => {
           for (const frontEnd of this.frontEnds) frontEnd.post({ kind: 'changes', changes })
+          this.archive?.post({ kind: 'changes', changes })
           this.imageChanged((fleet) => fleet.sendChanges(changes))
         },
         onImage: () => {
           for (const frontEnd of this.frontEnds) frontEnd.post({ kind: 'image', image: this.running().shareImage() })
+          this.archive?.post({ kind: 'image', image: this.running().shareImage() })
           this.imageChanged((fleet) => fleet.sendImage())
         },
         onQuorum: (message) => this.member?.takeFromQuorum(message),
@@ -510,6 +531,7 @@ export class Broker implements ClusterAccess {
   }
 
   private async shutDown(): Promise<void> {
+    this.archive?.stop()
     this.faults?.stop()
     this.scrubber?.stop()
     this.purger.stop()
@@ -535,6 +557,7 @@ export class Broker implements ClusterAccess {
   async abandon(): Promise<void> {
     this.closing ??= Promise.resolve()
     for (const frontEnd of this.frontEnds) frontEnd.abandon()
+    this.archive?.stop()
     this.faults?.stop()
     this.scrubber?.stop()
     this.purger.stop()
@@ -581,6 +604,7 @@ export class Broker implements ClusterAccess {
    * @internal
    */
   change(command: MetadataCommand): Promise<CommandValue> {
+    if (command.type === 'deleteTopic' && this.archive !== undefined) return this.archive.deleteTopic(command)
     return this.changes!.change(command)
   }
 
@@ -597,7 +621,7 @@ export class Broker implements ClusterAccess {
 
   /** @internal */
   nextProducerId(): Promise<number> {
-    return this.changes!.producerIds.take()
+    return this.changes!.producerIds.take(this.image().archive?.producerIdFloor)
   }
 
   private async forgetDeletedTopics(imageVersion: number): Promise<void> {
@@ -630,6 +654,7 @@ export class Broker implements ClusterAccess {
       ...brokerStatusOf(this.facts, this.image(), Date.now() - this.startedMs),
       clockProblems: this.clockService.problems(),
       cluster: this.member?.control.document(),
+      archive: this.archive?.status(),
     }
   }
 }

@@ -10,6 +10,7 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import { growthOf } from '#core/cluster/metadata/topic-growth.js'
+import { checkArchiveSetting } from '#core/frontend/requests/archive-setting.js'
 import { checkBatchLimit } from '#core/frontend/requests/batch-size.js'
 import { CaseCollisionCheck } from './case-collision-check.js'
 import type { ClusterControl } from './cluster/cluster-control.js'
@@ -48,6 +49,7 @@ export class MetadataChanges {
     const image = this.options.image()
     const command = inKnownSpelling(image, given)
     checkFeatureLevel(image, command)
+    checkArchiveSetting(config, command)
     checkBatchLimit({ config, shardCount, image }, command)
     partitionLimit.checkAssignments(command)
     // Internal topics are never refused: they are few and small, and no group could work without them.

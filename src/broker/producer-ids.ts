@@ -20,8 +20,9 @@ export class ProducerIds {
     this.askForBlock = askForBlock
   }
 
-  async take(): Promise<number> {
-    while (this.next >= this.end) await this.refill()
+  /** Skips the blocks below `floor`. */
+  async take(floor = 0): Promise<number> {
+    while (this.next >= this.end || this.next < floor) await this.refill()
     return this.next++
   }
 

@@ -11,7 +11,7 @@ const { syncBuiltinESMExports } = process.getBuiltinModule('node:module')
 const threads = process.getBuiltinModule('node:worker_threads')
 
 const bundleFolder = programFile('../../../dist/workers/')
-const cachedNames = ['shard', 'metadata', 'sync', 'read', 'peer', 'kafka', 'keys', 'filter']
+const cachedNames = ['shard', 'metadata', 'sync', 'read', 'peer', 'kafka', 'keys', 'filter', 'archive']
 const importPattern = /^import (\{[^}]*\}|\* as \w+) from ("[^"]+");$/gm
 
 /** Call this before the product is loaded. */

@@ -21,6 +21,7 @@ const entryPoints = {
   main: 'tools/executable/embedded/main.mjs',
   'workers/shard': 'workers/shard/main.ts',
   'workers/sync': 'workers/sync/main.ts',
+  'workers/archive': 'workers/archive/main.ts',
   'workers/keys': 'workers/keys/main.ts',
   'workers/kafka': 'workers/kafka/main.ts',
   'workers/read': 'workers/read/main.ts',

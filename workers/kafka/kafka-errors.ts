@@ -52,6 +52,8 @@ const replacements: Partial<Record<ErrorName, Partial<Record<ErrorArea, number>>
   JOURNAL_DAMAGED: ofStorage,
   SEGMENT_DAMAGED: ofStorage,
   PARTITION_LOST: ofStorage,
+  ARCHIVE_UNAVAILABLE: ofStorage,
+  NOT_PRIMARY: { produce: errorTable.INVALID_TOPIC_EXCEPTION.code, admin: kafkaOnly.POLICY_VIOLATION },
   THROTTLING_QUOTA_EXCEEDED: retryCodes,
   TOPIC_MIGRATING: { produce: errorTable.INVALID_TOPIC_EXCEPTION.code },
   TOO_MANY_PARTITIONS: { admin: kafkaOnly.POLICY_VIOLATION },

@@ -47,13 +47,13 @@ export function admitBatch(
   facts: BatchFacts,
 ): number {
   facts.refusalDetail = -1
-  const { isMigrating } = config
-  if (isCopied(view, at, lengthBytes) !== isMigrating) return refusalCode(isMigrating ? 'migrating' : 'copied')
+  const { takesCopies } = config
+  if (isCopied(view, at, lengthBytes) !== takesCopies) return refusalCode(takesCopies ? 'migrating' : 'copied')
   // The source already accepted a copied batch, perhaps under earlier settings, so its size and timestamps aren't
   // checked.
-  if (lengthBytes > config.maxMessageBytes && !isMigrating) return errorTable.MESSAGE_TOO_LARGE.code
-  records.needsKeys = config.isCompacted
-  const problem = problemOf(bytes, view, at, lengthBytes, facts)
+  if (lengthBytes > config.maxMessageBytes && !takesCopies) return errorTable.MESSAGE_TOO_LARGE.code
+  records.needsKeys = config.isCompacted && !takesCopies
+  const problem = problemOf(bytes, view, at, lengthBytes, facts, config.access !== 'open')
   if (problem !== 'ok') return refusalCode(problem)
   facts.recordCount = view.getInt32(at + BatchLayout.lastOffsetDeltaAt) + 1
   facts.producerId = readInt64(view, at + BatchLayout.producerIdAt)
@@ -64,7 +64,7 @@ export function admitBatch(
   if (facts.isTransactional && config.flush !== 'commit') return refusalCode('unsynced')
   if (facts.isTransactional && view.getInt32(at + BatchLayout.leaderEpochAt) < 0) return refusalCode('transactional')
   if (config.hasAppendTimes) facts.minTimestamp = facts.maxTimestamp = Math.floor(nowMs)
-  return isMigrating || config.hasAppendTimes ? 0 : checkTimes(facts, config, nowMs)
+  return takesCopies || config.hasAppendTimes ? 0 : checkTimes(facts, config, nowMs)
 }
 
 function problemOf(
@@ -73,14 +73,18 @@ function problemOf(
   at: number,
   lengthBytes: number,
   facts: BatchFacts,
+  isFromArchive: boolean,
 ): BatchProblem | 'ok' {
   const problem = validateBatch(bytes, view, at, lengthBytes)
   if (problem !== 'ok') return problem
   if (batchSizeBytes(view, at) !== lengthBytes) return 'length'
-  const refused = isCopied(view, at, lengthBytes) ? checkCopiedBatch(view, at) : checkProducedBatch(view, at)
+  const refused = isCopied(view, at, lengthBytes)
+    ? checkCopiedBatch(view, at, isFromArchive)
+    : checkProducedBatch(view, at)
   if (refused !== 'ok') return refused
   const isCompressed = (view.getUint16(at + BatchLayout.attributesAt) & BatchAttribute.codecMask) !== 0
-  return isCompressed ? readTimes(view, at, facts) : checkRecords(bytes, view, at, lengthBytes, facts)
+  // A shard has accepted the records of an archived batch before, perhaps under the rules of an earlier release.
+  return isCompressed || isFromArchive ? readTimes(view, at, facts) : checkRecords(bytes, view, at, lengthBytes, facts)
 }
 
 function readTimes(view: DataView, at: number, facts: BatchFacts): 'ok' {

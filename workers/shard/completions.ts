@@ -27,16 +27,16 @@ export class ProduceCompletion implements Completion {
     return new ProduceCompletion(this.port, this.metrics, appendMs)
   }
 
-  agreed(requestId: number, { logStartOffset }: Replica, baseOffset: number): void {
-    this.port.produce(requestId, 0, baseOffset, logStartOffset, this.metrics?.agreedMs() ?? 0, this.appendMs)
+  agreed(requestId: number, { visibleStart }: Replica, baseOffset: number): void {
+    this.port.produce(requestId, 0, baseOffset, visibleStart, this.metrics?.agreedMs() ?? 0, this.appendMs)
   }
 
-  takenBack(requestId: number, { logStartOffset }: Replica, code: number): void {
-    this.port.produce(requestId, code, -1, logStartOffset, 0)
+  takenBack(requestId: number, { visibleStart }: Replica, code: number): void {
+    this.port.produce(requestId, code, -1, visibleStart, 0)
   }
 
-  refused(requestId: number, { logStartOffset }: Replica, code: number, detail: number): void {
-    this.port.produce(requestId, code, detail, logStartOffset, 0)
+  refused(requestId: number, { visibleStart }: Replica, code: number, detail: number): void {
+    this.port.produce(requestId, code, detail, visibleStart, 0)
   }
 }
 
@@ -56,8 +56,8 @@ export class OffsetCompletion implements Completion {
     this.port.offsets(requestId, code, -1, -1)
   }
 
-  refused(requestId: number, { logStartOffset }: Replica, code: number, highWatermark: number): void {
-    this.port.offsets(requestId, code, logStartOffset, highWatermark)
+  refused(requestId: number, { visibleStart }: Replica, code: number, highWatermark: number): void {
+    this.port.offsets(requestId, code, visibleStart, highWatermark)
   }
 }
 

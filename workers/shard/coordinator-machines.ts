@@ -4,6 +4,7 @@
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { TopicView } from '#core/coordinators/common/machine.js'
 import { SharedBudget } from '#core/coordinators/common/shared-budget.js'
 import { GroupCoordinator } from '#core/coordinators/group/group-coordinator.js'
@@ -11,13 +12,24 @@ import { TransactionBudget } from '#core/coordinators/transaction/transaction-bu
 import { TransactionCoordinator } from '#core/coordinators/transaction/transaction-coordinator.js'
 import type { MachineMakers } from './coordinators.js'
 
-/** Always reads the current metadata, because a snapshot may replace the image during a machine's lifetime. */
+const isShown = (topic: TopicImage): boolean => topic.archive?.state !== 'restoring'
+
+/**
+ * Always reads the current metadata, because a snapshot may replace the image during a machine's lifetime. Members
+ * don't get a topic that is being restored, because they would begin before its groups' offsets are in place.
+ */
 function currentTopics(image: () => TopicView): TopicView {
   return {
     get topics() {
-      return image().topics
+      return image().archive?.restore === undefined ? image().topics : image().topics.filter(isShown)
     },
-    topicByName: (name) => image().topicByName(name),
+    get archive() {
+      return image().archive
+    },
+    topicByName(name) {
+      const topic = image().topicByName(name)
+      return topic && isShown(topic) ? topic : undefined
+    },
     topicById: (topicId) => image().topicById(topicId),
   }
 }

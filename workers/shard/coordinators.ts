@@ -6,6 +6,7 @@ import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import type { Machine, TopicView } from '#core/coordinators/common/machine.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { InternalTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { type CoordinatorClock, CoordinatorHost, type HostRequest } from './coordinator-host.js'
 import { MemberEvents } from './member-events.js'
@@ -119,6 +120,10 @@ export class Coordinators {
   private get topics(): TopicView {
     if (this.image === undefined) throw new Error('invariant broken: a coordinator runs before there is metadata')
     return this.image
+  }
+
+  get isPrimary(): boolean {
+    return regionOf(this.image ?? {}).role === 'primary'
   }
 
   /** Sets the current metadata, which the machines read on demand. */

@@ -7,19 +7,43 @@
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/log/time-in-batch.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { latestStable } from '#core/storage/transactions/committed-reads.js'
+import { archivedEnd, latestStable, localStart } from '#core/storage/transactions/committed-reads.js'
 import { newerOf } from '../shared/segmented-log/timestamp-search.js'
 import type { Partition } from './partition.js'
+import type { ShardArchive } from './shard-archive.js'
 
 export const latest = -1
 const earliest = -2
 const none: TimestampOffset = { offset: -1, timestamp: -1 }
 
+/** Like `offsetForTime`, and includes the records that are only in the archive. */
+export function offsetForTimeInTiers(
+  partition: Partition,
+  archive: ShardArchive,
+  timestamp: number,
+  fromOffset: number,
+): TimestampOffset | 'pending' | 'failed' {
+  const { logStartOffset, visibleStart, config } = partition
+  if (timestamp === localStart || timestamp === archivedEnd) {
+    const offset = timestamp === localStart ? Math.max(logStartOffset, visibleStart) : archive.archivedEnd(partition)
+    return config.isTiered ? { offset, timestamp: -1 } : none
+  }
+  const from = Math.max(fromOffset, visibleStart)
+  const isSearch = timestamp >= 0 || timestamp === largestTime
+  if (!isSearch || from >= logStartOffset) return offsetForTime(partition, timestamp, from)
+  const finding = archive.search(partition, timestamp, from)
+  if (typeof finding === 'string') return finding
+  if (finding.offset < 0) return offsetForTime(partition, timestamp, from)
+  const archived = { offset: finding.offset, timestamp: finding.timestamp, isRough: true } as const
+  const local = timestamp === largestTime ? offsetForTime(partition, timestamp, from) : none
+  return local.timestamp > archived.timestamp ? local : archived
+}
+
 /** Skips the records below `fromOffset`. */
 export function offsetForTime(partition: Partition, timestamp: number, fromOffset = 0): TimestampOffset {
   if (timestamp === latest) return { offset: partition.highWatermark, timestamp: -1 }
   if (timestamp === latestStable) return { offset: partition.lastStableOffset, timestamp: -1 }
-  if (timestamp === earliest) return { offset: partition.logStartOffset, timestamp: -1 }
+  if (timestamp === earliest) return { offset: partition.visibleStart, timestamp: -1 }
   partition.extents.trimBelow(partition.ring.floorPosition)
   // The log's own start lags behind while deleted records are still being settled.
   const from = Math.max(fromOffset, partition.logStartOffset)

@@ -8,11 +8,13 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { FetchFlag } from '#core/storage/transactions/committed-reads.js'
 import type { AbortedRange, AbortedWindow } from '#core/storage/transactions/aborted.js'
 import { abortedBetween } from './aborted-reads.js'
+import { archivePending } from '#core/threads/mailbox/archive-messages.js'
 import type { ChangeFeed } from './change-feed.js'
 import type { RewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
 import type { DeadlineHeap, ParkedFetch } from './parked-fetches.js'
 import type { Partition } from './partition.js'
 import { maxFetchRanges, maxFetchRangesBesideAborted, type ReplyPort } from './reply-port.js'
+import type { ShardArchive } from './shard-archive.js'
 import type { ShardMetrics } from './shard-metrics.js'
 
 const outOfRange = errorTable.OFFSET_OUT_OF_RANGE.code
@@ -23,6 +25,7 @@ export interface ShardReads {
   readonly deadlines: DeadlineHeap
   readonly metrics: ShardMetrics
   readonly rewrites: RewriteCounter
+  readonly archive: ShardArchive
   readonly log: (level: 'info' | 'error', message: string) => void
 }
 
@@ -49,7 +52,11 @@ export class PartitionReads {
     deadlineMs: number,
     flags = 0,
   ): void {
-    const { highWatermark, logStartOffset, set, servingEpoch } = this.partition
+    const { highWatermark, set, servingEpoch, config } = this.partition
+    const logStartOffset = this.startFor(flags)
+    if (config.access === 'restoring' && (flags & FetchFlag.local) === 0) {
+      return port.fetchNothing(requestId, errorTable.TOPIC_RESTORING.code, -1, -1)
+    }
     // Another replica, or the target of a move, may be further ahead. A reader that comes from there waits.
     const lastOffset = set === undefined && servingEpoch >= 0 ? highWatermark : Number.MAX_SAFE_INTEGER
     // Written so that NaN is refused too.
@@ -66,6 +73,10 @@ export class PartitionReads {
     this.shard.metrics.parked()
   }
 
+  private startFor(flags: number): number {
+    return (flags & FetchFlag.local) === 0 ? this.partition.visibleStart : this.partition.logStartOffset
+  }
+
   /** Where a reader with these FetchFlags has to stop. */
   private endFor(flags: number): number {
     const { partition } = this
@@ -77,15 +88,17 @@ export class PartitionReads {
     const { extents } = this.partition
     const endOffset = this.endFor(flags)
     if (offset >= endOffset) return 0
+    if (offset < this.partition.logStartOffset) return enough
     const first = extents.find(offset)
     // Segments are settled in bulk, so they always hold more than any fetch waits for.
     return first < 0 ? enough : extents.bytesBetween(first, extents.find(endOffset - 1))
   }
 
   private answer(port: ReplyPort, requestId: number, offset: number, maxBytes: number, flags: number): void {
-    const { extents, logStartOffset, ring } = this.partition
+    const { extents, visibleStart: logStartOffset, ring } = this.partition
     const endOffset = this.endFor(flags)
     if (offset >= endOffset) return port.fetchNothing(requestId, 0, endOffset, logStartOffset)
+    if (offset < this.partition.logStartOffset) return this.answerFromArchive(port, requestId, offset, flags)
     extents.trimBelow(ring.floorPosition)
     const first = extents.find(offset)
     if (first < 0) return this.answerCold(port, requestId, offset, flags)
@@ -115,7 +128,7 @@ export class PartitionReads {
   }
 
   private answerCold(port: ReplyPort, requestId: number, offset: number, flags: number): void {
-    const { log, logStartOffset, identity } = this.partition
+    const { log, visibleStart: logStartOffset, identity } = this.partition
     const endOffset = this.endFor(flags)
     const segment = log.segmentFor(offset)
     if (segment === undefined) return port.fetchNothing(requestId, outOfRange, endOffset, logStartOffset)
@@ -133,6 +146,24 @@ export class PartitionReads {
     })
   }
 
+  /** Never answers OFFSET_OUT_OF_RANGE, which would make a consumer skip records that exist. */
+  private answerFromArchive(port: ReplyPort, requestId: number, offset: number, flags: number): void {
+    const { partition } = this
+    const chunk = this.shard.archive.chunkFor(partition, offset)
+    if (typeof chunk === 'string') {
+      const code = chunk === 'pending' ? archivePending : errorTable.ARCHIVE_UNAVAILABLE.code
+      return port.fetchNothing(requestId, code, this.endFor(flags), partition.visibleStart)
+    }
+    port.fetchCold(requestId, this.endFor(flags), partition.visibleStart, {
+      aborted: noneAborted,
+      endOffset: Number.MAX_SAFE_INTEGER,
+      path: encodeUtf8(chunk.path),
+      limit: chunk.sizeBytes,
+      rewrites: this.shard.rewrites.of(partition.identity.partitionId),
+      isProbe: (flags & FetchFlag.probe) !== 0,
+    })
+  }
+
   private mayMeetAborted(offset: number, flags: number): boolean {
     return (flags & FetchFlag.committed) !== 0 && offset <= this.partition.producers.lastAbortedOffset
   }
@@ -146,7 +177,7 @@ export class PartitionReads {
       if (!StreamBusError.is(error)) throw error
       if (!this.hasLoggedDamage) this.shard.log('error', `${partition.name}: ${error.message}. ${error.remedy}`)
       this.hasLoggedDamage = true
-      port.fetchNothing(requestId, error.code, partition.lastStableOffset, partition.logStartOffset)
+      port.fetchNothing(requestId, error.code, partition.lastStableOffset, partition.visibleStart)
       return undefined
     }
   }
@@ -184,7 +215,8 @@ export class PartitionReads {
   private finish(fetch: ParkedFetch): void {
     fetch.done = true
     const { port, requestId, offset, maxBytes } = fetch
-    const { highWatermark, logStartOffset } = this.partition
+    const { highWatermark } = this.partition
+    const logStartOffset = this.startFor(fetch.flags)
     if (offset < logStartOffset) port.fetchNothing(requestId, outOfRange, highWatermark, logStartOffset)
     else this.answer(port, requestId, offset, maxBytes, fetch.flags)
   }
@@ -210,6 +242,6 @@ export class PartitionReads {
 
   private refuse(fetch: ParkedFetch, code: number): void {
     fetch.done = true
-    fetch.port.fetchNothing(fetch.requestId, code, this.endFor(fetch.flags), this.partition.logStartOffset)
+    fetch.port.fetchNothing(fetch.requestId, code, this.endFor(fetch.flags), this.partition.visibleStart)
   }
 }

@@ -17,6 +17,7 @@ import { type Uuid, uuidToBytes } from '#core/base/bytes/uuid.js'
 import type { TopicConfig } from '#core/base/config/topic-config.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
 import { refusalCode } from '#core/storage/log/batch-refusal.js'
+import { isCopied } from '#core/storage/log/copied-batch.js'
 import type { ProducerState } from '#core/storage/log/producer-state.js'
 import {
   assignBatch,
@@ -96,6 +97,14 @@ type Access = 'open' | 'closed' | 'incoming'
 const markerBatch = new IncomingBatch()
 const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
 const tooManyProducers = errorTable.TOO_MANY_PRODUCERS.code
+/** What a write gets unless the topic is open, or the archive is copying into it. */
+const closedCodes = {
+  open: 0,
+  restoring: errorTable.TOPIC_RESTORING.code,
+  standby: errorTable.NOT_PRIMARY.code,
+  fenced: errorTable.NOT_PRIMARY.code,
+  deleting: errorTable.UNKNOWN_TOPIC_ID.code,
+} as const
 /** Much longer than a front end relies on a coordinator's confirmation. */
 const lateBatchMs = 60_000
 
@@ -149,6 +158,16 @@ export class Partition {
 
   get logStartOffset(): number {
     return this.replica.logStartOffset
+  }
+
+  /** Where the log begins for clients: below `logStartOffset` if the archive serves the older records. */
+  get visibleStart(): number {
+    return this.replica.visibleStart
+  }
+
+  /** 0 if clients and the machine of its streams may write. */
+  get closedCode(): number {
+    return closedCodes[this.config.access]
   }
 
   get nextLogStartOffset(): number {
@@ -249,8 +268,8 @@ export class Partition {
     const { gate, commit } = this.shard
     const producers = this.replica.newestStateOf(producerId)
     if (producers.isStale(marker)) return false
-    // Every offset of a migrating topic belongs to a record of the source.
-    if (this.config.isMigrating) return producers.isInTransaction(producerId)
+    // Every offset of a copy belongs to a record of its source, and a fenced log must end where its last point does.
+    if (this.config.takesCopies || this.config.access === 'fenced') return producers.isInTransaction(producerId)
     if (producers.has(producerId)) return true
     if (gate.refusalOfProducer(this, producerId, 0, commit.steadyMs) !== tooManyProducers) return true
     // There is no space to remember this producer, so for a while no new producer may begin a transaction here.
@@ -260,7 +279,10 @@ export class Partition {
 
   private refusalOfChange(payloadBytes: number, origin: Origin): number {
     if (origin !== Origin.replication && this.servingEpoch < 0) return notLeader
-    if (origin === Origin.client && this.config.kind === 'streams') return errorTable.INVALID_REQUEST.code
+    if (origin === Origin.client && !this.config.takesCopies) {
+      if (this.config.access !== 'open') return this.closedCode
+      if (this.config.kind === 'streams') return errorTable.INVALID_REQUEST.code
+    }
     const { gate } = this.shard
     const refusal =
       origin === Origin.coordinator
@@ -278,9 +300,10 @@ export class Partition {
   private refusalOfBatch(batch: IncomingBatch): number {
     const { commit, gate } = this.shard
     const { bytes, view, at, lengthBytes } = batch
+    if (this.config.access !== 'open' && !isCopied(view, at, lengthBytes)) return this.closedCode
     const problem = admitBatch(bytes, view, at, lengthBytes, this.config, commit.nowMs, batch)
     if (problem !== 0) return problem
-    if (this.config.isMigrating && batchBaseOffset(view, at) !== this.logEndOffset) return refusalCode('misplaced')
+    if (this.config.takesCopies && batchBaseOffset(view, at) !== this.logEndOffset) return refusalCode('misplaced')
     const isClosed = batch.serial >= 0 && commit.steadyMs < this.closedToTransactionsUntilMs
     if (isClosed && !this.replica.newestStateOf(batch.producerId).has(batch.producerId)) return tooManyProducers
     return gate.refusalOfProducer(
@@ -386,7 +409,7 @@ export class Partition {
    * completion receives the log start offset.
    */
   deleteRecords(beforeOffset: number, completion: Completion, requestId: number): number {
-    const refusal = this.refusalOfChange(8, Origin.client)
+    const refusal = this.closedCode || this.refusalOfChange(8, Origin.client)
     if (refusal !== 0) return refusal
     const offset = beforeOffset === -1 ? this.highWatermark : beforeOffset
     if (!(offset >= 0 && offset <= this.highWatermark)) {
@@ -395,8 +418,18 @@ export class Partition {
       this.awaitAgreement(refusalOnceAgreed(completion, code, this.highWatermark), requestId, -1)
       return 0
     }
-    if (offset > this.nextLogStartOffset && !this.moveLogStart(offset)) return noJournalSpace
-    this.awaitAgreement(completion, requestId, this.nextLogStartOffset)
+    // A front end first moves the start of a tiered partition in the metadata. This shard has not seen that yet.
+    if (this.config.isTiered && offset > this.replica.archiveStart) return notLeader
+    return this.trim(offset, completion, requestId)
+  }
+
+  /** Like `deleteRecords`, without its checks. The archive worker calls it for the topics that it fills. */
+  trim(offset: number, completion: Completion, requestId: number): number {
+    const refusal = this.refusalOfChange(8, Origin.coordinator)
+    if (refusal !== 0) return refusal
+    const start = Math.min(offset, this.highWatermark)
+    if (start > this.nextLogStartOffset && !this.moveLogStart(start)) return noJournalSpace
+    this.awaitAgreement(completion, requestId, this.config.isTiered ? this.visibleStart : this.nextLogStartOffset)
     return 0
   }
 
@@ -573,7 +606,7 @@ export class Partition {
 
   /** Returns the figures that are shown to operators. */
   figures(): PartitionFigures {
-    const { logStartOffset, highWatermark, sizeBytes, appendedBytes, log, extents } = this
+    const { visibleStart: logStartOffset, highWatermark, sizeBytes, appendedBytes, log, extents } = this
     let oldestMs = log.oldestTimestamp
     // Until the first batch settles, the newest one stands in for the largest timestamp of the first segment.
     if (oldestMs < 0 && extents.settledCount < extents.count) oldestMs = extents.maxTimestampAt(extents.count - 1)

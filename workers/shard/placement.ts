@@ -14,6 +14,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { writeUint64LE } from '#core/base/bytes/int64.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { type TopicConfig, topicConfigOf } from '#core/base/config/topic-config.js'
+import { accessOf, regionOf } from '#core/cluster/metadata/archive-image.js'
 import { replicaRoleOf } from '#core/cluster/placement/replica-role.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { EntryType } from '#core/storage/journal/entry-format.js'
@@ -65,6 +66,7 @@ export class Placement {
   private image!: MetadataImage
   /** True when the open and unopened partitions are exactly those that the image assigns to this shard. */
   private isFollowed = false
+  private role = 'primary'
   /** The version of the last image that moved a partition from this shard to other brokers. */
   givenUpVersion = 0
 
@@ -79,6 +81,7 @@ export class Placement {
    */
   start(image: MetadataImage, shard: Shard): void {
     this.image = image
+    this.role = regionOf(image).role
     shard.gate.nextProducerId = image.nextProducerId
     shard.coordinators.follow(image)
     shard.gate.isInCluster = shard.sets !== undefined
@@ -115,7 +118,10 @@ export class Placement {
   private follow(image: MetadataImage, shard: Shard): boolean {
     shard.gate.nextProducerId = image.nextProducerId
     shard.coordinators.follow(image)
-    if (shard.sets?.beginImage(image) === true) for (const { topicId } of image.topics) this.changed.add(topicId)
+    const { role } = regionOf(image)
+    const isAllChanged = shard.sets?.beginImage(image) === true || role !== this.role
+    if (isAllChanged) for (const { topicId } of image.topics) this.changed.add(topicId)
+    this.role = role
     const topics = Array.from(this.changed).flatMap((topicId) => image.topicById(topicId) ?? [])
     const mayHaveLost = topics.length < this.changed.size || (shard.sets !== undefined && topics.length > 0)
     const left = mayHaveLost ? this.deleteGone(shard) : changesAtOnce
@@ -160,6 +166,7 @@ export class Placement {
         const { partitionId } = row
         if (shardOf(partitionId, this.options.shardCount) !== this.options.shard) continue
         const known = shard.partitions.get(partitionId)
+        known?.replica.setArchiveStart(topic.archive?.starts?.[row.partition] ?? -1)
         if (known !== undefined) this.reconfigure(shard, known, row, config)
         else if (!shard.unopened.has(partitionId) && holds(shard, topic, row)) missing.push({ topic, partition: row })
       }
@@ -198,12 +205,14 @@ export class Placement {
   }
 
   /** Returns the same object for equal entries, because thousands of topics use the defaults. */
-  private configOf({ configs }: TopicImage): TopicConfig {
-    const key = JSON.stringify(configs)
+  private configOf(topic: TopicImage): TopicConfig {
+    const { configs } = topic
+    const access = accessOf(this.image, topic)
+    const key = access + JSON.stringify(configs)
     let config = this.configs.get(key)
     if (config === undefined) {
       if (this.configs.size === rememberedConfigs) this.configs.clear()
-      this.configs.set(key, (config = topicConfigOf(configs)))
+      this.configs.set(key, (config = topicConfigOf(configs, access)))
     }
     return config
   }
@@ -224,6 +233,7 @@ export class Placement {
     const producers = new ProducerState().copyFrom(log.producers)
     const firstRing = isUnproven && row.setId === undefined ? shard.volatileRing : ring
     const partition = new Partition({ identity, config, log, producers, ring: firstRing }, shard)
+    partition.replica.setArchiveStart(topic.archive?.starts?.[row.partition] ?? -1)
     shard.sets?.place(partition)
     shard.partitions.set(ids.partitionId, partition)
     shard.board.note(partition)
@@ -258,7 +268,7 @@ export class Placement {
     }
     partition.reads.close(errorTable[isElsewhere ? 'NOT_LEADER_OR_FOLLOWER' : 'UNKNOWN_TOPIC_ID'].code)
     shard.coordinators.closed(partition)
-    shard.streams.close(partition)
+    shard.streams.closeForGood(partition)
     shard.sets?.remove(partition)
     shard.partitions.delete(partitionId)
     shard.commit.queueMetadataEntry(partition, EntryType.delete, versionPayload(image.version))

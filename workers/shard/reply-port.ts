@@ -275,7 +275,7 @@ export class ReplyPort {
     return count
   }
 
-  /** `states` is laid out as in UnreadReply. */
+  /** `states` is laid out as in UnreadReply, or holds a cut. */
   unread(requestId: number, states: Float64Array): void {
     const { statesAt } = UnreadReply
     const at = this.claim(ReplyType.unread, statesAt + states.length * 8, requestId, 0)
@@ -286,7 +286,7 @@ export class ReplyPort {
   /** `state` is undefined for an error. */
   describe(requestId: number, code: number, state: DescribedPartition | undefined): void {
     const at = this.claim(ReplyType.describe, DescribeReply.sizeBytes, requestId, code)
-    this.view.setFloat64(at + DescribeReply.logStartOffsetAt, state?.logStartOffset ?? -1, true)
+    this.view.setFloat64(at + DescribeReply.logStartOffsetAt, state?.visibleStart ?? -1, true)
     this.view.setFloat64(at + DescribeReply.highWatermarkAt, state?.highWatermark ?? -1, true)
     this.view.setFloat64(at + DescribeReply.sizeBytesAt, state?.sizeBytes ?? 0, true)
     this.view.setUint32(at + DescribeReply.segmentCountAt, state?.log.segmentCount ?? 0, true)
@@ -305,7 +305,7 @@ export class ReplyPort {
 }
 
 interface DescribedPartition {
-  readonly logStartOffset: number
+  readonly visibleStart: number
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly sizeBytes: number

@@ -50,7 +50,7 @@ export class RetentionCheck {
     try {
       const { segmentCount } = partition.log
       const retained = partition.log.retentionStart(nowMs, partition.highWatermark)
-      const start = Math.max(retained, streams.retentionStart(partition))
+      const start = shard.archive.allowedStart(partition, Math.max(retained, streams.retentionStart(partition)))
       const hasSealed = partition.log.segmentCount > segmentCount
       // The expired segment can be deleted only once the seal is synced.
       if (hasSealed) settler.volatileFlush.add(partition, 0)

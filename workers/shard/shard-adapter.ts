@@ -7,6 +7,7 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import {
   anySequenceAcks,
+  ArchiveRequest,
   CoordinateRequest,
   DeleteRecordsRequest,
   FetchRequest,
@@ -24,12 +25,14 @@ import {
   TakeAnswerRequest,
   UnreadRequest,
 } from '#core/threads/mailbox/shard-frames.js'
+import { archivePending, ArchiveStep } from '#core/threads/mailbox/archive-messages.js'
 import { latestStable } from '#core/storage/transactions/committed-reads.js'
 import { OffsetCompletion, ProduceCompletion, StableOffsetCompletion } from './completions.js'
 import { RequesterCache } from './requester-cache.js'
 import { ChangeFeed } from './change-feed.js'
 import { IncomingBatch } from './incoming-batch.js'
-import { latest, offsetForTime } from './offset-for-time.js'
+import { cutPartition } from './cut.js'
+import { latest, offsetForTimeInTiers } from './offset-for-time.js'
 import { noJournalSpace, Origin, type Partition } from './partition.js'
 import { ownerOf, type ReplyPort } from './reply-port.js'
 import type { Shard } from './shard.js'
@@ -224,6 +227,8 @@ export class ShardAdapter {
         return this.deleteRecords(frontEnd, requestId, partitionId)
       case RequestType.marker:
         return this.marker(frontEnd, requestId, partitionId)
+      case RequestType.archive:
+        return this.archive(frontEnd, requestId, partitionId)
       case RequestType.producers:
         this.producers(port, requestId, partitionId)
         return true
@@ -285,7 +290,7 @@ export class ShardAdapter {
     if (sinceOffset >= 0 && partition !== undefined && partition.servingEpoch >= 0) {
       if (conditions.mayHaveChanged(partition, batch, sinceOffset)) {
         conditions.hold(partition, view.getUint32(at + ProduceIfRequest.holdMsAt, true), steadyMs)
-        port.produce(requestId, errorTable.KEY_CHANGED.code, partition.logEndOffset, partition.logStartOffset, 0)
+        port.produce(requestId, errorTable.KEY_CHANGED.code, partition.logEndOffset, partition.visibleStart, 0)
         return true
       }
       if (conditions.holds(partition)) conditions.release(steadyMs)
@@ -311,7 +316,7 @@ export class ShardAdapter {
     }
     this.shard.metrics.produceError()
     const detail = partition === undefined ? -1 : batch.refusalDetail
-    if (answer !== undefined) port.produce(requestId, code, detail, partition?.logStartOffset ?? -1, 0)
+    if (answer !== undefined) port.produce(requestId, code, detail, partition?.visibleStart ?? -1, 0)
     return true
   }
 
@@ -346,11 +351,11 @@ export class ShardAdapter {
 
   private endOf(partitionId: number, offset: number, flags: number): PartitionEnd {
     const partition = this.partitionOf(partitionId)
-    if (partition === undefined || partition.servingEpoch < 0) {
+    if (partition === undefined || partition.servingEpoch < 0 || partition.config.access === 'restoring') {
       const code = partition === undefined ? this.unknownCode(partitionId) : notLeader
       return { partitionId, code, highWatermark: -1, lastStableOffset: -1, logStartOffset: -1, availableBytes: 0 }
     }
-    const { highWatermark, lastStableOffset, logStartOffset, reads } = partition
+    const { highWatermark, lastStableOffset, visibleStart: logStartOffset, reads } = partition
     const availableBytes = reads.availableBytes(offset, Number.POSITIVE_INFINITY, flags)
     return { partitionId, code: 0, highWatermark, lastStableOffset, logStartOffset, availableBytes }
   }
@@ -362,14 +367,17 @@ export class ShardAdapter {
     const fromOffset = bodyBytes < longBytes ? 0 : view.getFloat64(bodyPosition + fromOffsetAt, true)
     const partition = this.partitionOf(partitionId)
     if (partition === undefined) return port.offsets(requestId, this.unknownCode(partitionId), -1, -1)
+    if (partition.config.access === 'restoring') return port.offsets(requestId, partition.closedCode, -1, -1)
     if (timestamp === latest || timestamp === latestStable) {
       if (partition.servingEpoch < 0) return port.offsets(requestId, notLeader, -1, -1)
       const answer = timestamp === latest ? offset : stable
       if (partition.set !== undefined) return partition.awaitAgreement(answer, requestId, partition.logEndOffset)
     }
     try {
-      const found = offsetForTime(partition, timestamp, fromOffset)
-      port.offsets(requestId, 0, found.offset, found.timestamp, found.isRough)
+      const found = offsetForTimeInTiers(partition, this.shard.archive, timestamp, fromOffset)
+      if (found === 'pending') port.offsets(requestId, 0, -1, -archivePending)
+      else if (found === 'failed') port.offsets(requestId, errorTable.ARCHIVE_UNAVAILABLE.code, -1, -1)
+      else port.offsets(requestId, 0, found.offset, found.timestamp, found.isRough)
     } catch (error) {
       port.offsets(requestId, StreamBusError.from(error).code, -1, -1)
     }
@@ -389,9 +397,30 @@ export class ShardAdapter {
       : partition.deleteRecords(beforeOffset, offset, requestId)
     if (code === noJournalSpace) return false
     if (code === errorTable.OFFSET_OUT_OF_RANGE.code) {
-      port.offsets(requestId, code, partition.logStartOffset, partition.highWatermark)
+      port.offsets(requestId, code, partition.visibleStart, partition.highWatermark)
     } else if (code !== 0) port.offsets(requestId, code, -1, -1)
     return true
+  }
+
+  private archive({ port, offset }: FrontEnd, requestId: number, partitionId: number): boolean {
+    const { view, bodyPosition: at } = port.requests
+    const { shard } = this
+    const step = view.getUint32(at + ArchiveRequest.stepAt, true)
+    const partition = this.partitionOf(partitionId)
+    let code = 0
+    if (partition === undefined || shard.failure !== undefined) code = this.unknownCode(partitionId)
+    else if (partition.servingEpoch < 0 || shard.gate.isStopping) code = notLeader
+    else if (step === ArchiveStep.trim) {
+      code = partition.trim(view.getFloat64(at + ArchiveRequest.offsetAt, true), offset, requestId)
+    } else if (step === ArchiveStep.holdForks) {
+      shard.streams.forkHolds.begin(partition)
+      port.offsets(requestId, 0, -1, -1)
+    } else {
+      if (step === ArchiveStep.cutAndSync && !partition.isSynced) shard.settler.syncSoon(partition)
+      cutPartition(shard, partition, port, requestId)
+    }
+    if (code !== 0 && code !== noJournalSpace) port.offsets(requestId, code, -1, -1)
+    return code !== noJournalSpace
   }
 
   private marker({ port, offset }: FrontEnd, requestId: number, partitionId: number): boolean {
@@ -423,8 +452,12 @@ export class ShardAdapter {
       const from = at + offsetsAt + index * offsetBytes
       const partition = this.partitionOf(view.getUint32(from + idAt, true))
       if (partition === undefined) continue
-      const firstUnreadMs = timeOfUnread(partition, view.getFloat64(from, true))
-      states.set([partition.logStartOffset, partition.highWatermark, firstUnreadMs], index * 3)
+      const offset = Math.max(view.getFloat64(from, true), partition.visibleStart)
+      const firstUnreadMs =
+        offset < partition.logStartOffset
+          ? this.shard.archive.timeAt(partition, offset)
+          : timeOfUnread(partition, offset)
+      states.set([partition.visibleStart, partition.highWatermark, firstUnreadMs], index * 3)
     }
     port.unread(requestId, states)
   }

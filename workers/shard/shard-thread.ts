@@ -128,6 +128,7 @@ export class ShardThread {
       replication: this.replication,
       journalBytes: settings.journalMemory.byteLength,
     })
+    if (settings.config.archiveUrl !== '') opened.shard.archive.send = (question) => port.say(question)
     port.say({ kind: 'ready', commitLatencyMs: opened.commitLatencyMs })
     port.say({ kind: 'applied', version: image.version })
     const warn = (message: string): void => port.say({ kind: 'log', level: 'warn', message })
@@ -200,6 +201,12 @@ export class ShardThread {
       case 'compacted':
       case 'compactionFailed':
         return periodicTasks.compactor.receive(message)
+      case 'archivedEnds':
+      case 'chunkCached':
+      case 'chunkEvicted':
+      case 'archiveEnded':
+      case 'archiveAnswer':
+        return shard.archive.receive(message)
       case 'handOver':
         return shard.sets?.handOver()
       case 'settings':

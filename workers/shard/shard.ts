@@ -30,6 +30,7 @@ import { RetentionCheck } from './retention-check.js'
 import { ReplicaSets, type ReplicaSetsOptions } from './sets/replica-sets.js'
 import type { Settler } from './settler.js'
 import { ShardAdapter } from './shard-adapter.js'
+import { ShardArchive } from './shard-archive.js'
 import type { ShardGauges, ShardMetrics } from './shard-metrics.js'
 import { StreamHosts } from './stream-hosts.js'
 import type { SyncPort } from './sync-port.js'
@@ -78,6 +79,7 @@ export class Shard implements PartitionHost {
   readonly board: BoardUpdater
   readonly commit: OpenCommit
   readonly rewrites: RewriteCounter
+  readonly archive: ShardArchive
   readonly log: ShardOptions['log']
   readonly deadlines = new DeadlineHeap()
   readonly coordinators: Coordinators
@@ -112,6 +114,7 @@ export class Shard implements PartitionHost {
     const { gate, filler } = this
     const bypass = options.mayBypassJournal ? new JournalBypass(journal, volatileRing, settler) : undefined
     this.commit = new OpenCommit({ journal, volatileRing, filler, settler, metrics, gate, bypass })
+    this.archive = new ShardArchive(this.commit)
     this.coordinators = new Coordinators(this, options.machines, options.log)
     this.streams = new StreamHosts(this, options)
     this.sets = options.sets && new ReplicaSets(this, options.sets)
@@ -131,6 +134,7 @@ export class Shard implements PartitionHost {
     const synced = this.syncPort.drain((token, result, errno) => this.onSynced(token, result, errno))
     this.unopened.renewAllowance()
     const taken = this.adapter.drain()
+    this.streams.forkHolds.step()
     const isChecking = this.retention.step()
     if (this.mayCoordinate) this.coordinators.beforeCommit(this.adapter.isCaughtUp())
     // Readers don't wait for this turn's write.
@@ -208,7 +212,7 @@ export class Shard implements PartitionHost {
     if (this.commit.hasPartitions) return this.commit.steadyMs
     const coordinatorsMs = this.mayCoordinate ? this.coordinators.nextDeadlineMs : Number.POSITIVE_INFINITY
     const setsMs = this.sets?.nextDeadlineMs ?? Number.POSITIVE_INFINITY
-    const { holdEndMs } = this.adapter.conditions
+    const holdEndMs = Math.min(this.adapter.conditions.holdEndMs, this.streams.forkHolds.nextDeadlineMs)
     return Math.min(holdEndMs, this.deadlines.nextMs, this.settler.nextDeadlineMs, coordinatorsMs, setsMs)
   }
 

@@ -82,7 +82,7 @@ export class StreamHost implements StreamLog {
     }
     const batch = incoming.set(bytes, new DataView(bytes.buffer, bytes.byteOffset), 0, bytes.length)
     const refusal = cause === 'data' ? gate.refusalOfEntry(partition, bytes.length) : 0
-    const code = refusal || partition.append(batch, Origin.coordinator, undefined, 0)
+    const code = partition.closedCode || refusal || partition.append(batch, Origin.coordinator, undefined, 0)
     if (code === noJournalSpace) throw journalIsFull
     if (code !== 0) {
       metrics.produceError()

@@ -11,6 +11,7 @@ import { unpack } from '#core/coordinators/streams/packing.js'
 import { StreamCache } from '#core/coordinators/streams/stream-cache.js'
 import { requestLayout } from '#core/coordinators/streams/stream-messages.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
+import { ForkHolds } from './fork-holds.js'
 import type { Partition, PartitionHost } from './partition.js'
 import type { ReplyPort } from './reply-port.js'
 import type { ShardOptions } from './shard.js'
@@ -19,6 +20,7 @@ import { type HostContext, journalIsFull, StreamHost } from './stream-host.js'
 export class StreamHosts implements HostContext {
   readonly largestBatchBytes: number
   readonly cache: StreamCache
+  readonly forkHolds: ForkHolds
   /** Set before the first turn, except in tests that own the time. */
   clock: BrokerClock | undefined
   private readonly shard: PartitionHost
@@ -28,6 +30,7 @@ export class StreamHosts implements HostContext {
 
   constructor(shard: PartitionHost, { heapBytes, ports, log }: ShardOptions) {
     this.shard = shard
+    this.forkHolds = new ForkHolds(shard)
     this.logError = (message) => log('error', message)
     this.largestBatchBytes = ports[0]!.largestBatchBytes
     this.cache = new StreamCache(heapBytes * streamLimits.heapShare)
@@ -54,7 +57,10 @@ export class StreamHosts implements HostContext {
   /** Returns false if the request must wait for journal space. */
   take(partition: Partition, request: Uint8Array, port: ReplyPort, requestId: number): boolean {
     try {
-      this.hostOf(partition).take(unpack(requestLayout, request), port, requestId)
+      const unpacked = unpack(requestLayout, request)
+      const held = this.forkHolds.queueFor(partition, unpacked.command)
+      if (held === undefined) this.hostOf(partition).take(unpacked, port, requestId)
+      else held.push(this.take.bind(this, partition, request.slice(), port, requestId))
     } catch (error) {
       if (error === journalIsFull) return false
       if (!StreamBusError.is(error)) this.startOver(partition, error)
@@ -81,6 +87,12 @@ export class StreamHosts implements HostContext {
     this.shard.metrics.streams(total, this.cache.usedBytes)
   }
 
+  /** The partition is going away, so a step that was held must not reach it. */
+  closeForGood(partition: Partition): void {
+    partition.restrict('closed')
+    this.close(partition)
+  }
+
   close(partition: Partition): void {
     this.hosts.get(partition)?.machine.close()
     this.hosts.delete(partition)
@@ -102,6 +114,7 @@ export class StreamHosts implements HostContext {
     this.close(partition)
     const { name, config, servingEpoch } = partition
     if (config.kind !== 'streams') throw new StreamBusError('INVALID_REQUEST', `${name} doesn't hold streams`)
+    if (config.access === 'restoring') throw StreamBusError.fromCode(partition.closedCode, '')
     if (servingEpoch < 0) throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `the leader of ${name} is changing`)
     const host = new StreamHost(partition, this.shard, this)
     this.hosts.set(partition, host)

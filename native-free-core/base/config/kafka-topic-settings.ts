@@ -13,6 +13,7 @@ export interface KafkaSetting {
 
 const maxLong = '9223372036854775807'
 const off = { type: 'boolean', defaultValue: 'false', choices: ['true', 'false'] } as const
+const either = { type: 'boolean', choices: ['true', 'false'] } as const
 const throttledReplicas = { type: 'list', defaultValue: '' } as const
 /** Every thread keeps a topic's settings in memory. */
 const maxTextLength = 1024
@@ -34,8 +35,8 @@ export const kafkaTopicSettings: Readonly<Record<string, KafkaSetting>> = {
   'follower.replication.throttled.replicas': throttledReplicas,
   'index.interval.bytes': { type: 'int', min: 0 },
   'leader.replication.throttled.replicas': throttledReplicas,
-  'local.retention.bytes': { type: 'long', defaultValue: '-2', min: -2 },
-  'local.retention.ms': { type: 'long', defaultValue: '-2', min: -2 },
+  'local.retention.bytes': { type: 'long', min: -2 },
+  'local.retention.ms': { type: 'long', min: -2 },
   'max.compaction.lag.ms': { type: 'long', min: 1 },
   'max.message.bytes': { type: 'int', min: 0 },
   'message.timestamp.after.max.ms': { type: 'long', min: 0 },
@@ -45,10 +46,9 @@ export const kafkaTopicSettings: Readonly<Record<string, KafkaSetting>> = {
   'min.compaction.lag.ms': { type: 'long', min: 0 },
   'min.insync.replicas': { type: 'int', min: 1 },
   preallocate: off,
-  'remote.log.copy.disable': off,
-  'remote.log.delete.on.disable': off,
-  // Ignoring `true` would break a promise.
-  'remote.storage.enable': { type: 'boolean', defaultValue: 'false', choices: ['false'] },
+  'remote.log.copy.disable': either,
+  'remote.log.delete.on.disable': either,
+  'remote.storage.enable': either,
   'retention.bytes': { type: 'long' },
   'retention.ms': { type: 'long', min: -1 },
   'segment.bytes': { type: 'int', min: 1_048_576 },

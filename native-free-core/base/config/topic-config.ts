@@ -13,6 +13,8 @@ const dayMs = 86_400_000
 const most = Number.MAX_SAFE_INTEGER
 
 export const topicConfigTable = {
+  'backup.enable': choiceRow('true', ['true', 'false'],
+    'With archiveUrl: whether the topic is in backups and in the standby region. Kafka has no such setting.', false),
   'cleanup.policy': choiceRow('delete', ['delete', 'compact', 'compact,delete', 'delete,compact'],
     'What happens to old records: retention deletes them, compaction keeps the latest of each key, or both.', false),
   'delete.retention.ms': integerRow(dayMs, -1, most, 'ms',
@@ -25,6 +27,10 @@ export const topicConfigTable = {
     'The distance between two entries of a segment\'s index.', false),
   'key.index': choiceRow('none', ['none', 'latest', 'all'],
     'Which records can be found by their key: none, the latest of each key, or all. Kafka has no such setting.', false),
+  'local.retention.bytes': integerRow(-2, -2, most, 'bytes',
+    'With remote.storage.enable: how much of a partition stays on the brokers\' disks. -2: retention.bytes.', false),
+  'local.retention.ms': integerRow(-2, -2, most, 'ms',
+    'With remote.storage.enable: how long records stay on the brokers\' disks. -2: retention.ms.', false),
   'max.compaction.lag.ms': integerRow(most, 1, most, 'ms',
     'With compaction: the age at which a record is compacted, however little is new.', false),
   'kind': choiceRow('log', ['log', 'streams'],
@@ -50,6 +56,12 @@ export const topicConfigTable = {
   'min.insync.replicas': integerRow(1, 1, 16_384, 'count',
     'For tools that expect it. A majority of the copies always has a record before it is acknowledged; a larger '
     + 'value is refused.', false),
+  'remote.log.copy.disable': choiceRow('false', ['false', 'true'],
+    'With remote.storage.enable: no more records leave the disks early. Those in the archive stay readable.', false),
+  'remote.log.delete.on.disable': choiceRow('false', ['false', 'true'],
+    'Allows turning remote.storage.enable off, which deletes the records that are only in the archive.', false),
+  'remote.storage.enable': choiceRow('false', ['false', 'true'],
+    'Tiered storage: older records are only in the archive, and clients read them as usual. Needs archiveUrl.', false),
   'retention.bytes': integerRow(-1, -1, most, 'bytes',
     'The size of a partition above which its oldest segments are deleted. -1: no limit.', false),
   'retention.ms': integerRow(7 * dayMs, -1, most, 'ms',
@@ -63,23 +75,34 @@ export const topicConfigTable = {
 export type TopicConfigKey = keyof typeof topicConfigTable
 export const topicConfigRows: Readonly<Record<TopicConfigKey, ConfigRow>> = topicConfigTable
 
+/** Only an `open` topic takes writes from clients. While it is `restoring` or `standby`, the archive fills it. */
+export type TopicAccessState = 'open' | 'restoring' | 'standby' | 'fenced' | 'deleting'
+
 /** A topic's entries in force, under names that code can use. */
 export interface TopicConfig {
+  readonly access: TopicAccessState
+  /** It accepts only batches that name their offsets: see copied-batch.ts. */
+  readonly takesCopies: boolean
+  readonly isBackedUp: boolean
+  readonly isTiered: boolean
   readonly flush: 'commit' | 'interval' | 'os'
   readonly flushMs: number
   readonly indexIntervalBytes: number
   readonly kind: 'log' | 'streams'
   readonly maxMessageBytes: number
   readonly maxStreamsPerPrincipal: number
-  /** Always false while the topic is migrating, because copied records keep their timestamps. */
+  /** Always false while the topic takes copies, because copied records keep their timestamps. */
   readonly hasAppendTimes: boolean
   readonly timestampBeforeMaxMs: number
   readonly timestampAfterMaxMs: number
   /** A migrating topic accepts only copied batches and removes nothing by itself: the source decides what is kept. */
   readonly isMigrating: boolean
-  /** Both are -1 where `cleanup.policy` lacks `delete`. */
+  /** For the brokers' disks. Both are -1 where `cleanup.policy` lacks `delete`. */
   readonly retentionBytes: number
   readonly retentionMs: number
+  /** For the disks and the archive together, if the topic is tiered. */
+  readonly totalRetentionBytes: number
+  readonly totalRetentionMs: number
   readonly segmentBytes: number
   readonly segmentIndexBytes: number
   readonly segmentMs: number
@@ -132,7 +155,8 @@ function checkEntry(name: string, text: string): void {
   const row = topicRowOf(name)
   const ofKafka = kafkaSettingOf(name)
   if (row !== undefined && isValueOf(row, text)) return
-  if (ofKafka !== undefined && (row === undefined || row.type === 'integer') && isKafkaValue(ofKafka, text)) return
+  if (ofKafka !== undefined && (row?.type !== 'choice' || ofKafka.type === 'boolean') && row?.type !== 'ratio'
+    && isKafkaValue(ofKafka, text)) return
   const expected = row === undefined ? kafkaExpectationOf(ofKafka!) : expectationOf(row)
   throw new StreamBusError('INVALID_CONFIG', `topic configuration ${name} is "${text}"; expected ${expected}`)
 }
@@ -178,24 +202,53 @@ export function isMigrating(entries: Readonly<Record<string, string>>): boolean 
   return entries['migrating'] === 'true'
 }
 
+/** Kafka accepts its booleans in either case. */
+export function isOn(text: string | undefined): boolean {
+  return text?.toLowerCase() === 'true'
+}
+
+export function isTiered(entries: Readonly<Record<string, string>>): boolean {
+  return isOn(entries['remote.storage.enable'])
+}
+
+export function isBackedUp(entries: Readonly<Record<string, string>>): boolean {
+  return entries['backup.enable'] !== 'false'
+}
+
 /** The typed form. Throws INVALID_CONFIG like validateTopicConfig. */
-export function topicConfigOf(entries: Readonly<Record<string, string>> = {}): TopicConfig {
+export function topicConfigOf(
+  entries: Readonly<Record<string, string>> = {},
+  access: TopicAccessState = 'open',
+): TopicConfig {
   validateTopicConfig(entries)
   const all = effectiveTopicConfig(entries)
   const number = (name: TopicConfigKey): number => Number(all[name])
   const hasRetention = all['cleanup.policy'] !== 'compact' && !isMigrating(entries)
+  const takesCopies = access === 'open' ? isMigrating(entries) : access === 'restoring' || access === 'standby'
+  const total = (name: TopicConfigKey): number => (hasRetention ? number(name) : -1)
+  const local = (name: 'retention.bytes' | 'retention.ms'): number => {
+    const own = isTiered(entries) && !isOn(all['remote.log.copy.disable']) ? number(`local.${name}`) : -1
+    return own >= 0 && (total(name) < 0 || own < total(name)) ? own : total(name)
+  }
   return {
-    flush: all['flush'] as TopicConfig['flush'],
+    access,
+    takesCopies,
+    isBackedUp: isBackedUp(entries),
+    isTiered: isTiered(entries),
+    // What the archive has filled in counts as done, so it must survive a power cut.
+    flush: takesCopies && access !== 'open' ? 'commit' : all['flush'] as TopicConfig['flush'],
     flushMs: number('flush.ms'),
     indexIntervalBytes: number('index.interval.bytes'),
     kind: holdsStreams(entries) ? 'streams' : 'log',
     maxStreamsPerPrincipal: number('max.streams.per.principal'),
     maxMessageBytes: number('max.message.bytes'),
-    hasAppendTimes: all['message.timestamp.type'] === 'LogAppendTime' && !isMigrating(entries),
+    hasAppendTimes: all['message.timestamp.type'] === 'LogAppendTime' && !takesCopies,
     timestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: number('message.timestamp.after.max.ms'),
-    retentionBytes: hasRetention ? number('retention.bytes') : -1,
-    retentionMs: hasRetention ? number('retention.ms') : -1,
+    retentionBytes: local('retention.bytes'),
+    retentionMs: local('retention.ms'),
+    totalRetentionBytes: total('retention.bytes'),
+    totalRetentionMs: total('retention.ms'),
     segmentBytes: number('segment.bytes'),
     segmentIndexBytes: number('segment.index.bytes'),
     segmentMs: number('segment.ms'),

@@ -3,7 +3,7 @@
  * decreases, so the broker that proposes a command can decide.
  * Runs on: main. Touches: nothing.
  */
-import { effectiveTopicConfig } from '#core/base/config/topic-config.js'
+import { effectiveTopicConfig, isTiered } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { MetadataCommand } from './metadata-command.js'
 import type { MetadataImage } from './metadata-image.js'
@@ -24,7 +24,7 @@ const settingsOfLevel1 = new Set([
   'segment.ms',
 ])
 
-const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10' }
+const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14' }
 
 export function hasTransactions({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 3
@@ -38,7 +38,7 @@ export function requireLevel2(image: MetadataImage, what: string): void {
   requireLevel(image, 2, what)
 }
 
-export function requireLevel({ cluster, brokers }: MetadataImage, level: 2 | 3 | 4, what: string): void {
+export function requireLevel({ cluster, brokers }: MetadataImage, level: 2 | 3 | 4 | 5, what: string): void {
   if (cluster === undefined || cluster.featureLevel >= level) return
   const old = brokers.filter(({ featureLevel = 0 }) => featureLevel < level).map(({ brokerId }) => brokerId)
   const release = releaseOfLevel[level]
@@ -61,7 +61,9 @@ export function inKnownSpelling(image: MetadataImage, command: MetadataCommand):
 export function checkFeatureLevel(image: MetadataImage, command: MetadataCommand): void {
   if (command.type === 'addPartitions') requireLevel2(image, 'adding partitions')
   if ('assignment' in command || 'assignments' in command) requireLevel(image, 4, 'assigning partitions to brokers')
+  if (command.type === 'noteArchive' || command.type === 'markTopic') requireLevel(image, 5, 'the archive')
   if (!('configs' in command)) return
+  if ('backup.enable' in command.configs || isTiered(command.configs)) requireLevel(image, 5, 'the archive')
   if ('migrating' in command.configs) requireLevel(image, 3, 'a migration')
   const inForce = effectiveTopicConfig(command.configs)
   for (const [name, text] of Object.entries(command.configs)) {

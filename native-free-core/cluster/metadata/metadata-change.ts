@@ -5,6 +5,7 @@
  * Between threads, changes travel as JSON: a new topic of 10 partitions takes about 350 bytes.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { ArchiveImage } from './archive-image.js'
 import type { ClusterImage } from '../placement/cluster-image.js'
 import {
   type BrokerImage,
@@ -25,6 +26,7 @@ export interface MetadataChange {
   /** A topic that is new or has new config entries. */
   readonly topic?: TopicImage
   readonly cluster?: ClusterImage
+  readonly archive?: ArchiveImage
   /** Partitions whose set, broker or move has changed. */
   readonly moved?: readonly { readonly topicId: Uuid; readonly partitions: readonly PartitionImage[] }[]
   readonly deletedTopic?: Uuid

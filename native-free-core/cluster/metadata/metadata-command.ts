@@ -13,6 +13,8 @@ import { isCount, listOf } from '#core/base/text/json-shape.js'
 import { areAssignments, areSteps, type PlacementCommand } from '../placement/placement-commands.js'
 import { checkTopicSettingName, validateTopicConfig } from '#core/base/config/topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ArchiveCommand, OfArchivist } from './archive-commands.js'
+import type { TopicArchive } from './archive-image.js'
 import { type BrokerCommand, type JoinBroker, registrationShape, type RenewBroker } from './broker-commands.js'
 import { isReservedTopicName } from './internal-topics.js'
 import { checkTopicName } from './topic-name.js'
@@ -40,6 +42,8 @@ export interface CreateTopic {
   /** In a cluster: the brokers that an operator has chosen for each new partition, with its leader first. */
   readonly assignment?: readonly (readonly number[])[]
   readonly configs: Readonly<Record<string, string>>
+  /** Only from the archivist. */
+  readonly archive?: TopicArchive
 }
 
 /** A topic of the broker itself, which no client may write, change or delete. See internal-topics.ts. */
@@ -90,24 +94,38 @@ export interface ForgetDeletedTopics {
   readonly imageVersion: number
 }
 
-export type MetadataCommand =
-  | RegisterBroker
-  | BrokerCommand
-  | CreateTopic
-  | CreateInternalTopic
-  | DeleteTopic
-  | AlterTopicConfig
-  | AddPartitions
-  | AllocateProducerIds
-  | ForgetDeletedTopics
-  | PlacementCommand
+export type MetadataCommand = OfArchivist &
+  (
+    | ArchiveCommand
+    | RegisterBroker
+    | BrokerCommand
+    | CreateTopic
+    | CreateInternalTopic
+    | DeleteTopic
+    | AlterTopicConfig
+    | AddPartitions
+    | AllocateProducerIds
+    | ForgetDeletedTopics
+    | PlacementCommand
+  )
 
 export const maxPartitionsPerTopic = 10_000
 export const maxProducerIdsPerBlock = 1_000_000
 /** A command of this size fits several times into a quarter of the smallest metadata log. */
 export const maxCommandBytes = 64 * 1024
 
-type FieldType = 'count' | 'text' | 'uuid' | 'texts' | 'text?' | 'uuid?' | 'counts?' | 'lists' | 'steps' | 'assignments'
+type FieldType =
+  | 'count'
+  | 'text'
+  | 'uuid'
+  | 'texts'
+  | 'text?'
+  | 'uuid?'
+  | 'counts?'
+  | 'lists'
+  | 'steps'
+  | 'assignments'
+  | 'object?'
 
 const target = { name: 'text?', topicId: 'uuid?' } as const
 const newTopic = {
@@ -117,6 +135,7 @@ const newTopic = {
   replicationFactor: 'count',
   configs: 'texts',
   downBrokers: 'counts?',
+  archive: 'object?',
 } as const
 
 /** The shape of each command, version 1. */
@@ -138,6 +157,9 @@ const shapes: Readonly<Record<MetadataCommand['type'], Readonly<Record<string, F
   rebalance: {},
   wantCopies: { topicId: 'uuid', replicationFactor: 'count' },
   assignPartitions: { assignments: 'assignments' },
+  noteArchive: { parent: 'text?', point: 'object?', plan: 'object?' },
+  markTopic: { topicId: 'uuid', marks: 'object?' },
+  moveArchiveStarts: { topicId: 'uuid', starts: 'lists' },
 }
 
 const shapesByVersion: readonly Partial<typeof shapes>[] = [
@@ -216,6 +238,8 @@ function hasType(value: unknown, expected: FieldType): boolean {
       return listOf(listOf(isCount))(value)
     case 'assignments':
       return areAssignments(value)
+    case 'object?':
+      return value === undefined || value === null || isObject(value)
   }
 }
 
@@ -230,6 +254,7 @@ const expectations: Readonly<Record<FieldType, string>> = {
   steps: 'steps of the planner',
   lists: 'lists of broker ids',
   assignments: 'partition ids with their brokers',
+  'object?': 'an object or nothing',
 }
 
 function wrongField(type: string, field: string, value: unknown, expected: FieldType): StreamBusError {
@@ -268,6 +293,9 @@ export function checkCommand(command: MetadataCommand): void {
     case 'rebalance':
     case 'wantCopies':
     case 'assignPartitions':
+    case 'noteArchive':
+    case 'markTopic':
+    case 'moveArchiveStarts':
       // These can only be checked against the image.
       return
   }

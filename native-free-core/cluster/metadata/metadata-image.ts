@@ -7,15 +7,17 @@
  * An image is encoded as UTF-8 JSON whose first field is the format. A topic may have 10,000 partitions, so each is a
  * row [partitionId, leader, leaderEpoch, replicas, isr] whose index is the partition number. Format 2 has internal
  * topics. An image without them is written as format 1, which releases up to 0.5 read. Format 3 is for clusters: a row
- * may have a sixth field.
+ * may have a sixth field. Format 4 is written once the archive has left anything in the image.
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { ClusterImage, PartitionMove } from '../placement/cluster-image.js'
 import { assert } from '#core/base/errors/assert.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { ArchiveImage, TopicArchive } from './archive-image.js'
 import type { MetadataChange } from './metadata-change.js'
 
-export const imageFormat = 3
+export const imageFormat = 4
+const formatWithoutArchive = 3
 const formatWithoutCluster = 2
 const formatWithoutInternalTopics = 1
 
@@ -78,6 +80,7 @@ export interface TopicImage {
   readonly isInternal?: boolean
   /** The number of copies that an operator last asked for. The planner moves partitions until they have it. */
   readonly wantedFactor?: number
+  readonly archive?: TopicArchive
 }
 
 export interface DeletedTopic {
@@ -92,6 +95,7 @@ export interface ImageContent {
   readonly clusterId: Uuid
   /** Undefined for a standalone broker. */
   readonly cluster?: ClusterImage | undefined
+  readonly archive?: ArchiveImage | undefined
   /** Sorted by broker id. */
   readonly brokers: readonly BrokerImage[]
   /** In order of creation. */
@@ -125,6 +129,7 @@ export interface PartitionPlace {
 export class MetadataImage implements ImageContent {
   readonly clusterId: Uuid
   private clusterPart: ClusterImage | undefined
+  private archivePart: ArchiveImage | undefined
   private newestVersion: number
   private partitionIdLimit: number
   private producerIdLimit: number
@@ -140,6 +145,7 @@ export class MetadataImage implements ImageContent {
   constructor(content: ImageContent) {
     this.clusterId = content.clusterId
     this.clusterPart = content.cluster
+    this.archivePart = content.archive
     this.newestVersion = content.version
     this.partitionIdLimit = content.nextPartitionId
     this.producerIdLimit = content.nextProducerId
@@ -150,6 +156,10 @@ export class MetadataImage implements ImageContent {
 
   get cluster(): ClusterImage | undefined {
     return this.clusterPart
+  }
+
+  get archive(): ArchiveImage | undefined {
+    return this.archivePart
   }
 
   get version(): number {
@@ -197,13 +207,15 @@ export class MetadataImage implements ImageContent {
     const topics = Array.from(this.byId.values(), encodeTopic)
     const hasInternal = topics.some(({ isInternal }) => isInternal === true)
     const formatAlone = hasInternal ? formatWithoutCluster : formatWithoutInternalTopics
+    const hasArchive = this.archive !== undefined || topics.some(({ archive }) => archive !== undefined)
     const encoded: EncodedImage = {
-      format: this.cluster === undefined ? formatAlone : imageFormat,
+      format: hasArchive ? imageFormat : this.cluster === undefined ? formatAlone : formatWithoutArchive,
       version: this.version,
       clusterId: this.clusterId,
       nextPartitionId: this.nextPartitionId,
       nextProducerId: this.nextProducerId,
       cluster: this.cluster,
+      archive: this.archive,
       brokers: this.brokers,
       topics,
       deletedTopics: this.deletedTopics.map(({ topicId, version }) => [topicId, version]),
@@ -226,6 +238,7 @@ export class MetadataImage implements ImageContent {
     this.partitionIdLimit = change.nextPartitionId ?? this.partitionIdLimit
     this.producerIdLimit = change.nextProducerId ?? this.producerIdLimit
     this.clusterPart = change.cluster ?? this.clusterPart
+    this.archivePart = change.archive ?? this.archivePart
     for (const { topicId, partitions } of change.moved ?? []) this.putPartitions(topicId, partitions)
     if (change.broker !== undefined) this.putBroker(change.broker)
     if (change.removedBroker !== undefined) this.removeBroker(change.removedBroker)
@@ -308,14 +321,22 @@ export class MetadataImage implements ImageContent {
 }
 
 export function encodeTopic(topic: TopicImage): EncodedTopic {
-  const { topicId, name, configs, partitions, isInternal, wantedFactor } = topic
+  const { topicId, name, configs, partitions, isInternal, wantedFactor, archive } = topic
   const rows = partitions.map((partition): PartitionRow => {
     const { partitionId, leader, leaderEpoch, replicas, isr, setId, move, isLost, assigned, wanted } = partition
     const row = [partitionId, leader, leaderEpoch, replicas, isr] as const
     if ((setId ?? move ?? isLost ?? assigned ?? wanted) === undefined) return row
     return [...row, { setId, move, isLost, assigned, wanted } as PartitionHome]
   })
-  return { topicId, name, configs, partitions: rows, ...markOf(isInternal), ...wishOf(wantedFactor) }
+  return {
+    topicId,
+    name,
+    configs,
+    partitions: rows,
+    ...markOf(isInternal),
+    ...wishOf(wantedFactor),
+    ...(archive && { archive }),
+  }
 }
 
 /** Ordinary topics omit the field, so that they encode to the same bytes as in earlier releases. */
@@ -328,7 +349,7 @@ function wishOf(wantedFactor: number | undefined): { wantedFactor?: number } {
 }
 
 export function decodeTopic(topic: EncodedTopic): TopicImage {
-  const { topicId, name, configs, partitions: rows, isInternal, wantedFactor } = topic
+  const { topicId, name, configs, partitions: rows, isInternal, wantedFactor, archive } = topic
   const partitions = rows.map(([partitionId, leader, leaderEpoch, replicas, isr, home], partition) => ({
     partition,
     partitionId,
@@ -338,7 +359,15 @@ export function decodeTopic(topic: EncodedTopic): TopicImage {
     isr,
     ...home,
   }))
-  return { topicId, name, configs, partitions, ...markOf(isInternal), ...wishOf(wantedFactor) }
+  return {
+    topicId,
+    name,
+    configs,
+    partitions,
+    ...markOf(isInternal),
+    ...wishOf(wantedFactor),
+    ...(archive && { archive }),
+  }
 }
 
 const decoder = new TextDecoder('utf-8', { fatal: true })
@@ -357,7 +386,9 @@ function readEncoded(bytes: Uint8Array): EncodedImage {
       `a metadata image has format ${format}; this version reads ${imageFormat}`,
     )
   }
-  const isKnown = format === imageFormat || format === formatWithoutCluster || format === formatWithoutInternalTopics
+  const isKnown = [imageFormat, formatWithoutArchive, formatWithoutCluster, formatWithoutInternalTopics].includes(
+    format!,
+  )
   if (!isKnown || !Array.isArray(value?.topics) || !Array.isArray(value.deletedTopics)) {
     throw new StreamBusError('INVALID_REQUEST', `JSON of ${bytes.length} bytes is not a metadata image`)
   }

@@ -7,8 +7,9 @@ import { applyPlacement } from '../placement/apply-placement.js'
 import { whyNotAssignable } from '../placement/assignments.js'
 import { checkTopicCopies, checkCopies } from '../placement/copy-rules.js'
 import { type NewPartitions, placeTopic } from '../placement/place-topic.js'
-import { checkCompactionLags } from '#core/base/config/topic-config.js'
+import { checkCompactionLags, isTiered } from '#core/base/config/topic-config.js'
 import { checkTopicKind } from '#core/base/config/topic-kind.js'
+import { checkTiering } from '#core/base/config/topic-tiering.js'
 import { assert } from '#core/base/errors/assert.js'
 import { type ErrorName, errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -25,6 +26,7 @@ import {
   parseCommand,
   type RegisterBroker,
 } from './metadata-command.js'
+import { archiveChangeOf, checkRegion, type OfArchivist } from './archive-commands.js'
 import { brokerChangeOf } from './broker-commands.js'
 import type { MetadataChange } from './metadata-change.js'
 import type { MetadataImage, PartitionImage, TopicImage } from './metadata-image.js'
@@ -39,6 +41,7 @@ export type CommandValue =
   /** The number of deleted topics whose ids were dropped. */
   | { readonly forgottenTopics: number }
   | { readonly placementVersion: number }
+  | { readonly archiveVersion: number }
 
 export type CommandResult =
   | { readonly ok: true; readonly value: CommandValue }
@@ -80,7 +83,13 @@ export class MetadataState {
   }
 
   private execute(command: MetadataCommand, index: number): CommandValue {
+    checkRegion(this.image, command)
     switch (command.type) {
+      case 'noteArchive':
+      case 'markTopic':
+      case 'moveArchiveStarts':
+        this.change(index, archiveChangeOf(this.image, command))
+        return { archiveVersion: index }
       case 'registerBroker':
         return this.registerBroker(command, index)
       case 'joinBroker':
@@ -128,10 +137,11 @@ export class MetadataState {
     }
     const { partitions, ...placed } = this.newPartitions(name, command, index)
     checkTopicKind(name, configs)
+    checkTiering(name, configs)
     checkCopies(command, this.image.cluster === undefined ? 1 : command.replicationFactor)
     checkCompactionLags(configs)
     const mark = command.type === 'createInternalTopic' ? { isInternal: true } : {}
-    const topic = { topicId, name, configs, partitions, ...mark }
+    const topic = { topicId, name, configs, partitions, ...mark, ...(command.archive && { archive: command.archive }) }
     this.nameByCollisionKey.set(collisionKeyOf(name), name)
     this.change(index, { topic, ...placed })
     return { topicId, name }
@@ -205,15 +215,18 @@ export class MetadataState {
     return { topicId, name }
   }
 
-  private alterTopicConfig(command: AlterTopicConfig, index: number): CommandValue {
+  private alterTopicConfig(command: AlterTopicConfig & OfArchivist, index: number): CommandValue {
     const topic = this.findTopic(command)
     const merged = Object.entries({ ...topic.configs, ...command.configs }).filter(([, text]) => text !== '')
     const configs = Object.fromEntries(merged)
     checkTopicKind(topic.name, configs, topic.configs)
+    // A standby follows a change that its primary has checked.
+    checkTiering(topic.name, configs, command.archiveRevision === undefined ? topic.configs : configs)
     checkCompactionLags(configs)
     checkTopicCopies(this.image, { ...topic, configs })
     if (JSON.stringify(configs) !== JSON.stringify(topic.configs)) {
-      this.change(index, { topic: { ...topic, configs } })
+      const untiered = topic.archive && !isTiered(configs) && { archive: { ...topic.archive, starts: undefined } }
+      this.change(index, { topic: { ...topic, configs, ...untiered } })
     }
     return { topicId: topic.topicId, name: topic.name }
   }

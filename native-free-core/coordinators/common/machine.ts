@@ -12,6 +12,7 @@
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { ArchiveImage } from '#core/cluster/metadata/archive-image.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Grant } from './grant.js'
 
@@ -101,6 +102,7 @@ export interface Machine {
 /** The topics that currently exist. */
 export interface TopicView {
   readonly topics: readonly TopicImage[]
+  readonly archive?: ArchiveImage | undefined
   topicByName(name: string): TopicImage | undefined
   topicById(topicId: Uuid): TopicImage | undefined
 }

@@ -23,6 +23,8 @@ import type { Effects, Machine, MachineReply, MachineRequest, TopicView, WalkedS
 import { partialDescriptionApi, partialDescriptionRequest } from '../common/partial-description.js'
 import { encode } from '../common/shapes.js'
 import type { SharedBudget } from '../common/shared-budget.js'
+import { roleText } from '#core/cluster/metadata/archive-commands.js'
+import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { type RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
@@ -47,7 +49,19 @@ import { refusals } from './refusals.js'
 import { sweep, sweepIntervalMs } from './expiry-sweep.js'
 import { TransactionRequests } from './transaction-requests.js'
 
-const { commitOffsets, endOffsets, fetchStableOffsets: stableOffsets } = transactionMessages
+const { commitOffsets, endOffsets, restoreOffsets, fetchStableOffsets: stableOffsets } = transactionMessages
+/** The messages that a standby and a fenced cluster answer. */
+const outsidePrimary: ReadonlySet<number> = new Set([
+  codecs.Api.FetchOffsets,
+  codecs.Api.DescribeGroup,
+  codecs.Api.ListGroups,
+  codecs.Api.LeaveGroup,
+  partialDescriptionApi,
+  groupProgressApi,
+  endOffsets.api,
+  restoreOffsets.api,
+  stableOffsets.api,
+])
 const maxListedGroups = 1000
 const nothing = new Uint8Array(0)
 /** An empty array. */
@@ -216,7 +230,13 @@ export class GroupCoordinator implements Machine {
   private answer(request: MachineRequest): Uint8Array | undefined {
     const { members, offsets, transactions } = this
     const body = new ByteReader(request.body)
+    const { role } = regionOf(this.topics)
+    if (role !== 'primary' && !outsidePrimary.has(request.api)) {
+      throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(role)}; groups run in the primary region`)
+    }
     switch (request.api) {
+      case restoreOffsets.api:
+        return encode(restoreOffsets.response, { problems: offsets.store(request, restoreOffsets.request.read(body)) })
       case codecs.Api.AdvanceOffsets:
       case codecs.Api.CommitOffsets: {
         const problems = offsets.commit(request, codecs.readCommitOffsetsRequest(body))

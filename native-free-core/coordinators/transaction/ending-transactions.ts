@@ -13,7 +13,16 @@ interface EndingTransaction {
   readonly sinceMs: number
   /** When its pending markers are due to be handed out. */
   dueMs: number
+  /** Some of its markers may have been written. */
+  hasBegun: boolean
   waiters: { readonly untilMs: number; readonly wake: Waiter }[]
+}
+
+/** While it lasts, each transaction has all of its markers or none, once `onDrained` has been called. */
+interface Hold {
+  readonly id: number
+  readonly untilMs: number
+  onDrained: ((isDrained: boolean) => void) | undefined
 }
 
 /** Well below the time after which a broker gives up on a forwarded request. */
@@ -27,9 +36,45 @@ const partitionsPerAnswer = 4096
 export class EndingTransactions {
   private readonly endings = new Map<Transaction, EndingTransaction>()
   private taker: ((dueMarkers: PendingMarkers[]) => void) | undefined
+  private hold: Hold | undefined
 
   add(transaction: Transaction, steadyMs: number): void {
-    this.endings.set(transaction, { sinceMs: steadyMs, dueMs: steadyMs, waiters: [] })
+    this.endings.set(transaction, { sinceMs: steadyMs, dueMs: steadyMs, hasBegun: false, waiters: [] })
+  }
+
+  /** Exempts the present endings from holds. A coordinator that has just loaded can't know which of them have begun. */
+  beginAll(): void {
+    for (const ending of this.endings.values()) ending.hasBegun = true
+  }
+
+  /** Calls `onDrained` when the endings that have begun are over, or with false if they take too long. */
+  beginHold(id: number, steadyMs: number, forMs: number, onDrained: (isDrained: boolean) => void): void {
+    this.endHold()
+    // An ending that is stuck would make every hold last as long as it may.
+    const isStuck = [...this.endings.values()].some(({ hasBegun, sinceMs }) => hasBegun && sinceMs + forMs < steadyMs)
+    if (isStuck) onDrained(false)
+    else this.hold = { id, untilMs: steadyMs + forMs, onDrained }
+  }
+
+  /** Returns whether that hold has lasted. */
+  release(id: number): boolean {
+    if (this.hold?.id !== id) return false
+    const wasDrained = this.hold.onDrained === undefined
+    this.endHold()
+    return wasDrained
+  }
+
+  private endHold(): void {
+    this.hold?.onDrained?.(false)
+    this.hold = undefined
+  }
+
+  private reviewHold(steadyMs: number): void {
+    const { hold } = this
+    if (hold !== undefined && hold.untilMs <= steadyMs) return this.endHold()
+    if (hold?.onDrained === undefined || [...this.endings.values()].some(({ hasBegun }) => hasBegun)) return
+    hold.onDrained(true)
+    hold.onDrained = undefined
   }
 
   /** Calls `wake` when the transaction is over, or after a second. */
@@ -59,10 +104,13 @@ export class EndingTransactions {
   /** Does what is due, and returns the time of the next deadline. */
   review(steadyMs: number): number {
     const dueMarkers: PendingMarkers[] = []
-    let [nextMs, partitionCount] = [Number.POSITIVE_INFINITY, 0]
+    this.reviewHold(steadyMs)
+    let [nextMs, partitionCount] = [this.hold?.untilMs ?? Number.POSITIVE_INFINITY, 0]
     for (const [transaction, ending] of this.endings) {
       while ((ending.waiters[0]?.untilMs ?? Number.POSITIVE_INFINITY) <= steadyMs) ending.waiters.shift()!.wake(false)
-      if (this.taker !== undefined && ending.dueMs <= steadyMs && partitionCount < partitionsPerAnswer) {
+      const isDue = ending.dueMs <= steadyMs && (ending.hasBegun || this.hold === undefined)
+      if (this.taker !== undefined && isDue && partitionCount < partitionsPerAnswer) {
+        ending.hasBegun = true
         dueMarkers.push(transaction.pendingMarkers)
         partitionCount += transaction.partitionIds.size + 16 + transaction.id.length / 16
         ending.dueMs = steadyMs + lostAfterMs

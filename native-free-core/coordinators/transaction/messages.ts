@@ -81,6 +81,13 @@ const messages = {
     request: struct({ after: i64, producerId: i64, visible: grant, onlyUnfinished: bool }),
     response: struct({ transactions: list(description), next: i64 }),
   },
+  /**
+   * For a cut of the archive: holds back the markers of transactions that have none yet, and answers when the others
+   * have all of theirs. With `endsAll` it first aborts the open transactions, and holds back nothing that is decided.
+   */
+  hold: { api: 0x1_0208, request: struct({ id: i64, forMs: i32, endsAll: bool }), response: bool },
+  /** Answers whether that hold has lasted until now. */
+  release: { api: 0x1_0209, request: struct({ id: i64 }), response: bool },
 
   // The remaining messages go to group coordinators.
   commitOffsets: {
@@ -95,6 +102,12 @@ const messages = {
     response: { read: codecs.readCommitOffsetsResponse, write: codecs.writeCommitOffsetsResponse },
   },
   endOffsets: { api: 0x1_0211, request: struct({ producerId: i64, serial: i32, isCommit: bool }), response: nothing },
+  /** For a restore: sets offsets, even if the group has members or the cluster is a standby. */
+  restoreOffsets: {
+    api: 0x1_0213,
+    request: { read: codecs.readCommitOffsetsRequest, write: codecs.writeCommitOffsetsRequest },
+    response: { read: codecs.readCommitOffsetsResponse, write: codecs.writeCommitOffsetsResponse },
+  },
   /** The committed offsets, and the partitions for which an open transaction has a newer one. */
   fetchStableOffsets: {
     api: 0x1_0212,

@@ -21,7 +21,18 @@ import { lastEpoch, nobody, type ProducerEpoch, Transaction } from './transactio
 import type { TransactionBudget } from './transaction-budget.js'
 import { TransactionStore } from './transaction-store.js'
 
-const names = ['init', 'join', 'end', 'abort', 'describe', 'list', 'takePendingMarkers', 'marked'] as const
+const names = [
+  'init',
+  'join',
+  'end',
+  'abort',
+  'describe',
+  'list',
+  'takePendingMarkers',
+  'marked',
+  'hold',
+  'release',
+] as const
 type Name = (typeof names)[number]
 
 /** A request. Its handler replies now or later, or throws before it has changed anything. */
@@ -46,6 +57,7 @@ const maxSavedBytes = 32 * 1024
 const maxDescribedBytes = 256 * 1024
 /** A transaction may have this many partitions however full the shard is. */
 const fewPartitions = 16
+const abortsPerHold = 16
 
 export class TransactionCoordinator implements Machine, Handlers {
   nextDeadlineMs = never
@@ -141,6 +153,7 @@ export class TransactionCoordinator implements Machine, Handlers {
       if (state === 'open') this.setDeadline(transaction, leftMs)
       if (transaction.isEnding) this.endings.add(transaction, steadyMs)
     }
+    this.endings.beginAll()
     this.planExpiry()
     this.wakeAt(this.nextExpiryMs)
   }
@@ -340,6 +353,20 @@ export class TransactionCoordinator implements Machine, Handlers {
     transaction.marked(partitionIds)
     if (transaction.partitionIds.size === 0) this.setDeadline(transaction, saveAfterMs)
     this.endings.reported(transaction, this.steadyMs)
+  }
+
+  hold({ id, forMs, endsAll }: Asked<'hold'>, call: Call<Answered<'hold'>>): void {
+    const open = endsAll ? [...this.deadlines.keys()].filter(({ state }) => state === 'open') : []
+    // A step must fit into one batch, so the archivist asks again for the rest.
+    for (const transaction of open.slice(0, abortsPerHold))
+      this.abortFor(transaction, 'this region takes no more writes')
+    if (open.length > abortsPerHold) return call.reply(false)
+    if (endsAll) this.endings.beginAll()
+    this.endings.beginHold(id, this.steadyMs, forMs, (isDrained) => call.reply(isDrained))
+  }
+
+  release({ id }: Asked<'release'>, call: Call<Answered<'release'>>): void {
+    call.reply(this.endings.release(id))
   }
 
   private abortFor(transaction: Transaction, reason: string): void {

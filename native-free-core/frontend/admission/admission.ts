@@ -86,7 +86,7 @@ export class Admission {
     }
     const { topic } = place
     const write = this.reusedWrite(topic, caller.principal, batch)
-    const error = this.ruleAgainst(write)?.error(write)
+    const error = this.ruleAgainst(write)?.error(write, image)
     // The batch would keep its whole frame in memory.
     write.batch = undefined
     if (error !== undefined) return error
@@ -102,14 +102,15 @@ export class Admission {
 
   /** Returns the first rule that refuses the write, or undefined. Check the right first. */
   ruleAgainst(write: Write): WriteRule | undefined {
-    for (const rule of writeRules) if (rule.refuses(write, this.context.authorize)) return rule
+    const image = this.context.cluster.image()
+    for (const rule of writeRules) if (rule.refuses(write, this.context.authorize, image)) return rule
     return undefined
   }
 
   /** Throws the error of that rule. */
   requireWritable(write: Write): void {
     const rule = this.ruleAgainst(write)
-    if (rule !== undefined) throw rule.error(write)
+    if (rule !== undefined) throw rule.error(write, this.context.cluster.image())
   }
 
   /** A topic that is missing or holds no streams is rejected later, with the same error for reads and writes. */

@@ -13,6 +13,7 @@ import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
 import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
 import type { ApiName, ConfigEntry } from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
+import { checkArchiveSetting } from '../requests/archive-setting.js'
 import { checkBatchLimit } from '../requests/batch-size.js'
 import type { BaseOperationContext } from '../requests/front-end-services.js'
 import { recordOf, shownConfigs } from '../requests/operation-texts.js'
@@ -123,6 +124,7 @@ export class TopicAdmin {
     const { cluster, config, router } = this.context
     const image = cluster.image()
     checkFeatureLevel(image, command)
+    checkArchiveSetting(config, command)
     const result = new MetadataState(new MetadataImage(image)).apply(encodeCommand(command), image.version + 1)
     if (!result.ok) throw new StreamBusError(result.error, result.message)
     checkBatchLimit({ config, shardCount: router.proxies.length, image }, command)

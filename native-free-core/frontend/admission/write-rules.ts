@@ -8,7 +8,9 @@ import { holdsStreams } from '#core/base/config/topic-kind.js'
 import type { ErrorName } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { InternalTopicName } from '#core/cluster/metadata/internal-topics.js'
-import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { roleText } from '#core/cluster/metadata/archive-commands.js'
+import { accessOf, regionOf } from '#core/cluster/metadata/archive-image.js'
+import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Authorize } from '../auth/authorize.js'
 import type { Principal } from '../auth/principal.js'
 
@@ -44,12 +46,16 @@ export interface Write {
 export interface WriteRule {
   readonly name: string
   /** It runs for every batch, so it must not allocate. */
-  refuses(write: Write, authorize: Authorize): boolean
-  error(write: Write): StreamBusError
+  refuses(write: Write, authorize: Authorize, image: MetadataImage): boolean
+  error(write: Write, image: MetadataImage): StreamBusError
   /** What Kafka's clients get, if not INVALID_TOPIC_EXCEPTION. They don't know StreamBus's own codes. */
   readonly kafkaErrors?: Partial<Record<WriteKind, ErrorName>>
   /** A topic that the rule applies to, for the test. */
-  readonly example: { readonly name: string; readonly configs?: Readonly<Record<string, string>> }
+  readonly example: {
+    readonly name: string
+    readonly configs?: Readonly<Record<string, string>>
+    readonly access?: 'restoring' | 'standby'
+  }
 }
 
 /** An operator may delete records that a coordinator can't read any more. The shard knows whether that is so. */
@@ -67,6 +73,20 @@ export const writeRules: readonly WriteRule[] = [
       }),
     kafkaErrors: { addToTransaction: 'TOPIC_AUTHORIZATION_FAILED' },
     example: { name: '__transaction_state' },
+  },
+  {
+    name: 'region',
+    refuses: (_write, _authorize, image) => regionOf(image).role !== 'primary',
+    error: (_write, image) =>
+      new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(regionOf(image).role)}, and takes no writes`),
+    example: { name: 'followed', access: 'standby' },
+  },
+  {
+    name: 'restoring',
+    refuses: ({ topic }, _authorize, image) => accessOf(image, topic) === 'restoring',
+    error: ({ topic }) => new StreamBusError('TOPIC_RESTORING', `topic ${topic.name} is being restored`),
+    kafkaErrors: { produce: 'NOT_LEADER_OR_FOLLOWER', addToTransaction: 'CONCURRENT_TRANSACTIONS' },
+    example: { name: 'returning', access: 'restoring' },
   },
   {
     name: 'streams',

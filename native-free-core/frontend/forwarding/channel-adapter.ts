@@ -124,7 +124,7 @@ export class ChannelAdapter implements ProduceOwner {
     const topic = context.cluster.image().partitionById(partitionId)?.topic
     if (topic === undefined) return undefined
     const write = { kind, topic, principal: undefined, batch }
-    return admission.ruleAgainst(write)?.error(write)
+    return admission.ruleAgainst(write)?.error(write, context.cluster.image())
   }
 
   private askShard(id: number, message: Message): void {

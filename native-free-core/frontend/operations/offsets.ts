@@ -3,6 +3,8 @@
  * Runs on: front-end threads. Touches: the rings through FrontEndServices.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { isTiered } from '#core/base/config/topic-config.js'
+import type { PartitionPlace } from '#core/cluster/metadata/metadata-image.js'
 import * as frames from '#core/threads/mailbox/shard-frames.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { audited } from '../auth/audit.js'
@@ -71,9 +73,30 @@ export function deleteRecordsOf(
   } as const
   return audited(services.context.audit, caller, what, async () => {
     services.admission.admitToPartition(caller, 'DeleteRecords', partitionId)
+    const end =
+      known && isTiered(known.topic.configs) ? await moveArchiveStart(services, known, beforeOffset) : beforeOffset
     const { beforeOffsetAt, sizeBytes } = frames.DeleteRecordsRequest
-    const fill = (view: DataView, at: number): void => view.setFloat64(at + beforeOffsetAt, beforeOffset, true)
+    const fill = (view: DataView, at: number): void => view.setFloat64(at + beforeOffsetAt, end, true)
     const { offset } = await services.questions.offsets(frames.RequestType.deleteRecords, partitionId, sizeBytes, fill)
     return { logStartOffset: offset }
   })
+}
+
+/** The start of a tiered partition moves in the metadata first. Returns the offset for the shard, which checks it. */
+async function moveArchiveStart(
+  { questions, context }: BaseServices,
+  { topic: { topicId }, partition: { partition: number, partitionId } }: PartitionPlace,
+  beforeOffset: number,
+): Promise<number> {
+  const { offset: highWatermark } = await questions.offsetAt(partitionId, timestamps['latest']!)
+  const end = beforeOffset === -1 ? highWatermark : beforeOffset
+  if (!(end >= 0 && end <= highWatermark)) return end
+  const { offset: start } = await questions.offsetAt(partitionId, timestamps['earliest']!)
+  await context.cluster.change({
+    type: 'moveArchiveStarts',
+    version: 1,
+    topicId,
+    starts: [[number, Math.max(start, end)]],
+  })
+  return end
 }

@@ -15,7 +15,7 @@ export function fetchOnce(
   partitionId: number,
   offset: number,
   maxBytes: number,
-  isolation: Pick<FetchOptions, 'readsUncommitted'> = {},
+  isolation: Pick<FetchOptions, 'readsUncommitted' | 'isLocal'> = {},
 ): Promise<Uint8Array> {
   const options = { partitionId, offset, maxBytes, minBytes: 0, maxWaitMs: 0, client: undefined, ...isolation }
   return new Promise((resolve, reject) => {

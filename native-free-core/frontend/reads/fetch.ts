@@ -25,6 +25,8 @@ import {
   segmentRewritten,
 } from '#core/threads/mailbox/shard-frames.js'
 import { FetchFlag } from '#core/storage/transactions/committed-reads.js'
+import { archivePending } from '#core/threads/mailbox/archive-messages.js'
+import { archivePauseMs, archivePatienceMs } from './archive-wait.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { ringFrameBytes } from '#core/threads/ring/ring-layout.js'
 import type { RingConsumer } from '#core/threads/ring/ring.js'
@@ -75,6 +77,10 @@ export interface FetchOptions {
   readonly readsUncommitted?: boolean
   /** Aborted batches arrive whole, for a reader that drops them itself. This works only on this broker's own copy. */
   readonly keepsAborted?: boolean
+  /** After this time without its chunk from the archive, the fetch ends empty. By default it waits, and then fails. */
+  readonly archiveWaitMs?: number
+  /** See FetchFlag.local. */
+  readonly isLocal?: boolean
 }
 
 /** Serves a fetch in place of this thread's shards. */
@@ -144,6 +150,8 @@ export class Fetch implements ReplyHandler, ColdRead {
   endOffset = 0
   aborted = noneAborted
   rewrites = 0
+  /** When it began to wait for the archive, or -1. */
+  pendingSinceMs = -1
 
   constructor(service: FetchService, shard: FetchShard, options: FetchOptions, sink: FetchSink, nowMs: number) {
     this.service = service
@@ -175,6 +183,7 @@ export class FetchService {
   private readonly metrics: FrontEndMetrics
   private readonly isKnown: (partitionId: number) => boolean
   private readonly nowMs: () => number
+  private readonly after: (delayMs: number, task: () => void) => void
   private readonly probeReplyBytes: number
   private readonly polls = new Map<ShardProxy, ShardPolls>()
 
@@ -188,7 +197,9 @@ export class FetchService {
     /** Whether the metadata still has the partition. */
     isKnown: (partitionId: number) => boolean
     nowMs: () => number
+    after: (delayMs: number, task: () => void) => void
   }) {
+    this.after = options.after
     this.shardFor = options.shardFor
     this.reads = options.reads
     this.blocks = options.blocks
@@ -283,7 +294,9 @@ export class FetchService {
     const maxBytes = mode === 'probe' ? 1 : fetch.maxBytes
     const waitMs = mode === 'now' ? 0 : this.waitMsOf(fetch)
     const replyBytes = mode === 'probe' ? this.probeReplyBytes : fetchReplyReserveBytes
-    const flags = (fetch.options.readsUncommitted ? 0 : FetchFlag.committed) | (mode === 'probe' ? FetchFlag.probe : 0)
+    const scope =
+      (fetch.options.readsUncommitted ? 0 : FetchFlag.committed) | (fetch.options.isLocal ? FetchFlag.local : 0)
+    const flags = scope | (mode === 'probe' ? FetchFlag.probe : 0)
     fetch.mode = mode
     const id = proxy.request(
       RequestType.fetch,
@@ -331,12 +344,24 @@ export class FetchService {
     const code = view.getInt32(at + errorCodeAt, true)
     if (replies.type === ReplyType.fetchCold) this.readCold(fetch, replies, at)
     else if (fetch.isCancelled) fetch.requestId = -1
+    else if (code === archivePending) this.awaitArchive(fetch)
     else if (code !== 0) fetch.sink.onFetchError(code, fetch.highWatermark, fetch.logStartOffset)
     else if (view.getUint32(at + FetchReply.rangeCountAt, true) > 0) this.onRanges(fetch, mode, replies, at)
     else this.onNothing(fetch, mode)
     const { feeds, clients } = this.shardPolls(fetch.shard)
     if (!feeds.isEmpty) this.parkNext(fetch.shard, feeds)
     if (!clients.isEmpty) this.parkNext(fetch.shard, clients)
+  }
+
+  private awaitArchive(fetch: Fetch): void {
+    const { sink, options, highWatermark, logStartOffset } = fetch
+    if (fetch.pendingSinceMs < 0) fetch.pendingSinceMs = this.nowMs()
+    const waitedMs = this.nowMs() - fetch.pendingSinceMs
+    if (waitedMs < (options.archiveWaitMs ?? archivePatienceMs)) {
+      return this.after(archivePauseMs(waitedMs), () => this.again(fetch))
+    }
+    if (options.archiveWaitMs !== undefined) sink.onBatches(undefined, highWatermark, logStartOffset)
+    else sink.onFetchError(errorTable.ARCHIVE_UNAVAILABLE.code, highWatermark, logStartOffset)
   }
 
   private parkNext(shard: FetchShard, polls: LongPolls): void {

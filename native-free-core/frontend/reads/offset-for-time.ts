@@ -10,6 +10,8 @@ import { findInBatch, largestTime, type TimestampOffset } from '#core/storage/lo
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import { hasLevel4 } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { archivePatienceMs, archivePauseMs } from './archive-wait.js'
 import { fetchOnce } from './fetch-once.js'
 import type { BaseServices } from '../requests/front-end-services.js'
 import { type Principal, senderOf } from '../auth/principal.js'
@@ -40,7 +42,7 @@ export async function offsetForTime(
   if (timestampMs < 0 && timestampMs !== largestTime) return questions.offsetAt(partitionId, timestampMs)
   let best: TimestampOffset = { offset: -1, timestamp: -1 }
   for (let fromOffset = 0; ; ) {
-    const first = await questions.searchTime(partitionId, timestampMs, fromOffset)
+    const first = await searchTiers(services, caller, partitionId, timestampMs, fromOffset)
     const searched = first.isRough
       ? await searchBatch(services, caller, partitionId, timestampMs, first.offset)
       : undefined
@@ -52,6 +54,25 @@ export async function offsetForTime(
     fromOffset = Math.max(searched.endOffset, first.offset + 1)
   }
   return { offset: best.offset, timestampMs: best.timestamp }
+}
+
+async function searchTiers(
+  services: BaseServices,
+  caller: SearchCaller,
+  partitionId: number,
+  timestampMs: number,
+  fromOffset: number,
+): Promise<TimestampOffset> {
+  const { loop } = services.context
+  for (const startMs = loop.nowMs(); ; ) {
+    const found = await services.questions.searchTime(partitionId, timestampMs, fromOffset)
+    if (found !== undefined) return found
+    const waitedMs = loop.nowMs() - startMs
+    if (caller.isClosed || waitedMs >= archivePatienceMs) {
+      throw services.errorOf(errorTable.ARCHIVE_UNAVAILABLE.code, partitionId)
+    }
+    await new Promise<void>((resolve) => loop.after(archivePauseMs(waitedMs), resolve))
+  }
 }
 
 /** Returns undefined if the batch can't be read here. */

@@ -95,6 +95,7 @@ export class Router {
       maxPathBytes: options.dataFolderBytes + longestNameBytes,
       metrics,
       isKnown: options.isKnown,
+      after: (delayMs, task) => loop.after(delayMs, task),
       nowMs,
     })
     this.subscriptions = new Subscriptions({

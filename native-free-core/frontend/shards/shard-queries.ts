@@ -11,6 +11,7 @@ import {
   OffsetsReply,
   RequestType,
 } from '#core/threads/mailbox/shard-frames.js'
+import { archivePending } from '#core/threads/mailbox/archive-messages.js'
 import { latestStable } from '#core/storage/transactions/committed-reads.js'
 import { hasTransactions } from '#core/cluster/metadata/feature-level.js'
 import type { ListOffsetsResponse } from '#core/wire/protocol/codecs.generated.js'
@@ -46,7 +47,8 @@ function stableOffsetIn(view: DataView, at: number): number {
 }
 
 /** A broker of 0.9 doesn't say whether its answer is rough. */
-function foundIn(view: DataView, at: number): TimestampOffset {
+function foundIn(view: DataView, at: number): TimestampOffset | undefined {
+  if (view.getFloat64(at + OffsetsReply.timestampAt, true) === -archivePending) return undefined
   const { offsetAt, timestampAt, isRoughAt, sizeBytes } = OffsetsReply
   const found = { offset: view.getFloat64(at + offsetAt, true), timestamp: view.getFloat64(at + timestampAt, true) }
   const isRough = view.byteLength < sizeBytes ? found.offset >= 0 : view.getUint32(at + isRoughAt, true) === 1
@@ -80,8 +82,8 @@ export class ShardQueries {
     )
   }
 
-  /** For offset-for-time.ts. A `fromOffset` above 0 needs feature level 4. */
-  searchTime(partitionId: number, timestampMs: number, fromOffset: number): Promise<TimestampOffset> {
+  /** For offset-for-time.ts. A `fromOffset` above 0 needs feature level 4. Returns undefined until the archive answers. */
+  searchTime(partitionId: number, timestampMs: number, fromOffset: number): Promise<TimestampOffset | undefined> {
     const { timestampAt, sizeBytes, fromOffsetAt, longBytes } = ListOffsetsRequest
     const fill = (view: DataView, at: number): void => {
       view.setFloat64(at + timestampAt, timestampMs, true)

@@ -19,7 +19,7 @@ import { positionIn, wantedPosition } from './stream-offset.js'
 import type { Following, StreamSink } from './stream-types.js'
 
 export interface Reading {
-  readonly stream: Pick<StoredStream, 'path' | 'partitionId' | 'ask'>
+  readonly stream: Pick<StoredStream, 'path' | 'partitionId' | 'ask' | 'shown'>
   readonly offset: string
   readonly sink: StreamSink
   read(snapshot: StreamSnapshot, from: number): Promise<StoredChunk>
@@ -82,7 +82,8 @@ export class LiveReader implements Following, Watcher {
     this.host.wakeAfter(this, 0)
   }
 
-  onChange({ state, fromPosition, messages }: StreamBatch): void {
+  onChange({ state: stored, fromPosition, messages }: StreamBatch): void {
+    const state = this.reading.stream.shown(stored)
     if (this.isStopped || !this.learn(state)) return
     const isNext = !this.isBusy && !this.isPaused && fromPosition === this.position && this.isOwn(state)
     if (!isNext) return void this.advance()

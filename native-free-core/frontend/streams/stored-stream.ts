@@ -10,6 +10,7 @@ import { streamPartitionOf, streamProxyOf } from './stream-proxy.js'
 import { readStreamBatch, type StreamBatch } from '#core/coordinators/streams/stream-record.js'
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
+import { shownState } from './stream-offset.js'
 import type { StreamCaller } from './stream-types.js'
 
 export interface BatchPage {
@@ -44,7 +45,14 @@ export class StoredStream {
     const { services, topic } = this
     const isTopicGone = services.context.cluster.image().topicByName(topic.name)?.topicId !== topic.topicId
     if (isTopicGone) return Promise.resolve({ kind: 'missing' })
-    return streamProxyOf(services).ask(this.caller, topic, this.path, command)
+    const outcome = streamProxyOf(services).ask(this.caller, topic, this.path, command)
+    if (topic.archive?.losses === undefined) return outcome
+    return outcome.then((one) => ('state' in one ? { ...one, state: this.shown(one.state) } : one))
+  }
+
+  /** Converts a state from the log. */
+  shown(state: StreamState): StreamState {
+    return shownState(state, this.topic)
   }
 
   /** The batches that have a record at or after `offset`, up to the one that wrote `state`. */

@@ -3,12 +3,27 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { StreamState } from '#core/coordinators/streams/stream-state.js'
 import { invalid, quoted } from './stream-errors.js'
 
 const digits = (number: number): string => String(number).padStart(16, '0')
 /** Clients of other servers send this for the beginning of any stream. */
 const zero = `${digits(0)}_${digits(0)}`
+
+const generationLimit = 9e15
+const generationsPerLoss = 1_000_000_007
+
+/**
+ * Returns the state as clients see it. After a restore that lost records, positions get other data, so the topic's
+ * streams get another generation. An earlier offset then fails with STREAM_GONE.
+ */
+export function shownState(state: StreamState, { archive }: TopicImage): StreamState {
+  const losses = archive?.losses ?? 0
+  return losses === 0
+    ? state
+    : { ...state, generation: (state.generation + losses * generationsPerLoss) % generationLimit }
+}
 
 export function offsetOf(state: StreamState, position = state.position): string {
   return `${digits(state.generation)}_${digits(position)}`

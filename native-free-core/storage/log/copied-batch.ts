@@ -1,7 +1,7 @@
 /**
- * Batches that `streambus migrate` copies from another log. Unlike a producer's, they carry their own offsets, and may
- * lack records for some or all of them. A partition accepts one only at its end offset, so sending one twice does no
- * harm.
+ * Batches that `streambus migrate` or a restore copies from another log. Unlike a producer's, they carry their own
+ * offsets, and may lack records for some or all of them. A partition accepts one only at its end offset, so sending one
+ * twice does no harm.
  * Runs on: shards, front-end threads, the command line. Touches: the bytes it is given.
  */
 import { BatchAttribute, batchHeaderBytes, BatchLayout, type BatchProblem } from './record-batch.js'
@@ -18,9 +18,10 @@ export function isCopied(view: DataView, position: number, lengthBytes: number):
 }
 
 /** Used instead of `checkProducedBatch`. Producer ids and transactions mean nothing outside their own cluster. */
-export function checkCopiedBatch(view: DataView, position: number): BatchProblem | 'ok' {
+export function checkCopiedBatch(view: DataView, position: number, mayHaveAppendTime = false): BatchProblem | 'ok' {
   const attributes = view.getUint16(position + BatchLayout.attributesAt)
-  if ((attributes & ~BatchAttribute.codecMask) !== 0) return 'attributes'
+  const allowed = BatchAttribute.codecMask | (mayHaveAppendTime ? BatchAttribute.logAppendTime : 0)
+  if ((attributes & ~allowed) !== 0) return 'attributes'
   const isEmpty = view.getInt32(position + BatchLayout.recordCountAt) === 0
   if (isEmpty && attributes !== 0) return 'count'
   if (view.getInt32(position + BatchLayout.lastOffsetDeltaAt) >= maxCopiedOffsets) return 'count'

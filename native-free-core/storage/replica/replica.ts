@@ -43,6 +43,8 @@ export class Replica {
   logStartOffset: number
   /** The log start once everything that is ahead is agreed. */
   nextLogStartOffset: number
+  /** Where a tiered partition begins for clients. -1 for any other. */
+  archiveStart = -1
   highWatermark: number
   /** Where the oldest open transaction begins, or the high watermark. */
   lastStableOffset: number
@@ -62,6 +64,16 @@ export class Replica {
     this.producers = producers
     producers.trimTransactions(logStartOffset)
     this.findStableOffset()
+  }
+
+  /** Where the log begins for clients. Offsets below `logStartOffset` are in the archive. */
+  get visibleStart(): number {
+    return this.archiveStart < 0 ? this.logStartOffset : Math.min(this.archiveStart, this.highWatermark)
+  }
+
+  /** Follows the metadata. */
+  setArchiveStart(offset: number): void {
+    this.archiveStart = offset
   }
 
   /** Returns the state that holds the producer's entry as of the log end. */

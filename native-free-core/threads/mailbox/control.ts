@@ -7,6 +7,7 @@ import type { JournalShape } from '#core/base/config/batch-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { ShardReport } from '#core/cluster/reports/shard-report.js'
+import type { ArchiveQuestion, FromArchive } from './archive-messages.js'
 import type { FromCompaction, ToCompaction } from './compaction-messages.js'
 import type { PeerRings } from './peer-frames.js'
 
@@ -106,6 +107,7 @@ export type ToShard =
   | { readonly kind: 'ping'; readonly token: number }
   | FrontEndChange
   | FromCompaction
+  | FromArchive
   /** Other brokers must lead all of the shard's replica sets from now on. */
   | { readonly kind: 'handOver' }
   | { readonly kind: 'stop' }
@@ -135,6 +137,7 @@ export type FromShard =
   | { readonly kind: 'cleared'; readonly version: number }
   | { readonly kind: 'report'; readonly report: ShardReport }
   | ToCompaction
+  | ArchiveQuestion
   | { readonly kind: 'pong'; readonly token: number }
   /** Everything is settled and synced; the thread ends. */
   | { readonly kind: 'stopped' }

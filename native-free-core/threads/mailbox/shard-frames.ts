@@ -29,6 +29,7 @@ export const RequestType = {
   unread: 12,
   marker: 13,
   producers: 14,
+  archive: 16,
   /** What the shard makes of a read that it has served ahead of its turn. */
   served: 15,
 } as const
@@ -170,6 +171,9 @@ export const ColdReadReply = { lengthAt: 8, bytesAt: 16 } as const
 export const segmentGone = 0x7fff_0001
 /** Like `segmentGone`, but compaction has replaced files of the partition. The shard may name the same path again. */
 export const segmentRewritten = 0x7fff_0002
+
+/** archive: an ArchiveStep u32 @8, and its offset f64 @16. A cut is answered like `unread`, with its own numbers. */
+export const ArchiveRequest = { stepAt: 8, offsetAt: 16, sizeBytes: 24 } as const
 
 /**
  * survey asks where many partitions end, and is laid out like UnreadRequest, with FetchFlags u32 @12 in each entry.

@@ -101,6 +101,8 @@ export class KeysProxy implements KeyTarget {
   private whyNotIndexed(partitionId: number): StreamBusError {
     const topic = this.options.image().partitionById(partitionId)?.topic
     if (topic === undefined) return new StreamBusError('UNKNOWN_TOPIC_ID', `there is no partition id ${partitionId}`)
+    if (topic.archive?.state === 'restoring')
+      return new StreamBusError('TOPIC_RESTORING', `${topic.name} is being restored`)
     return keyIndexModeOf(topic.configs) === 'none'
       ? noIndex(topic.name)
       : new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this broker has no copy of partition id ${partitionId}`)
@@ -140,6 +142,7 @@ export class KeysProxy implements KeyTarget {
     const image = this.options.image()
     const mode = keyIndexModeOf(place.topic.configs)
     const holding = replicaRoleOf(image, place, holder)
+    if (place.topic.archive?.state === 'restoring') return undefined
     if (mode === 'none' || holding === 'none' || holding === 'incoming') return undefined
     const { partitionId, partition, setId, leaderEpoch } = place.partition
     const set = setId === undefined ? undefined : image.cluster?.sets[setId]

@@ -15,6 +15,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { pageAlignedMemory } from '#core/base/bytes/page-aligned-memory.js'
 import { journalPositionsBytes } from '#core/storage/journal/journal-reader.js'
 import { createAppendCounter } from '#core/threads/mailbox/append-counter.js'
+import type { ArchiveQuestion, FromArchive } from '#core/threads/mailbox/archive-messages.js'
 import type { FromCompaction, ToCompaction } from '#core/threads/mailbox/compaction-messages.js'
 import { createDeletionProgress } from '#core/threads/mailbox/deletion-progress.js'
 import { createRewriteCounter } from '#core/threads/mailbox/rewrite-counter.js'
@@ -78,6 +79,7 @@ export interface FleetOptions {
   /** Called when no shard still refers to a topic deleted in an image up to `version`. */
   onCleared(version: number): void
   onCompaction?(shard: number, message: ToCompaction, reply: (answer: FromCompaction) => void): void
+  onArchiveQuestion?(question: ArchiveQuestion): void
   /** Called when a segment read fails. That can be ignored if the partition was deleted. */
   onReadFailed(partitionId: number, message: string): void
   onLog(level: 'debug' | 'info' | 'warn' | 'error', message: string): void
@@ -316,6 +318,8 @@ export class WorkerFleet {
       this.pings.delete(message.token)
     } else if (message.kind === 'compact' || message.kind === 'swapped') {
       this.options.onCompaction?.(shard, message, (answer) => this.sendToShard(handle, answer))
+    } else if (message.kind === 'archiveQuestion') {
+      this.options.onArchiveQuestion?.(message)
     } else if (message.kind === 'needSync') {
       void this.startSync()
     } else if (message.kind === 'offline') {
@@ -395,6 +399,10 @@ export class WorkerFleet {
     for (const handle of this.shards) this.sendToShard(handle, { kind: 'start', clusterId, image })
     const latencies = (await Promise.all(ready)).map((message) => message.commitLatencyMs).sort((a, b) => a - b)
     return { recovery: report, commitLatencyMs: latencies[latencies.length >> 1]! }
+  }
+
+  tellOfArchive(shard: number, message: FromArchive): void {
+    this.sendToShard(this.shards[shard]!, message)
   }
 
   /** Sends changes of the metadata to all shards. */

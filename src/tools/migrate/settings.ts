@@ -4,7 +4,7 @@
  */
 import { largestBatchBytes } from '#core/base/config/batch-limits.js'
 import { isKafkaValue, kafkaSettingOf } from '#core/base/config/kafka-topic-settings.js'
-import { plainTopicEntries, topicRowOf, validateTopicConfig } from '#core/base/config/topic-config.js'
+import { isOn, plainTopicEntries, topicRowOf, validateTopicConfig } from '#core/base/config/topic-config.js'
 import { expected } from './failure.js'
 import type { DescribedSetting, Settings } from './kafka/admin.js'
 import type { Route } from './route.js'
@@ -66,6 +66,7 @@ type Rule = (value: string) => string | undefined
 
 const synced: Rule = () => ''
 const throttle: Rule = () => ''
+const ofTiering: Rule = (value) => (value === '-2' || value === 'false' ? '' : 'the copy is not tiered')
 
 const rulesToStreamBus: Readonly<Record<string, Rule>> = {
   'flush.ms': synced,
@@ -73,6 +74,10 @@ const rulesToStreamBus: Readonly<Record<string, Rule>> = {
   'min.insync.replicas': (value) => (Number(value) > 2 ? 'a majority of the copies acknowledges each record' : ''),
   [timestampType]: (value) => (value === 'CreateTime' ? '' : undefined),
   'remote.storage.enable': (value) => (value === 'true' ? "all records are copied to the brokers' own disks" : ''),
+  'local.retention.bytes': ofTiering,
+  'local.retention.ms': ofTiering,
+  'remote.log.copy.disable': ofTiering,
+  'remote.log.delete.on.disable': ofTiering,
   'leader.replication.throttled.replicas': throttle,
   'follower.replication.throttled.replicas': throttle,
 }
@@ -100,6 +105,7 @@ function isAccepted(name: string, value: string): boolean {
 function whyNotToKafka({ name, value }: DescribedSetting): string | undefined {
   // In StreamBus flush.ms means something else, and Kafka's min.insync.replicas depends on its own brokers.
   if (['migrating', 'flush.ms', 'min.insync.replicas'].includes(name)) return ''
+  if (name === 'remote.storage.enable') return isOn(value) ? "all records are copied to Kafka's own disks" : ''
   const setting = kafkaSettingOf(name)
   if (setting === undefined) return 'Kafka has no such setting'
   const isInteger = setting.type === 'int' || setting.type === 'long'

@@ -65,7 +65,12 @@ export const metadata = listenerApi(kafka.metadataMessage, {
     // Describe the topics after the last await, so that brokers and leaders come from the same moment.
     const describeTopic = describer(call)
     const topics = found.map((topic, index) =>
-      typeof topic === 'number' ? missing(call, asked[index]!, topic) : describeTopic(topic),
+      typeof topic === 'number'
+        ? missing(call, asked[index]!, topic)
+        : // Members would begin before the restore has put their offsets in place.
+          topic.archive?.state === 'restoring'
+          ? missing(call, topic, unknownTopic)
+          : describeTopic(topic),
     )
     if (!request.includeTopicAuthorizedOperations) for (const one of topics) one.topicAuthorizedOperations = notAsked
     if (topics.some(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0))) call.caller.lacksLeader()

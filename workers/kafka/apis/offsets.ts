@@ -7,6 +7,7 @@ import { errorTable } from '#core/base/errors/error-table.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import { offsetForTime } from '#core/frontend/reads/offset-for-time.js'
 import { deleteRecordsOf } from '#core/frontend/operations/offsets.js'
+import { archivedEnd, localStart } from '#core/storage/transactions/committed-reads.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { listenerApi, type ListenerCall } from '../api.js'
 import { type ErrorArea, failureOf, kafkaOnly } from '../kafka-errors.js'
@@ -16,6 +17,7 @@ import { findTopic, mapPartitions, unknownTopic } from './lookup.js'
 export const latest = -1
 const earliest = -2
 const earliestLocal = -4
+const latestTiered = -5
 /** For each of the timestamps -1, -2 and so on, the first version of ListOffsets that supports it. */
 const firstVersions = [0, 0, 7, 8, 9, 11]
 
@@ -49,7 +51,7 @@ export const listOffsets = listenerApi(kafka.listOffsetsMessage, {
       const isKnown = timestamp >= 0 || call.version >= (firstVersions[-timestamp - 1] ?? Number.POSITIVE_INFINITY)
       if (!isKnown) return { ...none, errorCode: errorTable.UNSUPPORTED_VERSION.code }
       const found = await forPartition(call, { name, index: partitionIndex, ...asReader }, (partitionId) =>
-        offsetFor(call, partitionId, timestamp === earliestLocal ? earliest : timestamp, request.isolationLevel),
+        offsetFor(call, partitionId, timestamp, request.isolationLevel),
       )
       return { ...none, ...found }
     })
@@ -60,7 +62,8 @@ export const listOffsets = listenerApi(kafka.listOffsetsMessage, {
 export const readCommitted = 1
 
 async function offsetFor(call: ListenerCall, partitionId: number, timestamp: number, isolationLevel: number) {
-  if (isolationLevel !== readCommitted || timestamp === earliest) return offsetAt(call, partitionId, timestamp)
+  const isBound = timestamp === earliest || timestamp <= earliestLocal
+  if (isolationLevel !== readCommitted || isBound) return offsetAt(call, partitionId, timestamp)
   const stableOffset = await call.broker.services.questions.stableEnd(partitionId)
   if (timestamp === latest) return { offset: stableOffset, timestampMs: -1 }
   const found = await offsetAt(call, partitionId, timestamp)
@@ -77,10 +80,21 @@ async function offsetAt(
   const end = await questions.offsetAt(partitionId, latest)
   if (timestamp === latest) return end
   if (timestamp === earliest) return questions.offsetAt(partitionId, earliest)
-  // Lower values refer to tiered storage.
-  if (timestamp < earliestLocal) return { offset: -1 }
+  if (timestamp <= earliestLocal) return tierBound(call, partitionId, timestamp)
   const { offset, timestampMs } = await offsetForTime(call.broker.services, call.caller, partitionId, timestamp)
   return { offset, timestamp: timestampMs }
+}
+
+/** The first offset on the disk, the last one in the archive, or the first one that is not in the archive yet. */
+async function tierBound(
+  { broker }: ListenerCall,
+  partitionId: number,
+  timestamp: number,
+): Promise<{ offset: number }> {
+  const { questions } = broker.services
+  const { offset } = await questions.offsetAt(partitionId, timestamp === earliestLocal ? localStart : archivedEnd)
+  if (timestamp === earliestLocal) return offset < 0 ? questions.offsetAt(partitionId, earliest) : { offset }
+  return { offset: offset <= 0 ? -1 : timestamp === latestTiered ? offset - 1 : offset }
 }
 
 /** A consumer sends this after a leader change, and rewinds if its position is beyond the returned offset. */

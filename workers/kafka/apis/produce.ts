@@ -115,7 +115,10 @@ class Production {
     // Report the old format rather than a migration: the migration will end, but the format would still be refused.
     if ((bytes[BatchLayout.magicAt] ?? 2) < 2 && (rule === undefined || rule.name === 'migrating')) return oldFormat
     if (rule === undefined) return undefined
-    return { code: errorTable[kafkaErrorOf(rule, write.kind)].code, explain: () => rule.error(write).message }
+    return {
+      code: errorTable[kafkaErrorOf(rule, write.kind)].code,
+      explain: () => rule.error(write, this.broker.image()).message,
+    }
   }
 
   private refusalOf(outcome: ProduceOutcome): Refusal {

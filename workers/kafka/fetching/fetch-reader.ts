@@ -15,6 +15,8 @@ import type { FetchPartitionState } from './fetch-partition.js'
 
 /** Each read reserves 8 KiB of a reply ring. */
 const readsAtOnce = 128
+/** The response doesn't wait longer for the archive, so that its other partitions go on. */
+const archiveWaitMs = 200
 
 export interface ReadPlace extends Pick<ListenerCall, 'broker' | 'caller' | 'blocks'> {
   /** Accounts for the memory of what was read. */
@@ -115,6 +117,7 @@ export class FetchReader {
         client: caller,
         readsUncommitted,
         keepsAborted: true,
+        archiveWaitMs,
       }
       broker.router.fetches.start(options, sink)
     }

@@ -93,7 +93,8 @@ export class Compactor {
   private backlogOf(partition: Partition) {
     const elsewhere = this.shard.sets?.tombstones.expiredElsewhere(partition) ?? Number.POSITIVE_INFINITY
     const tombstoneLimit = Math.min(this.expiredHere(partition), elsewhere)
-    return { partition, tombstoneLimit, ...backlogOf(partition, tombstoneLimit, this.checkedMs) }
+    const endLimit = this.shard.archive.compactableEnd(partition)
+    return { partition, tombstoneLimit, ...backlogOf(partition, tombstoneLimit, this.checkedMs, endLimit) }
   }
 
   /** Call it after each turn of the shard. */

@@ -28,11 +28,13 @@ function maxLagMs({ kind, maxCompactionLagMs, segmentMs }: TopicConfig): number 
 const bytesOf = (segments: readonly Readonly<Segment>[]): number =>
   segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 
-export function backlogOf(partition: Partition, tombstoneLimit: number, nowMs: number): Backlog {
+export function backlogOf(partition: Partition, tombstoneLimit: number, nowMs: number, endLimit = Infinity): Backlog {
   const { config, log } = partition
   const { segments, checkpoint } = log.compaction
   const { cleanOffset, wantedOffset, tombstoneOffset } = checkpoint
-  const count = segments.findIndex((segment) => segment === segments.at(-1) || !isReady(partition, segment, nowMs))
+  const count = segments.findIndex(
+    (segment) => segment === segments.at(-1) || segment.endOffset > endLimit || !isReady(partition, segment, nowMs),
+  )
   const taken = segments.slice(0, count)
   const dirty = taken.filter(({ endOffset }) => endOffset > cleanOffset)
   const dirtyBytes = bytesOf(dirty)

@@ -7,7 +7,7 @@ import { type Offsets, offsetsOfToken, resumeTokenOf } from '#core/client/resume
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import type { ReadEncoding } from '../../requests/json-rules.js'
 import { withKeys } from '../../operations/keys.js'
-import { offsetOf } from '../../streams/stream-offset.js'
+import { offsetOf, shownState } from '../../streams/stream-offset.js'
 import type { KeyPage, ListOptions } from '../../keys/key-index.js'
 import { noBytes } from '../../keys/key-query.js'
 import { liveStreamOf } from '../../keys/listed-stream.js'
@@ -134,7 +134,8 @@ export class KeyListing {
       if (state === undefined) return []
       const { contentType, position: length, isClosed: closed, writtenMs: timestamp } = state
       const key = textOfUtf8(record.key, 0, record.key.length)
-      return JSON.stringify({ key, contentType, length, closed, nextOffset: offsetOf(state), timestamp })
+      const nextOffset = offsetOf(shownState(state, this.topic))
+      return JSON.stringify({ key, contentType, length, closed, nextOffset, timestamp })
     })
   }
 }

@@ -1,0 +1,217 @@
+/**
+ * The catalog: what a point of the archive says about topics and their records. Its objects are never mutated.
+ * Runs on: the archive worker. Touches: nothing.
+ *
+ *   start                        chunkedEnd        stable        end
+ *     |  pages of chunks  |  chunks  |  tail: decided  |  tail: in or behind an open transaction  |
+ *
+ * Chunks hold only committed records. The tail is the raw log, with markers and aborted batches, until a chunk
+ * replaces it.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { PointRef, RegionImage } from '#core/cluster/metadata/archive-image.js'
+import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { PointSummary } from './archive-api.js'
+
+/** An object of the store, or a part of a pack. */
+export interface BlobRef {
+  /** objects/NUMBER-HASH. The number is that of the next point when the upload began. */
+  readonly name: string
+  /** For a page, the size of its chunks. */
+  readonly sizeBytes: number
+  /** These two are only for a part of a pack. */
+  readonly position?: number
+  readonly hash?: string
+}
+
+/** The batches of a range of offsets, or a page of such rows. The first batch may begin before the range. */
+export interface Row extends BlobRef {
+  readonly baseOffset: number
+  readonly endOffset: number
+  readonly maxTimeMs: number
+  /** In the tail: some of its batches are transactional. */
+  readonly hasTransactions?: boolean
+}
+
+export interface PartitionEntry {
+  readonly start: number
+  readonly chunkedEnd: number
+  readonly stable: number
+  readonly end: number
+  /** Only a `current` entry has all that the partition had at the cut. `reset` is the way out of `diverged`. */
+  readonly state: 'current' | 'behind' | 'diverged' | 'reset'
+  readonly pages: readonly Row[]
+  readonly chunks: readonly Row[]
+  readonly tail: readonly Row[]
+  /** When the tail got its first row. */
+  readonly tailSinceMs: number
+  /** The log's end when its archiving began. Records below it may have been compacted before that. */
+  readonly floor: number
+  readonly leaderEpoch: number
+  /** The last batch with records, by which a log that has lost its end is recognized. */
+  readonly last?: { readonly offset: number; readonly crc: number } | undefined
+  /** Point `number` replaced the rows below `endOffset` by compacted ones, which may lack tombstones. */
+  readonly rewritten?: { readonly number: number; readonly endOffset: number } | undefined
+}
+
+export interface CatalogTopic {
+  readonly topicId: Uuid
+  readonly name: string
+  /** Tells the topic from one with the same id in another cluster, or from a later copy. See `homeOf`. */
+  readonly home: string
+  readonly lineage: Uuid
+  readonly losses: number
+  readonly configs: Readonly<Record<string, string>>
+  readonly replicationFactor: number
+  readonly isInternal: boolean
+  /** `closed`: it is about to be deleted, and gets no more records. */
+  readonly state: 'open' | 'restoring' | 'closed'
+  readonly partitions: readonly PartitionEntry[]
+}
+
+export interface DeletedTopicEntry {
+  readonly name: string
+  readonly topicId: Uuid
+  readonly deletedMs: number
+  /** The last point that has the topic, and the last whole one up to that, or -1. */
+  readonly point: number
+  readonly wholePoint: number
+}
+
+export interface HeadRegion extends Pick<RegionImage, 'role' | 'term' | 'peerId' | 'fork'> {
+  /** The last point before a switch: the standby takes over from it. */
+  readonly isLast?: boolean | undefined
+  /** A standby that could be promoted. */
+  readonly isReady?: boolean | undefined
+}
+
+export interface PointHead extends Omit<PointRef, 'name'> {
+  readonly clusterId: Uuid
+  /** The first point of each era. A takeover begins an era. */
+  readonly eras: readonly number[]
+  /** The object of the previous point, or empty. */
+  readonly parent: string
+  /** The newest point up to this one that is stored in full. The others hold only their changes. */
+  readonly base: number
+  /** The newest whole point up to this one, or -1. */
+  readonly lastWhole: number
+  /** The oldest point that is kept, its time, and the time up to which points may be given up. */
+  readonly horizon: number
+  readonly oldestMs: number
+  readonly horizonMs: number
+  /** Points that are kept by name. */
+  readonly pins: Readonly<Record<string, number>>
+  readonly sweptMs: number
+  readonly nextProducerId: number
+  readonly region: HeadRegion
+}
+
+/** A point as it is published. */
+export interface PointLink extends PointHead, PointRef {
+  /** The cluster has not changed from `timeMs` until this time. */
+  readonly currentMs: number
+  readonly intervalMs: number
+}
+
+export interface Catalog {
+  readonly head: PointHead
+  readonly topics: ReadonlyMap<Uuid, CatalogTopic>
+  /** Oldest first. */
+  readonly deleted: readonly DeletedTopicEntry[]
+}
+
+export interface StoredCatalog extends Catalog {
+  /** The key of its point's object. */
+  readonly name: string
+}
+
+export const groupsTopicName = '__consumer_offsets'
+
+export const emptyEntry: PartitionEntry = {
+  start: 0,
+  chunkedEnd: 0,
+  stable: 0,
+  end: 0,
+  state: 'behind',
+  pages: [],
+  chunks: [],
+  tail: [],
+  tailSinceMs: 0,
+  floor: 0,
+  leaderEpoch: -1,
+}
+
+/** Transactional ids start afresh after a restore, and the console's history is not worth keeping. */
+export function isArchived({ name, isInternal, configs }: TopicImage): boolean {
+  return isInternal === true ? name === groupsTopicName : configs['backup.enable'] !== 'false'
+}
+
+/** A cluster never uses a partition id twice. */
+export function homeOf({ clusterId }: MetadataImage, { partitions }: TopicImage): string {
+  return `${clusterId}:${partitions[0]!.partitionId}`
+}
+
+export function lineageOf({ topicId, archive }: TopicImage): Uuid {
+  return archive?.lineage ?? topicId
+}
+
+/** Returns what the catalog has of a topic of this cluster. */
+export function storedTopicOf(
+  catalog: Catalog | undefined,
+  image: MetadataImage,
+  topic: TopicImage,
+): CatalogTopic | undefined {
+  const stored = catalog?.topics.get(topic.topicId)
+  return stored?.home === homeOf(image, topic) ? stored : undefined
+}
+
+/** The topics of users that can be restored from the point. */
+export function userTopicsOf({ topics }: Catalog): CatalogTopic[] {
+  return [...topics.values()].filter(({ isInternal, state }) => !isInternal && state !== 'restoring')
+}
+
+/** Drops the rows below `start`. */
+export function trimmed(entry: PartitionEntry, start: number): PartitionEntry {
+  if (start <= entry.start) return entry
+  const kept = (rows: readonly Row[]): Row[] => rows.filter(({ endOffset }) => endOffset > start)
+  return {
+    ...entry,
+    start,
+    chunkedEnd: Math.max(entry.chunkedEnd, start),
+    stable: Math.max(entry.stable, start),
+    end: Math.max(entry.end, start),
+    pages: kept(entry.pages),
+    chunks: kept(entry.chunks),
+    tail: kept(entry.tail),
+  }
+}
+
+export function bytesOf(rows: readonly Row[]): number {
+  return rows.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+}
+
+/** Roughly the size of the records from `offset` on. */
+export function bytesFrom({ pages, chunks, tail }: PartitionEntry, offset = 0): number {
+  let sizeBytes = 0
+  for (const row of [...pages, ...chunks, ...tail]) {
+    sizeBytes += row.sizeBytes * Math.max(0, Math.min(1, (row.endOffset - offset) / (row.endOffset - row.baseOffset)))
+  }
+  return Math.round(sizeBytes)
+}
+
+export function numberOf(objectName: string): number {
+  return Number.parseInt(objectName.slice(objectName.lastIndexOf('/') + 1), 10)
+}
+
+export function summaryOf({ number, timeMs, isWhole }: PointSummary): PointSummary {
+  return { number, timeMs, isWhole }
+}
+
+export function refOf({ name, head }: StoredCatalog): PointRef {
+  const { archiveId, era, number, timeMs, isWhole, wholeMs } = head
+  return { archiveId, era, number, name, timeMs, isWhole, wholeMs }
+}
+
+export function isKept({ horizon, pins, number: newest }: PointHead, number: number): boolean {
+  return (number >= horizon && number <= newest) || Object.values(pins).includes(number)
+}

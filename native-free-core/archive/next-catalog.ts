@@ -1,0 +1,108 @@
+/**
+ * Builds the topics of the next point from the metadata, the last point, and what the partitions' leaders report.
+ * Runs on: the archivist. Touches: nothing.
+ */
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { factorOf, homeOf as placeOf } from '#core/cluster/placement/partition-load.js'
+import {
+  type Catalog,
+  type CatalogTopic,
+  type DeletedTopicEntry,
+  emptyEntry,
+  homeOf,
+  isArchived,
+  isKept,
+  lineageOf,
+  type PartitionEntry,
+  type PointHead,
+  storedTopicOf,
+} from './catalog.js'
+import { type EntryPatch, patchedEntry } from './point-format.js'
+
+/** What the leader of a partition reports after its upload. */
+export interface PartitionResult {
+  readonly partitionId: number
+  readonly patch?: EntryPatch | undefined
+  /** Where a tiered partition should begin, if the metadata says otherwise. */
+  readonly start?: number | undefined
+  readonly backlogBytes: number
+  readonly isClosed: boolean
+  /** Records that are not synced yet were left out. */
+  readonly isShort: boolean
+  /** Forks were not held back until its cut. */
+  readonly isUnheld: boolean
+}
+
+export type Results = ReadonlyMap<number, PartitionResult>
+
+/** `topic undelete` finds this many. Older ones can still be restored by time. */
+export const maxDeletedTopics = 10_000
+
+/** `source` is the point of the running restore, if that is in this archive. */
+export function nextTopics(
+  image: MetadataImage,
+  parent: Catalog | undefined,
+  results: Results,
+  source: Catalog | undefined,
+): Map<Uuid, CatalogTopic> {
+  const topics = new Map<Uuid, CatalogTopic>()
+  for (const topic of image.topics.filter(isArchived)) {
+    const stored = storedTopicOf(parent, image, topic)
+    const adopts = stored === undefined && topic.archive?.isAdopting === true
+    const adopted = adopts ? source?.topics.get(topic.archive.sourceId!)?.partitions.map(adoptedEntry) : undefined
+    if (adopts && adopted === undefined) continue
+    const partitions = topic.partitions.map(({ partition, partitionId }) =>
+      nextEntry((adopted ?? stored?.partitions)?.[partition] ?? emptyEntry, results.get(partitionId)),
+    )
+    topics.set(topic.topicId, { ...factsOf(image, topic, results), partitions })
+  }
+  return topics
+}
+
+function factsOf(image: MetadataImage, topic: TopicImage, results: Results): Omit<CatalogTopic, 'partitions'> {
+  const { topicId, name, configs, archive, partitions, wantedFactor } = topic
+  const isClosed = partitions.every(({ partitionId }) => {
+    const result = results.get(partitionId)
+    return result?.isClosed === true && !result.isShort
+  })
+  return {
+    topicId,
+    name,
+    home: homeOf(image, topic),
+    lineage: lineageOf(topic),
+    losses: archive?.losses ?? 0,
+    configs,
+    replicationFactor: wantedFactor ?? factorOf(image.cluster, placeOf(partitions[0]!)),
+    isInternal: topic.isInternal === true,
+    state: archive?.state === 'restoring' ? 'restoring' : archive?.state === 'deleting' && isClosed ? 'closed' : 'open',
+  }
+}
+
+/** A restored topic shares the chunks of its source. Its tail is uploaded again, because the log has other batches. */
+function adoptedEntry({ start, chunkedEnd, pages, chunks }: PartitionEntry): PartitionEntry {
+  return { ...emptyEntry, start, chunkedEnd, stable: chunkedEnd, end: chunkedEnd, pages, chunks }
+}
+
+function nextEntry(entry: PartitionEntry, result: PartitionResult | undefined): PartitionEntry {
+  if (result === undefined) return entry.state === 'current' ? { ...entry, state: 'behind' } : entry
+  return result.patch === undefined ? entry : patchedEntry(entry, result.patch)
+}
+
+/** Adds the topics that `topics` lacks to the deleted ones, and drops those whose last point is not kept. */
+export function nextDeleted(
+  image: MetadataImage,
+  parent: Catalog | undefined,
+  topics: Catalog['topics'],
+  head: PointHead,
+): readonly DeletedTopicEntry[] {
+  if (parent === undefined) return []
+  const { number: point, lastWhole: wholePoint } = parent.head
+  const gone = [...parent.topics.values()].filter(({ topicId, home, isInternal, state }) => {
+    const live = image.topicById(topicId)
+    const exists = live !== undefined && homeOf(image, live) === home
+    return !exists && topics.get(topicId)?.home !== home && !isInternal && state !== 'restoring'
+  })
+  const added = gone.map(({ name, topicId }) => ({ name, topicId, deletedMs: head.timeMs, point, wholePoint }))
+  return [...parent.deleted, ...added].filter((one) => isKept(head, one.point)).slice(-maxDeletedTopics)
+}

@@ -1,0 +1,188 @@
+/**
+ * The archive worker's link to its broker: it gives the archive its metadata, rings, stores and clock.
+ * Runs on: the archive worker. Touches: the port to main, timers.
+ */
+import { randomBytes } from 'node:crypto'
+import { setTimeout as delay } from 'node:timers/promises'
+import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
+import type { ObjectStore } from '#core/archive/object-store.js'
+import { PortCalls } from '#core/archive/port-calls.js'
+import type * as messages from '#core/archive/worker-messages.js'
+import { type Uuid, uuidFromRandom } from '#core/base/bytes/uuid.js'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
+import { decodeChanges } from '#core/cluster/metadata/metadata-change.js'
+import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
+import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { type Holder, replicaRoleOf } from '#core/cluster/placement/replica-role.js'
+import { openBrokerClock } from '../shared/broker-clock.js'
+import { ArchiveNode } from './archive-node.js'
+import { ChunkCache } from './chunk-cache.js'
+import type { ArchiveClock, ArchiveHost } from './host.js'
+import { readArchiveKey } from './key-file.js'
+import { type Rings, ShardLogs } from './shard-logs.js'
+import { openStore } from './stores/open-store.js'
+import { TieredReads } from './tiered-reads.js'
+
+export class ArchiveThread implements ArchiveHost {
+  readonly config: BrokerConfig
+  readonly clock: ArchiveClock
+  readonly logs: ShardLogs
+  readonly key: Uint8Array | undefined
+  private readonly port: MessagePort
+  private readonly holder: Holder
+  private readonly calls: PortCalls<messages.MainTask, messages.WorkerCall>
+  private readonly node: ArchiveNode
+  private readonly cache: ChunkCache
+  private readonly tiers: TieredReads
+  private readonly counters: messages.ArchiveCounters = {
+    requests: {},
+    requestMs: 0,
+    bytes: { up: 0, down: 0 },
+    cacheReads: { hit: 0, miss: 0, failed: 0 },
+  }
+  private current: MetadataImage
+  private leads = false
+  private isReviewDue = false
+
+  /** Throws INVALID_CONFIG for a bad key file. */
+  constructor(settings: messages.ArchiveSettings & Rings, port: MessagePort) {
+    const { config, dataFolder } = settings
+    const clock = openBrokerClock(settings.clock)
+    this.config = config
+    this.port = port
+    this.holder = settings.holder
+    this.current = MetadataImage.parse(new Uint8Array(settings.image))
+    this.key = config.archiveKeyFile === '' ? undefined : readArchiveKey(config.archiveKeyFile)
+    this.clock = {
+      timeMs: () => clock.timeMs(),
+      trustedMs: () => clock.forExpiry(clock.timeMs()),
+      steadyMs: () => performance.now(),
+      sleep: (durationMs) => delay(durationMs),
+    }
+    this.logs = new ShardLogs(
+      settings,
+      (message) => this.post(message),
+      (id) => this.newestImage().partitionById(id) !== undefined,
+    )
+    this.calls = new PortCalls(
+      (message) => this.post(message),
+      ({ call, args }) => this.node.serve(call, args),
+    )
+    this.node = new ArchiveNode(this)
+    this.cache = new ChunkCache(this, this.node.archives.own.objects, `${dataFolder}/cache`, this.counters.cacheReads)
+    this.tiers = new TieredReads(this, this.node.archives, this.cache)
+    this.node.onCatalog = (catalog) => (this.tiers.catalog = catalog)
+  }
+
+  start(): void {
+    this.port.on('message', (message: messages.ToArchiveWorker) => this.receive(message))
+    setInterval(() => this.everySecond(), 1000)
+    this.everySecond()
+  }
+
+  private everySecond(): void {
+    this.node.review()
+    this.cache.shrink()
+    this.post({ kind: 'counters', counters: this.counters })
+  }
+
+  private receive(message: messages.ToArchiveWorker): void {
+    switch (message.kind) {
+      case 'archiveQuestion':
+        return void this.tiers.answer(message)
+      case 'config':
+        return void Object.assign(this.config, message.config)
+      case 'changes':
+        for (const change of decodeChanges(message.changes)) this.current.apply(change)
+        return this.reviewSoon()
+      case 'image':
+        this.current = MetadataImage.parse(new Uint8Array(message.image))
+        return this.reviewSoon()
+      case 'leader':
+        this.leads = message.isLeader
+        return this.node.review()
+      default:
+        return this.calls.receive(message)
+    }
+  }
+
+  /** A review looks at all topics, so changes are gathered. */
+  private reviewSoon(): void {
+    if (this.isReviewDue) return
+    this.isReviewDue = true
+    setTimeout(
+      () => {
+        this.isReviewDue = false
+        this.node.review()
+      },
+      2 + this.current.topics.length / 100,
+    )
+  }
+
+  private newestImage(): MetadataImage {
+    for (let next = receiveMessageOnPort(this.port); next !== undefined; next = receiveMessageOnPort(this.port)) {
+      const message = next.message as messages.ToArchiveWorker
+      if (message.kind === 'changes' || message.kind === 'image') this.receive(message)
+      else queueMicrotask(() => this.receive(message))
+    }
+    return this.current
+  }
+
+  private post(message: messages.FromArchiveWorker): void {
+    this.port.postMessage(message)
+  }
+
+  // ---- ArchiveHost
+
+  image(): MetadataImage {
+    return this.current
+  }
+
+  isLeader(): boolean {
+    return this.leads
+  }
+
+  holds(partitionId: number): boolean {
+    const place = this.current.partitionById(partitionId)
+    const role = place && replicaRoleOf(this.current, place, this.holder)
+    return role === 'only' || role === 'member'
+  }
+
+  newId(): Uuid {
+    return uuidFromRandom(randomBytes(16))
+  }
+
+  async change(command: MetadataCommand): Promise<void> {
+    await this.calls.call({ task: 'change', command })
+  }
+
+  ask(brokerId: number, call: string, args: unknown, timeoutMs: number): Promise<unknown> {
+    return this.calls.call({ task: 'ask', brokerId, call, args, timeoutMs })
+  }
+
+  coordinate(partitionId: number, api: number, body: Uint8Array): Promise<Uint8Array> {
+    return this.calls.call({ task: 'coordinate', partitionId, api, body }) as Promise<Uint8Array>
+  }
+
+  async createGroupsTopic(): Promise<void> {
+    await this.calls.call({ task: 'createGroupsTopic' })
+  }
+
+  openStore(url: string, setting: string): ObjectStore {
+    const { counters } = this
+    return openStore(url, setting, (method, isOk, sizeBytes, durationMs) => {
+      const key = `${method} ${isOk ? 'ok' : 'failed'}`
+      counters.requests[key] = (counters.requests[key] ?? 0) + 1
+      counters.requestMs += durationMs
+      counters.bytes[method === 'put' ? 'up' : 'down'] += sizeBytes
+    })
+  }
+
+  publish(report: messages.ArchiveReport): void {
+    this.post({ kind: 'report', report })
+  }
+
+  log(level: 'info' | 'warn', message: string): void {
+    this.post({ kind: 'log', level, message })
+  }
+}

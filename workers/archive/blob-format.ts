@@ -1,0 +1,89 @@
+/**
+ * The bytes of everything that the archive stores: a header, and a payload that may be packed and encrypted.
+ * Runs on: the archive worker. Touches: the bytes it is given.
+ *
+ *   "SBAR" | format u8 | flags u8 | 0 u16 | payload
+ *   "SBAR" | format u8 | flags u8 | 0 u16 | key id, 8 bytes | salt, 16 bytes | AES-256-GCM of the payload | tag
+ *
+ * Each blob has a key of its own, derived from its salt, so the nonce can be constant.
+ */
+import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+
+export const archiveFormat = 1
+const magic = 'SBAR'
+const [isGzipped, isEncrypted] = [1, 2]
+const [keyIdAt, saltAt, secretAt, tagBytes] = [8, 16, 32, 16]
+const nonce = new Uint8Array(12)
+
+const keyIdOf = (key: Uint8Array): Buffer => createHmac('sha256', key).update('key id').digest().subarray(0, 8)
+const blobKeyOf = (key: Uint8Array, head: Buffer): Buffer => createHmac('sha256', key).update(head).digest()
+
+/** The first half of the SHA-256, in hexadecimal. */
+export function hashOf(parts: readonly Uint8Array[]): string {
+  const hash = createHash('sha256')
+  for (const part of parts) hash.update(part)
+  return hash.digest('hex').slice(0, 32)
+}
+
+export function sizeOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, { length }) => sum + length, 0)
+}
+
+export function sealBatches(parts: readonly Uint8Array[], key: Uint8Array | undefined): Uint8Array[] {
+  return seal(parts, 0, key)
+}
+
+export function sealJson(value: unknown, key: Uint8Array | undefined): Uint8Array[] {
+  return seal([gzipSync(JSON.stringify(value), { level: 1 })], isGzipped, key)
+}
+
+function seal(parts: readonly Uint8Array[], flags: number, key: Uint8Array | undefined): Uint8Array[] {
+  const header = Buffer.from([...Buffer.from(magic), archiveFormat, key ? flags | isEncrypted : flags, 0, 0])
+  if (key === undefined) return [header, ...parts]
+  const head = Buffer.concat([header, keyIdOf(key), randomBytes(secretAt - saltAt)])
+  const cipher = createCipheriv('aes-256-gcm', blobKeyOf(key, head), nonce)
+  return [head, ...parts.map((part) => cipher.update(part)), cipher.final(), cipher.getAuthTag()]
+}
+
+/** Returns the payload. `where` names the object. */
+export function unseal(blob: Uint8Array, key: Uint8Array | undefined, where: string): Buffer {
+  const bytes = Buffer.from(blob.buffer, blob.byteOffset, blob.length)
+  if (bytes.length < keyIdAt || bytes.toString('latin1', 0, 4) !== magic) {
+    throw new StreamBusError('ARCHIVE_DAMAGED', `${where} is not an object of a StreamBus archive`)
+  }
+  if (bytes[4]! > archiveFormat) {
+    throw new StreamBusError(
+      'DATA_FORMAT_TOO_NEW',
+      `${where} has format ${bytes[4]}; this release reads ${archiveFormat}`,
+      {
+        remedy: 'Upgrade this cluster to the release that wrote the archive.',
+      },
+    )
+  }
+  const hasSecret = (bytes[5]! & isEncrypted) !== 0
+  if (hasSecret) checkKey(bytes, key, where)
+  try {
+    const payload = hasSecret ? decrypt(bytes, key!) : bytes.subarray(keyIdAt)
+    return (bytes[5]! & isGzipped) === 0 ? payload : gunzipSync(payload)
+  } catch (cause) {
+    throw new StreamBusError('ARCHIVE_DAMAGED', `${where} is damaged`, { cause })
+  }
+}
+
+function checkKey(bytes: Buffer, key: Uint8Array | undefined, where: string): void {
+  if (key !== undefined && keyIdOf(key).equals(bytes.subarray(keyIdAt, saltAt))) return
+  const what = key === undefined ? 'is encrypted, and archiveKeyFile is not set' : 'is encrypted with another key'
+  throw new StreamBusError('ARCHIVE_UNAVAILABLE', `${where} ${what}`, {
+    remedy: 'Set archiveKeyFile to the key with which the archive was written, and restart the broker.',
+  })
+}
+
+function decrypt(bytes: Buffer, key: Uint8Array): Buffer {
+  const decipher = createDecipheriv('aes-256-gcm', blobKeyOf(key, bytes.subarray(0, secretAt)), nonce)
+  decipher.setAuthTag(bytes.subarray(-tagBytes))
+  const payload = decipher.update(bytes.subarray(secretAt, -tagBytes))
+  decipher.final()
+  return payload
+}

@@ -1,0 +1,143 @@
+/**
+ * The chunks that readers of tiered topics need, as files in the data folder. The least recently used go first.
+ * Runs on: the archive worker. Touches: the folder `cache`, which is emptied at each start; the store (reads).
+ */
+import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import type { Row } from '#core/archive/catalog.js'
+import type { ArchiveCounters } from '#core/archive/worker-messages.js'
+import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
+import type { CachedChunk } from '#core/threads/mailbox/archive-messages.js'
+import type { ArchiveHost } from './host.js'
+import type { Objects } from './objects.js'
+
+interface Slot {
+  readonly sizeBytes: number
+  usedMs: number
+  /** Undefined during the download. */
+  chunk: CachedChunk | undefined
+  readonly loading: Promise<void>
+}
+
+const downloadsAtOnce = 4
+const maxWaiting = 1024
+/** A chunk that was used more recently than this is not given up for a read ahead. */
+const inUseMs = 2000
+/** What the cache may take however full the disk is, so that consumers continue. */
+const leastBytes = 40 << 20
+
+export class ChunkCache {
+  private readonly host: ArchiveHost
+  private readonly objects: Objects
+  private readonly folder: string
+  private readonly counts: ArchiveCounters['cacheReads']
+  /** Least recently used first. */
+  private readonly slots = new Map<string, Slot>()
+  private readonly downloads = new FairSemaphore(downloadsAtOnce)
+  private loadingCount = 0
+  private usedBytes = 0
+  /** A path is never used twice, because the read thread keeps files open. */
+  private nextFile = Date.now()
+
+  constructor(host: ArchiveHost, objects: Objects, folder: string, counts: ArchiveCounters['cacheReads']) {
+    this.host = host
+    this.objects = objects
+    this.folder = folder
+    this.counts = counts
+    rmSync(folder, { recursive: true, force: true })
+  }
+
+  has(partitionId: number, row: Row): boolean {
+    return this.slots.has(keyOf(partitionId, row))
+  }
+
+  /** Resolves when the shard has been told of the chunk. Readers of one chunk share its download. */
+  async load(partitionId: number, row: Row): Promise<void> {
+    const key = keyOf(partitionId, row)
+    const known = this.slots.get(key)
+    this.counts[known?.chunk === undefined ? 'miss' : 'hit']++
+    if (known === undefined) return this.loadingCount < maxWaiting ? this.begin(partitionId, row).loading : undefined
+    known.usedMs = this.host.clock.steadyMs()
+    this.slots.delete(key)
+    this.slots.set(key, known)
+    return known.loading
+  }
+
+  readAhead(partitionId: number, row: Row): void {
+    if (this.has(partitionId, row) || this.loadingCount >= downloadsAtOnce) return
+    const reservedBytes = (this.loadingCount + 1) * row.sizeBytes
+    if (this.evict(reservedBytes, inUseMs)) this.begin(partitionId, row).loading.catch(() => undefined)
+  }
+
+  /** Gives way to the disk's reserve. Call it regularly. */
+  shrink(): void {
+    if (this.usedBytes > 0) this.evict(0, 0)
+  }
+
+  private begin(partitionId: number, row: Row): Slot {
+    const key = keyOf(partitionId, row)
+    const download = async (): Promise<void> => {
+      this.loadingCount++
+      try {
+        const bytes = await this.downloads.run(partitionId, () => this.objects.payload(row))
+        this.store(partitionId, row, slot, bytes)
+      } catch (error) {
+        this.slots.delete(key)
+        this.counts.failed++
+        throw error
+      } finally {
+        this.loadingCount--
+      }
+    }
+    const slot: Slot = {
+      sizeBytes: row.sizeBytes,
+      usedMs: this.host.clock.steadyMs(),
+      chunk: undefined,
+      loading: download(),
+    }
+    this.slots.set(key, slot)
+    return slot
+  }
+
+  private store(partitionId: number, { baseOffset, endOffset, maxTimeMs }: Row, slot: Slot, bytes: Uint8Array): void {
+    const path = `${this.folder}/${this.nextFile++}.log`
+    mkdirSync(this.folder, { recursive: true })
+    this.evict(slot.sizeBytes, 0)
+    try {
+      writeFileSync(path, bytes)
+    } catch (error) {
+      rmSync(path, { force: true })
+      throw error
+    }
+    this.usedBytes += slot.sizeBytes
+    slot.chunk = { partitionId, baseOffset, endOffset, maxTimeMs, path, sizeBytes: bytes.length }
+    this.host.logs.tell(partitionId, { kind: 'chunkCached', chunk: slot.chunk })
+  }
+
+  /** Makes room for `wantedBytes` with chunks that have been idle for `idleMs`. Returns whether they fit. */
+  private evict(wantedBytes: number, idleMs: number): boolean {
+    const { clock, logs } = this.host
+    const maxBytes = this.capacityBytes() - wantedBytes
+    for (const [key, { chunk, usedMs, sizeBytes }] of this.slots) {
+      if (this.usedBytes <= maxBytes || clock.steadyMs() - usedMs < idleMs) break
+      if (chunk === undefined) continue
+      this.slots.delete(key)
+      this.usedBytes -= sizeBytes
+      logs.tell(chunk.partitionId, { kind: 'chunkEvicted', chunk })
+      // A read that the shard has already answered still finds the file.
+      void clock.sleep(100).then(() => rmSync(chunk.path, { force: true }))
+    }
+    return this.usedBytes <= maxBytes
+  }
+
+  private capacityBytes(): number {
+    const { archiveCacheBytes, diskReserveBytes, journalMemoryBytes } = this.host.config
+    const { bavail, bsize } = statfsSync(dirname(this.folder))
+    const spareBytes = bavail * bsize - 2 * ((diskReserveBytes || 1 << 30) + journalMemoryBytes)
+    return Math.min(archiveCacheBytes, Math.max(leastBytes, this.usedBytes + spareBytes))
+  }
+}
+
+function keyOf(partitionId: number, { name, baseOffset, endOffset }: Row): string {
+  return `${partitionId}:${baseOffset}:${endOffset}:${name}`
+}

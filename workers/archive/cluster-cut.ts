@@ -1,0 +1,76 @@
+/**
+ * Cuts all partitions so that each transaction is in the point wholly or not at all:
+ *
+ *   coordinators finish the markers that have begun, and hold back the others -> groups are cut -> records are cut
+ *   -> each coordinator confirms that its hold has lasted
+ *
+ * Runs on: the archivist. Touches: coordinators, the archive workers of all brokers.
+ */
+import { isArchived } from '#core/archive/catalog.js'
+import { maxHoldMs } from '#core/threads/mailbox/archive-messages.js'
+import { askAll, askCoordinator } from './cluster-calls.js'
+import type { ArchiveHost } from './host.js'
+
+export interface CutOptions {
+  readonly roundId: string
+  readonly syncs: boolean
+  /** Aborts the open transactions first. */
+  readonly endsAll: boolean
+}
+
+export interface CutOutcome {
+  /** The hold has lasted, and no partition was added or removed meanwhile. */
+  readonly isConsistent: boolean
+  readonly holdMs: number
+}
+
+const cutTimeoutMs = 5000
+
+export class ClusterCut {
+  private readonly host: ArchiveHost
+
+  constructor(host: ArchiveHost) {
+    this.host = host
+  }
+
+  async run({ roundId, syncs, endsAll }: CutOptions): Promise<CutOutcome> {
+    const { host } = this
+    const [before, startMs] = [this.partitionsText(), host.clock.steadyMs()]
+    const id = Number.parseInt(roundId.slice(0, 12), 16)
+    const isHeld = await this.hold(id, endsAll)
+    // Without the hold, the point still advances tiering.
+    if (!isHeld) void this.release(id)
+    await this.cut({ roundId, syncs, endsAll }, ['groups', 'records'])
+    const hasLasted = isHeld && (await this.release(id))
+    const holdMs = this.coordinators().length === 0 ? 0 : Math.min(maxHoldMs, host.clock.steadyMs() - startMs)
+    return { isConsistent: hasLasted && before === this.partitionsText(), holdMs }
+  }
+
+  hold(id: number, endsAll: boolean): Promise<boolean> {
+    return this.allConfirm((one) => askCoordinator(this.host, one, 'hold', { id, forMs: maxHoldMs, endsAll }))
+  }
+
+  async cut({ roundId, syncs }: CutOptions, phases: readonly ('groups' | 'records')[]): Promise<void> {
+    for (const phase of phases) await askAll(this.host, 'cut', { roundId, phase, syncs }, cutTimeoutMs)
+  }
+
+  release(id: number): Promise<boolean> {
+    return this.allConfirm((one) => askCoordinator(this.host, one, 'release', { id }))
+  }
+
+  /** Doesn't wait for a coordinator that has no leader, because the others are holding meanwhile. */
+  private allConfirm(ask: (partitionId: number) => Promise<boolean>): Promise<boolean> {
+    const answers = Promise.all(this.coordinators().map((partitionId) => ask(partitionId).catch(() => false)))
+    return Promise.race([answers.then((all) => all.every(Boolean)), this.host.clock.sleep(maxHoldMs).then(() => false)])
+  }
+
+  private coordinators(): number[] {
+    const topic = this.host.image().topicByName('__transaction_state')
+    return topic?.isInternal === true ? topic.partitions.map(({ partitionId }) => partitionId) : []
+  }
+
+  private partitionsText(): string {
+    const topics = this.host.image().topics.filter((topic) => isArchived(topic) || topic.name === '__transaction_state')
+    return topics.map(({ partitions }) => `${partitions[0]!.partitionId}+${partitions.length}`).join()
+  }
+}

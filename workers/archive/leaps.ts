@@ -1,0 +1,72 @@
+/**
+ * Decides where a restored topic ends. No offset of its name may be used twice, or a reader who had got further would
+ * skip new records. So it ends beyond the last topic of that name: just beyond it if that topic's true end is known.
+ * Runs on: the archivist. Touches: the stores (reads).
+ */
+import { type Catalog, type CatalogTopic, isKept } from '#core/archive/catalog.js'
+import type { Archives } from './archives.js'
+import type { ArchiveHost } from './host.js'
+import { longLeap } from './topic-copies.js'
+
+export interface Leap {
+  /** By partition. */
+  readonly ends: readonly number[]
+  /** How far they are beyond the highest known end. */
+  readonly size: number
+  /** Records that readers may have seen are missing. */
+  readonly isLossy: boolean
+  /** The highest count of losses that the name has had. */
+  readonly losses: number
+}
+
+/** After its last point, a closed topic can still get the markers of transactions that were open. */
+const markerLeap = 10_000
+
+export class Leaps {
+  private readonly host: ArchiveHost
+  private readonly archives: Archives
+  private readonly own: Catalog | undefined
+  private readonly foreign: Catalog | undefined
+
+  /** `own` is this archive's newest point. `foreign` is that of the archive which the restore reads instead. */
+  constructor(host: ArchiveHost, archives: Archives, own: Catalog | undefined, foreign: Catalog | undefined) {
+    this.host = host
+    this.archives = archives
+    this.own = own
+    this.foreign = foreign
+  }
+
+  /** The leap after a topic that was closed before its last point. */
+  get shortLeap(): number {
+    return this.host.image().topicByName('__transaction_state') === undefined ? 0 : markerLeap
+  }
+
+  async of(source: CatalogTopic, name: string): Promise<Leap> {
+    const earlier = await this.lastOfName(name)
+    const isEndKnown = earlier?.state === 'closed' && earlier.partitions.every(({ state }) => state === 'current')
+    const abroad = name === source.name ? this.foreign && (named(this.foreign, name) ?? source) : undefined
+    const isNewName = earlier === undefined && name !== source.name
+    const size = isNewName ? 0 : isEndKnown && abroad === undefined ? this.shortLeap : longLeap
+    const endOf = (topic: CatalogTopic | undefined, partition: number): number => topic?.partitions[partition]?.end ?? 0
+    const ends = source.partitions.map(({ end }, one) => Math.max(end, endOf(earlier, one), endOf(abroad, one)) + size)
+    const isSame =
+      earlier?.home === source.home && source.partitions.every(({ end }, one) => end === endOf(earlier, one))
+    const losses = Math.max(source.losses, earlier?.losses ?? 0, abroad?.losses ?? 0)
+    return { ends, size, isLossy: !isNewName && !(isSame && isEndKnown), losses }
+  }
+
+  private async lastOfName(name: string): Promise<CatalogTopic | undefined> {
+    const { own } = this
+    const deleted = own?.deleted.findLast((one) => one.name === name && isKept(own.head, one.point))
+    const present = own && named(own, name)
+    if (own === undefined || present !== undefined || deleted === undefined) return present
+    const repository = this.archives.at('own')
+    const { topics } = await repository.catalog((await repository.link(own.head, deleted.point)).name)
+    return topics.get(deleted.topicId)
+  }
+}
+
+function named({ topics }: Catalog, name: string): CatalogTopic | undefined {
+  for (const topic of topics.values()) if (topic.name === name && topic.state !== 'restoring') return topic
+  return undefined
+}

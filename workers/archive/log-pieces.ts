@@ -1,0 +1,64 @@
+/**
+ * Reads a range of a local log in pieces of up to 8 MiB, which become chunks or parts of packs.
+ * Runs on: the archive worker. Touches: the shards' rings.
+ */
+import type { PartitionEntry, Row } from '#core/archive/catalog.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
+import { batchCrcMatches } from '#core/storage/log/record-batch.js'
+import { batchesIn, hasRecords } from './batches.js'
+import type { Logs } from './host.js'
+
+export const chunkBytes = 8 << 20
+const readBytes = 1 << 20
+
+export interface Piece {
+  readonly parts: readonly Uint8Array[]
+  readonly sizeBytes: number
+  readonly facts: Pick<Row, 'baseOffset' | 'endOffset' | 'maxTimeMs'>
+  readonly hasTransactions: boolean
+  readonly last: PartitionEntry['last']
+}
+
+export interface PieceRange {
+  readonly partitionId: number
+  readonly view: 'committed' | 'raw'
+  readonly fromOffset: number
+  /** The end of a batch. */
+  readonly endOffset: number
+  /** The piece ends with the read that reaches this size. */
+  readonly maxBytes?: number
+}
+
+/** Returns the beginning of the range, which must not be empty. Throws SEGMENT_DAMAGED rather than archive bad bytes. */
+export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
+  const { partitionId, view, fromOffset, endOffset, maxBytes = chunkBytes - readBytes } = range
+  const parts: Uint8Array[] = []
+  let [offset, sizeBytes, maxTimeMs, hasTransactions] = [fromOffset, 0, -1, false]
+  let last: Piece['last']
+  do {
+    const bytes = await logs.read(partitionId, offset, view, readBytes)
+    if (bytes.length === 0) throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this copy ends at offset ${offset}`)
+    let length = 0
+    for (const batch of batchesIn(bytes)) {
+      if (batch.baseOffset >= endOffset) break
+      if (!batchCrcMatches(bytes, batch.view, batch.position, batch.sizeBytes)) {
+        throw new StreamBusError('SEGMENT_DAMAGED', `the batch at offset ${batch.baseOffset} has a wrong checksum`)
+      }
+      length += batch.sizeBytes
+      offset = Math.min(endOffset, batch.lastOffset + 1)
+      hasTransactions ||= batch.isTransactional
+      if (!hasRecords(batch)) continue
+      maxTimeMs = Math.max(maxTimeMs, batch.maxTimestamp)
+      last = { offset: batch.baseOffset, crc: batch.crc }
+    }
+    parts.push(bytes.subarray(0, length))
+    sizeBytes += length
+    // Compaction has left a hole up to the end. A reader of the chunk needs a batch to step over it.
+    if (length < bytes.length && offset < endOffset) {
+      parts.push(...anonymousGaps(offset, endOffset))
+      offset = endOffset
+    }
+  } while (offset < endOffset && sizeBytes < maxBytes)
+  return { parts, sizeBytes, facts: { baseOffset: fromOffset, endOffset: offset, maxTimeMs }, hasTransactions, last }
+}

@@ -1,0 +1,22 @@
+/**
+ * The entry point of the archive worker. Like every front end, it has an event loop.
+ * Runs on: the archive worker. Touches: its port.
+ */
+import { parentPort, workerData } from 'node:worker_threads'
+import type { ArchiveSettings, FromArchiveWorker } from '#core/archive/worker-messages.js'
+import { setNativeCopy } from '#core/base/bytes/copy-bytes.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { installNativeCrc32c } from '../shared/native-crc32c.js'
+import { ArchiveThread } from './archive-thread.js'
+import type { Rings } from './shard-logs.js'
+
+if (parentPort === null) throw new StreamBusError('USAGE', 'the archive runs in a worker thread only')
+
+installNativeCrc32c()
+setNativeCopy(Buffer.prototype)
+try {
+  new ArchiveThread(workerData as ArchiveSettings & Rings, parentPort).start()
+} catch (error) {
+  const { code, message, remedy } = StreamBusError.from(error)
+  parentPort.postMessage({ kind: 'failed', code, message, remedy } satisfies FromArchiveWorker)
+}

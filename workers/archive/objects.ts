@@ -1,0 +1,140 @@
+/**
+ * The immutable objects of one store: chunks, packs, pages and points. Each is named after its hash, and checked
+ * against it whenever it is read.
+ * Runs on: the archive worker. Touches: the store.
+ */
+import { type BlobRef, bytesOf, type PartitionEntry, type Row, type StoredCatalog } from '#core/archive/catalog.js'
+import type { ObjectStore } from '#core/archive/object-store.js'
+import { catalogOf, isBase, type PointDocument } from '#core/archive/point-format.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { hashOf, sealJson, sizeOf, unseal } from './blob-format.js'
+
+/** A partition's chunks move into a page at this count, so that the catalog stays small however long its history. */
+export const rowsPerPage = 256
+const cachedPages = 32
+const cachedPacks = 4
+
+/** Keeps the results that were asked for last. A failure is not kept. */
+class Recent<Value> {
+  private readonly values = new Map<string, Promise<Value>>()
+
+  get(key: string, capacity: number, load: () => Promise<Value>): Promise<Value> {
+    const value = this.values.get(key) ?? load()
+    this.values.delete(key)
+    this.values.set(key, value)
+    if (this.values.size > capacity) this.values.delete(this.values.keys().next().value!)
+    value.catch(() => this.values.delete(key))
+    return value
+  }
+}
+
+export class Objects {
+  readonly store: ObjectStore
+  readonly key: Uint8Array | undefined
+  /** Set it where most parts of each pack are read, to download the pack once. */
+  readsWholePacks = false
+  private readonly pages = new Recent<readonly Row[]>()
+  private readonly packs = new Recent<Uint8Array | undefined>()
+
+  constructor(store: ObjectStore, key: Uint8Array | undefined) {
+    this.store = store
+    this.key = key
+  }
+
+  /**
+   * Stores sealed bytes, and makes sure that the store has them. With `all` it reads everything back, which is for
+   * objects that nothing could replace. Otherwise it reads their last bytes.
+   */
+  async put(number: number, sealed: readonly Uint8Array[], check: 'all' | 'end'): Promise<BlobRef> {
+    const ref = { name: `objects/${number}-${hashOf(sealed)}`, sizeBytes: sizeOf(sealed) }
+    await this.putAs(ref.name, sealed, check)
+    return ref
+  }
+
+  async putAs(name: string, sealed: readonly Uint8Array[], check: 'all' | 'end'): Promise<void> {
+    await this.store.put(name, sealed)
+    const parts = check === 'all' ? sealed : [sealed.findLast(({ length }) => length > 0)!.subarray(-16)]
+    const range = { position: sizeOf(sealed) - sizeOf(parts), sizeBytes: sizeOf(parts) }
+    const stored = await this.store.get(name, check === 'all' ? undefined : range)
+    if (stored !== undefined && consistsOf(stored, parts)) return
+    const what = stored === undefined ? 'does not have it' : 'returns other bytes'
+    throw new StreamBusError('ARCHIVE_UNAVAILABLE', `${this.store.url} acknowledged ${name}, but ${what}`, {
+      remedy: 'Repair the store. It must return what was just written.',
+    })
+  }
+
+  putJson(number: number, value: unknown): Promise<BlobRef> {
+    return this.put(number, sealJson(value, this.key), 'all')
+  }
+
+  /** Returns the stored bytes. Throws ARCHIVE_DAMAGED if they are missing or have another hash. */
+  async sealed({ name, position, sizeBytes, hash }: Partial<BlobRef> & { readonly name: string }): Promise<Uint8Array> {
+    const bytes = await (position === undefined ? this.store.get(name) : this.part(name, position, sizeBytes!))
+    if (bytes === undefined) throw new StreamBusError('ARCHIVE_DAMAGED', `${this.store.url} lacks ${name}`)
+    if (hashOf([bytes]) === (hash ?? name.slice(name.lastIndexOf('-') + 1))) return bytes
+    throw new StreamBusError('ARCHIVE_DAMAGED', `${name} in ${this.store.url} is damaged: its hash does not match`)
+  }
+
+  private async part(name: string, position: number, sizeBytes: number): Promise<Uint8Array | undefined> {
+    if (!this.readsWholePacks) return this.store.get(name, { position, sizeBytes })
+    const pack = await this.packs.get(name, cachedPacks, () => this.store.get(name))
+    // Copy the part, because readers change its batches in place.
+    return pack && Buffer.from(pack.subarray(position, position + sizeBytes))
+  }
+
+  async payload(ref: Partial<BlobRef> & { readonly name: string }): Promise<Buffer> {
+    return unseal(await this.sealed(ref), this.key, `${ref.name} in ${this.store.url}`)
+  }
+
+  async json<Value>(name: string): Promise<Value> {
+    return JSON.parse((await this.payload({ name })).toString()) as Value
+  }
+
+  page({ name }: Row): Promise<readonly Row[]> {
+    return this.pages.get(name, cachedPages, () => this.json(name))
+  }
+
+  /** Yields the chunks that end above `offset`. `isWanted` may rule out chunks, and whole pages of them. */
+  async *chunks(entry: PartitionEntry, offset: number, isWanted = (_row: Row) => true): AsyncGenerator<Row> {
+    const fits = (row: Row): boolean => row.endOffset > offset && isWanted(row)
+    for (const page of entry.pages) if (fits(page)) for (const row of await this.page(page)) if (fits(row)) yield row
+    for (const row of entry.chunks) if (fits(row)) yield row
+  }
+
+  async allChunks(entry: PartitionEntry, offset = entry.start): Promise<Row[]> {
+    const rows: Row[] = []
+    for await (const row of this.chunks(entry, offset)) rows.push(row)
+    return rows
+  }
+
+  /** Moves the entry's oldest chunks into pages. */
+  async paged(entry: PartitionEntry, number: number): Promise<PartitionEntry> {
+    let { pages, chunks } = entry
+    for (; chunks.length >= rowsPerPage; chunks = chunks.slice(rowsPerPage)) {
+      const rows = chunks.slice(0, rowsPerPage)
+      const { name } = await this.putJson(number, rows)
+      const maxTimeMs = Math.max(...rows.map((row) => row.maxTimeMs))
+      const offsets = { baseOffset: rows[0]!.baseOffset, endOffset: rows.at(-1)!.endOffset }
+      pages = [...pages, { name, sizeBytes: bytesOf(rows), ...offsets, maxTimeMs }]
+    }
+    return pages === entry.pages ? entry : { ...entry, pages, chunks }
+  }
+
+  /** Reads the points from `name` back to its base, or back to `known`. `onPoint` gets the name of each. */
+  async catalog(name: string, known?: StoredCatalog, onPoint?: (name: string) => void): Promise<StoredCatalog> {
+    const documents: PointDocument[] = []
+    for (let next = name; next !== known?.name; next = documents.at(-1)!.head.parent) {
+      onPoint?.(next)
+      documents.push(await this.json<PointDocument>(next))
+      if (isBase(documents.at(-1)!.head)) break
+    }
+    if (documents.length === 0) return known!
+    return { ...documents.slice(0, -1).reduceRight(catalogOf, catalogOf(known, documents.at(-1)!)), name }
+  }
+}
+
+function consistsOf(bytes: Uint8Array, parts: readonly Uint8Array[]): boolean {
+  let at = 0
+  const isNext = (part: Uint8Array): boolean => Buffer.compare(bytes.subarray(at, (at += part.length)), part) === 0
+  return bytes.length === sizeOf(parts) && parts.every(isNext)
+}

@@ -1,0 +1,76 @@
+/**
+ * Makes sure that the archive is this cluster's, and that it ends with the noted point. This catches a store that was
+ * emptied or replaced, another cluster's archive, and an old copy of a data folder.
+ * Runs on: the archivist. Touches: the store.
+ */
+import type { PointLink, StoredCatalog } from '#core/archive/catalog.js'
+import { requireLevel } from '#core/cluster/metadata/feature-level.js'
+import type { Archives } from './archives.js'
+import type { ArchiveHost } from './host.js'
+import { refusal } from './refusal.js'
+import type { Owner } from './repository.js'
+
+export interface OpenedArchive {
+  readonly owner: Owner
+  /** Undefined before the first point. */
+  readonly noted: StoredCatalog | undefined
+}
+
+const takeOver = 'To bring that cluster back here, run `streambus restore --all --take-over`'
+const startOver = 'give archiveUrl an empty place and run `streambus backup start-over`'
+
+export function linkOf({ config }: ArchiveHost, { head, name }: StoredCatalog, currentMs = head.timeMs): PointLink {
+  return { ...head, name, currentMs, intervalMs: config.archiveIntervalMs }
+}
+
+export class Ownership {
+  private readonly host: ArchiveHost
+  private readonly archives: Archives
+
+  constructor(host: ArchiveHost, archives: Archives) {
+    this.host = host
+    this.archives = archives
+  }
+
+  /** Claims an empty store, and publishes the noted point if its archivist couldn't. Throws ARCHIVE_REFUSED. */
+  async open(): Promise<OpenedArchive> {
+    const { host, archives } = this
+    const { own } = archives
+    requireLevel(host.image(), 5, 'the archive')
+    const point = host.image().archive?.point
+    const owner = await own.owner()
+    if (point === undefined) return { owner: await this.begin(owner), noted: undefined }
+    if (owner?.archiveId !== point.archiveId) {
+      const what = `${own.url} ${owner === undefined ? 'is empty' : 'holds another archive'}, but this cluster has written ${point.number + 1} points`
+      throw refusal(what, `Check archiveUrl, and that its disk is mounted. If the archive is lost, ${startOver}`)
+    }
+    this.checkOwner(owner)
+    const noted = await own.catalog(point.name)
+    const newest = await own.newestOf(owner.era)
+    if (newest !== undefined && newest.number >= point.number && newest.name !== point.name) {
+      const what = `${own.url} has point ${newest.number}, which this cluster did not write; its own last one is ${point.number}`
+      throw refusal(what, `The data folder is an older copy. Restore onto empty data folders, or ${startOver}`)
+    }
+    if (point.era === owner.era && newest?.name !== point.name) await own.publish(linkOf(host, noted))
+    return { owner, noted }
+  }
+
+  checkOwner({ clusterId }: Owner): void {
+    if (clusterId === this.host.image().clusterId) return
+    const what = `cluster ${clusterId} has taken over ${this.archives.own.url}`
+    throw refusal(what, `Shut this cluster down, or ${startOver}`)
+  }
+
+  private async begin(known: Owner | undefined): Promise<Owner> {
+    const { own } = this.archives
+    const { clusterId } = this.host.image()
+    if (known?.clusterId === clusterId && (await own.newest()) === undefined) return known
+    if (known !== undefined) {
+      const what = `${own.url} holds the archive of cluster ${known.clusterId}`
+      throw refusal(what, `${takeOver}. Otherwise give this cluster an archiveUrl of its own`)
+    }
+    const owner = { archiveId: this.host.newId(), era: 0, clusterId }
+    await own.claim(owner)
+    return owner
+  }
+}

@@ -1,0 +1,192 @@
+/**
+ * Brings the catalog's entry of one partition up to a cut: checks that the log continues it, and uploads what is new.
+ * Runs on: the archive worker of the partition's leader. Touches: the log (reads), the store.
+ */
+import { bytesOf, emptyEntry, type PartitionEntry, type Row, trimmed } from '#core/archive/catalog.js'
+import type { TopicConfig } from '#core/base/config/topic-config.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { Cut } from '#core/threads/mailbox/archive-messages.js'
+import { sealBatches } from './blob-format.js'
+import type { Logs } from './host.js'
+import { chunkBytes, type Piece, readPiece } from './log-pieces.js'
+import type { Objects } from './objects.js'
+import type { PackWriter } from './pack-writer.js'
+import { started } from './tasks.js'
+
+/** What the partitions of one round share. */
+export interface UploadRound {
+  readonly logs: Logs
+  readonly objects: Objects
+  readonly packs: PackWriter
+  /** The number and time of the point. */
+  readonly number: number
+  readonly timeMs: number
+  /** Resolves when so much of a backlog may be uploaded. */
+  throttle(sizeBytes: number): Promise<void>
+}
+
+export interface CutPartition {
+  readonly partitionId: number
+  readonly config: TopicConfig
+  readonly cut: Cut
+  /** -1 unless the partition is tiered, and the metadata has its start. */
+  readonly archiveStart: number
+}
+
+const maxTailMs = 3_600_000
+const maxTailRows = 128
+
+export function isCompactable({ isCompacted, kind }: TopicConfig): boolean {
+  return isCompacted || kind === 'streams'
+}
+
+export class PartitionUpload {
+  /** It is valid after each step, so a failure of the log keeps what was uploaded before. */
+  entry: PartitionEntry
+  private readonly round: UploadRound
+  private readonly partition: CutPartition
+
+  constructor(round: UploadRound, partition: CutPartition, stored: PartitionEntry) {
+    this.round = round
+    this.partition = partition
+    this.entry = stored
+  }
+
+  /** Stops early once `isOverdue`, which leaves the entry behind. */
+  async run(isOverdue: () => boolean): Promise<void> {
+    const { cut, config } = this.partition
+    if (this.entry.state === 'diverged') return
+    if (this.entry.state === 'reset') await this.reset()
+    this.update({ state: 'behind' })
+    if (await this.hasDiverged()) return this.update({ state: 'diverged' })
+    this.followStart()
+    if (isOverdue() && this.entry.end < cut.end) return
+    const first =
+      this.entry.end < cut.end ? await this.read('raw', this.entry.end, cut.end, this.tailSpace()) : undefined
+    if (this.isChunkDue(first)) await this.uploadChunks(isOverdue)
+    else if (first !== undefined) await this.addToTail(first)
+    while (this.entry.end < cut.end && !isOverdue())
+      await this.addToTail(await this.read('raw', this.entry.end, cut.end))
+    // Only a topic that doesn't sync each write may lack its newest records in a whole point.
+    const isCurrent = this.entry.end >= (config.flush === 'commit' ? cut.highWatermark : cut.end)
+    const stable = Math.max(this.entry.stable, Math.min(cut.stable, this.entry.end))
+    this.update({ stable, state: isCurrent ? 'current' : 'behind', leaderEpoch: cut.leaderEpoch })
+  }
+
+  private update(changes: Partial<PartitionEntry>): void {
+    this.entry = { ...this.entry, ...changes }
+  }
+
+  /** Keeps only what the log can't provide any more. */
+  private async reset(): Promise<void> {
+    const { cut, archiveStart } = this.partition
+    const end = archiveStart < 0 ? 0 : Math.min(cut.start, this.entry.chunkedEnd)
+    const rows = (await this.round.objects.allChunks(this.entry)).filter(({ baseOffset }) => baseOffset < end)
+    const chunks = rows.map((row) => ({ ...row, endOffset: Math.min(row.endOffset, end) }))
+    this.entry = { ...emptyEntry, start: Math.min(this.entry.start, end), chunkedEnd: end, stable: end, end, chunks }
+  }
+
+  /** A log loses its end when a set is recovered from one copy, or a damaged file is given up. */
+  async hasDiverged(): Promise<boolean> {
+    const { partitionId, cut, config } = this.partition
+    const { last, end, chunkedEnd, leaderEpoch } = this.entry
+    if (cut.highWatermark < end) return true
+    if (last === undefined || last.offset < cut.start || (cut.end === end && cut.leaderEpoch === leaderEpoch))
+      return false
+    if (last.offset < chunkedEnd && isCompactable(config)) return false
+    if (last.offset < cut.cleanOffset) return false
+    const bytes = await this.round.logs.read(partitionId, last.offset, 'raw', 1)
+    const batch = bytes.length === 0 ? undefined : new RecordBatchView(bytes)
+    // A copy that was filled from a compacted one may have an empty batch there.
+    return batch !== undefined && batch.recordCount > 0 && (batch.baseOffset !== last.offset || batch.crc !== last.crc)
+  }
+
+  private followStart(): void {
+    const { cut, archiveStart } = this.partition
+    const { chunkedEnd, floor, leaderEpoch } = this.entry
+    if (leaderEpoch < 0) this.update({ floor: cut.end, leaderEpoch: cut.leaderEpoch })
+    // Compaction ran while nothing was archived, so tombstones for the archived values may be gone.
+    else if (cut.cleanOffset > Math.max(chunkedEnd, floor)) {
+      const rewritten = { number: this.round.number, endOffset: cut.end }
+      this.entry = { ...emptyEntry, floor: cut.end, leaderEpoch: cut.leaderEpoch, rewritten }
+    }
+    // An archive that was begun anew lacks what was only in the old one.
+    const hasOlder = archiveStart >= 0 && chunkedEnd >= cut.start
+    this.entry = trimmed(this.entry, hasOlder ? Math.min(archiveStart, cut.end) : cut.start)
+  }
+
+  /** Retention and compaction wait for chunks, so a topic with small limits gets small ones. */
+  private tailLimits(): { readonly sizeBytes: number; readonly ageMs: number } {
+    const { config } = this.partition
+    const isWaiting = config.isTiered || isCompactable(config)
+    const lowest = (usual: number, ...limits: number[]): number =>
+      isWaiting ? Math.min(usual, ...limits.filter((limit) => limit >= 0)) : usual
+    return {
+      sizeBytes: lowest(chunkBytes, config.segmentBytes),
+      ageMs: lowest(maxTailMs, config.segmentMs, config.isTiered ? config.retentionMs : config.maxCompactionLagMs),
+    }
+  }
+
+  private tailSpace(): number {
+    return this.tailLimits().sizeBytes - bytesOf(this.entry.tail)
+  }
+
+  private isChunkDue(first: Piece | undefined): boolean {
+    const { tail, tailSinceMs, chunkedEnd } = this.entry
+    if (this.partition.cut.stable <= chunkedEnd) return false
+    const isOld = tail.length > 0 && this.round.timeMs - tailSinceMs >= this.tailLimits().ageMs
+    return isOld || tail.length >= maxTailRows || (first?.sizeBytes ?? 0) >= this.tailSpace()
+  }
+
+  /** Reads the next chunk while the last one is being stored. */
+  private async uploadChunks(isOverdue: () => boolean): Promise<void> {
+    const { stable } = this.partition.cut
+    let storing: Promise<void> | undefined
+    try {
+      for (let offset = this.entry.chunkedEnd; offset < stable && (storing === undefined || !isOverdue()); ) {
+        const piece = await this.read('committed', offset, stable)
+        offset = piece.facts.endOffset
+        await storing
+        storing = started(this.addChunk(piece))
+      }
+    } finally {
+      await storing
+    }
+  }
+
+  private async addChunk({ parts, facts, last }: Piece): Promise<void> {
+    const { objects, number, timeMs } = this.round
+    // The local copy of a tiered chunk will be deleted.
+    const check = this.partition.config.isTiered ? 'all' : 'end'
+    const row: Row = { ...(await objects.put(number, sealBatches(parts, objects.key), check)), ...facts }
+    const { chunks, tail, stable, end } = this.entry
+    this.update({
+      chunks: [...chunks, row],
+      tail: tail.filter(({ endOffset }) => endOffset > row.endOffset),
+      tailSinceMs: timeMs,
+      chunkedEnd: row.endOffset,
+      stable: Math.max(stable, row.endOffset),
+      ...(row.endOffset > end && { end: row.endOffset, last }),
+    })
+  }
+
+  private async addToTail(piece: Piece): Promise<void> {
+    const row = await this.round.packs.add(piece)
+    const { tail, tailSinceMs, last } = this.entry
+    const sinceMs = tail.length === 0 ? this.round.timeMs : tailSinceMs
+    this.update({ tail: [...tail, row], tailSinceMs: sinceMs, end: row.endOffset, last: piece.last ?? last })
+  }
+
+  private async read(
+    view: 'committed' | 'raw',
+    fromOffset: number,
+    endOffset: number,
+    maxBytes?: number,
+  ): Promise<Piece> {
+    const { partitionId } = this.partition
+    const range = { partitionId, view, fromOffset, endOffset, ...(maxBytes !== undefined && { maxBytes }) }
+    const piece = await readPiece(this.round.logs, range)
+    if (fromOffset < this.entry.floor) await this.round.throttle(piece.sizeBytes)
+    return piece
+  }
+}

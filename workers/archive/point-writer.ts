@@ -1,0 +1,216 @@
+/**
+ * One round of the archive:
+ *
+ *   check the store -> cut -> the leaders upload -> store the point -> note it in the metadata -> publish it
+ *
+ * Runs on: the archivist. Touches: the store, the metadata, the archive workers of all brokers.
+ */
+import type { ArchiveProblem } from '#core/archive/archive-api.js'
+import { type Catalog, type HeadRegion, type PointHead, refOf, type StoredCatalog } from '#core/archive/catalog.js'
+import { nextDeleted, nextTopics, type PartitionResult, type Results } from '#core/archive/next-catalog.js'
+import { isBase, pointDocumentOf } from '#core/archive/point-format.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
+import type { Archives } from './archives.js'
+import { askAll, revisionOf } from './cluster-calls.js'
+import { ClusterCut } from './cluster-cut.js'
+import { Horizon } from './horizon.js'
+import type { ArchiveHost } from './host.js'
+import { linkOf, type OpenedArchive, type Ownership } from './ownership.js'
+import { moveStarts } from './topic-starts.js'
+import { uploadBudgetMs } from './uploader.js'
+
+/** What an operator's command asks of the next point. */
+export interface RoundWishes {
+  /** Writes a point even if nothing has changed, with the records that are not synced yet. */
+  readonly isForced?: boolean
+  readonly beforeMs?: number | undefined
+  readonly sweptMs?: number | undefined
+  /** They may throw, which ends the round. */
+  readonly edits?: readonly ((catalog: Catalog) => Catalog)[]
+}
+
+export interface RoundOutcome {
+  /** The noted point, which is the previous one if nothing has changed. */
+  readonly catalog: StoredCatalog
+  readonly timeMs: number
+  readonly holdMs: number
+  readonly backlogBytes: number
+  /** Some records were left out because they were not synced yet. */
+  readonly isShort: boolean
+  /** The cluster takes no writes, no transaction is open, and the point has everything. */
+  readonly isFinal: boolean
+  readonly problems: readonly ArchiveProblem[]
+}
+
+interface Round extends OpenedArchive {
+  readonly timeMs: number
+  readonly region: RegionImage
+  readonly isConsistent: boolean
+  readonly results: Results
+  readonly wasClosed: boolean
+}
+
+const idleIntervalMs = 60_000
+const pointsPerBase = 120
+const uploadTimeoutMs = 2 * uploadBudgetMs + 120_000
+const noteAttempts = 3
+
+export class PointWriter {
+  private readonly host: ArchiveHost
+  private readonly archives: Archives
+  private readonly ownership: Ownership
+  private readonly cut: ClusterCut
+  private readonly horizon: Horizon
+  /** The revision under which the last round found all partitions closed. */
+  private closedRevision = -1
+
+  constructor(host: ArchiveHost, archives: Archives, ownership: Ownership) {
+    this.host = host
+    this.archives = archives
+    this.ownership = ownership
+    this.cut = new ClusterCut(host)
+    this.horizon = new Horizon(host, archives.own)
+  }
+
+  async run(wishes: RoundWishes): Promise<RoundOutcome> {
+    const { host } = this
+    const opened = await this.ownership.open()
+    const [region, revision, roundId] = [regionOf(host.image()), revisionOf(host), host.newId()]
+    const isFenced = region.role === 'fenced'
+    const isDeleting = host.image().topics.some(({ archive }) => archive?.state === 'deleting')
+    const timeMs = host.clock.timeMs()
+    const syncs = wishes.isForced === true || isFenced || isDeleting
+    const { isConsistent, holdMs } = await this.cut.run({ roundId, syncs, endsAll: isFenced })
+    const call = { roundId, parent: opened.noted?.name ?? '', number: (opened.noted?.head.number ?? -1) + 1, timeMs }
+    const uploads = await askAll(host, 'upload', call, uploadTimeoutMs)
+    const all = uploads.results.flatMap(({ partitions }) => partitions)
+    const results = new Map(all.map((result): [number, PartitionResult] => [result.partitionId, result]))
+    const isShort = all.some((result) => result.isShort)
+    const isClosed = isFenced && all.every((result) => result.isClosed)
+    // Transactions are aborted before the cut, so a partition that was still open then may have got another one.
+    const wasClosed = isClosed && !isShort && this.closedRevision === revision
+    const round = {
+      ...opened,
+      timeMs,
+      region,
+      results,
+      wasClosed,
+      isConsistent: isConsistent && !all.some((one) => one.isUnheld),
+    }
+    const catalog = await this.commit(round, wishes)
+    this.closedRevision = isClosed && catalog.head.isWhole ? revision : -1
+    await moveStarts(host, opened.noted, results)
+    return {
+      catalog,
+      timeMs,
+      holdMs,
+      backlogBytes: all.reduce((sum, { backlogBytes }) => sum + backlogBytes, 0),
+      isShort,
+      isFinal: wasClosed && catalog.head.isWhole,
+      problems: [...uploads.problems, ...uploads.results.flatMap(({ problems }) => problems)],
+    }
+  }
+
+  /** A new plan makes the note fail, because the point may give up what that plan needs. The uploads are still good. */
+  private async commit(round: Round, wishes: RoundWishes): Promise<StoredCatalog> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.note(round, wishes)
+      } catch (error) {
+        const isSameParent = this.host.image().archive?.point?.name === round.noted?.name
+        if (StreamBusError.from(error).name !== 'NOT_CONTROLLER' || !isSameParent || attempt === noteAttempts)
+          throw error
+      }
+    }
+  }
+
+  private async note(round: Round, wishes: RoundWishes): Promise<StoredCatalog> {
+    const { host } = this
+    const { own } = this.archives
+    const { noted, timeMs } = round
+    const archiveRevision = revisionOf(host)
+    const next = await this.nextCatalog(round, wishes)
+    const changes = pointDocumentOf(noted, next)
+    if (noted !== undefined && wishes.isForced !== true && timeMs - noted.head.timeMs < idleIntervalMs) {
+      const factsOf = ({ era, isWhole, region }: PointHead): string => JSON.stringify([era, isWhole, region])
+      if (changes.topics.length + changes.removed.length === 0 && factsOf(noted.head) === factsOf(next.head)) {
+        await own.touch(linkOf(host, noted, timeMs))
+        return noted
+      }
+    }
+    const document = isBase(next.head) ? pointDocumentOf(undefined, next) : changes
+    const catalog = { ...next, name: (await own.objects.putJson(next.head.number, document)).name }
+    await host.change({
+      type: 'noteArchive',
+      version: 1,
+      archiveRevision,
+      parent: next.head.parent,
+      point: refOf(catalog),
+    })
+    own.remember(catalog)
+    this.horizon.moved()
+    await own.publish(linkOf(host, catalog))
+    return catalog
+  }
+
+  private async nextCatalog(round: Round, { beforeMs, sweptMs, edits = [] }: RoundWishes): Promise<Catalog> {
+    const { host } = this
+    const { noted, owner, timeMs } = round
+    const parent = noted?.head
+    const job = host.image().archive?.restore
+    const source = job && job.from === undefined ? await this.archives.at('own').catalog(job.point.name) : undefined
+    const first = { horizon: 0, oldestMs: timeMs, horizonMs: timeMs - host.config.backupRetentionMs }
+    const horizon = parent === undefined ? first : await this.horizon.next(parent, beforeMs)
+    const image = host.image()
+    const topics = nextTopics(image, noted, round.results, source)
+    const number = (parent?.number ?? -1) + 1
+    const isWhole = this.isWhole(round, topics)
+    const head: PointHead = {
+      ...owner,
+      eras: Array.from({ length: owner.era + 1 }, (_, era) => parent?.eras[era] ?? number),
+      number,
+      timeMs,
+      isWhole,
+      parent: noted?.name ?? '',
+      base: parent === undefined || number - parent.base >= pointsPerBase ? number : parent.base,
+      lastWhole: isWhole ? number : (parent?.lastWhole ?? -1),
+      wholeMs: isWhole ? timeMs : parent?.wholeMs,
+      ...horizon,
+      pins: parent?.pins ?? {},
+      sweptMs: sweptMs ?? parent?.sweptMs ?? timeMs,
+      nextProducerId: Math.max(image.nextProducerId, parent?.nextProducerId ?? 0),
+      region: headRegionOf(round.region, isWhole && round.wasClosed),
+    }
+    return edits.reduce((catalog, edit) => edit(catalog), {
+      head,
+      topics,
+      deleted: nextDeleted(image, noted, topics, head),
+    })
+  }
+
+  private isWhole({ isConsistent, region }: Round, topics: Catalog['topics']): boolean {
+    const restore = this.host.image().archive?.restore
+    // A standby's partitions are filled one after another, and so are those of a cluster that is being restored.
+    if (!isConsistent || region.role === 'standby' || (restore !== undefined && restore.topics === undefined))
+      return false
+    return [...topics.values()].every(
+      ({ state, partitions }) => state === 'restoring' || partitions.every((entry) => entry.state === 'current'),
+    )
+  }
+}
+
+function headRegionOf({ role, term, peerId, fork, change, staged }: RegionImage, isFinal: boolean): HeadRegion {
+  return { role, term, peerId, fork, isLast: (isFinal && change === 'switch') || undefined, isReady: staged && true }
+}
+
+/** Marks the diverged partitions of a topic, so that their leaders archive them again. */
+export function withReset(catalog: Catalog, topicId: Uuid): Catalog {
+  const topic = catalog.topics.get(topicId)
+  if (topic === undefined) return catalog
+  const partitions = topic.partitions.map((entry) =>
+    entry.state === 'diverged' ? { ...entry, state: 'reset' as const } : entry,
+  )
+  return { ...catalog, topics: new Map(catalog.topics).set(topicId, { ...topic, partitions }) }
+}

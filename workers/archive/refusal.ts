@@ -1,0 +1,27 @@
+/**
+ * The words with which the archive refuses a step, or reports a problem.
+ * Runs on: the archive worker. Touches: nothing.
+ */
+import type { ArchiveProblem } from '#core/archive/archive-api.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+
+export function refusal(what: string, remedy: string): StreamBusError {
+  return new StreamBusError('ARCHIVE_REFUSED', what, { remedy: `${remedy}.` })
+}
+
+/** `what` begins the sentence, such as "Backups have stopped". */
+export function problemOf(what: string, error: unknown): ArchiveProblem {
+  const { message, remedy, name, retriable } = StreamBusError.from(error)
+  // An election passes by itself.
+  const severity = retriable && name !== 'ARCHIVE_UNAVAILABLE' ? 'warning' : 'error'
+  return { severity, what: `${what}: ${message}.`, remedy }
+}
+
+export function timeText(timeMs: number): string {
+  return `${new Date(timeMs).toISOString().slice(0, 19)}Z`
+}
+
+/** Names the first few. */
+export function listText(names: readonly string[]): string {
+  return names.length <= 5 ? names.join(', ') : `${names.slice(0, 5).join(', ')} and ${names.length - 5} more`
+}

@@ -1,0 +1,71 @@
+/**
+ * Describes the last round and the last sweep for the status.
+ * Runs on: the archivist. Touches: nothing.
+ */
+import type { ArchiveProblem } from '#core/archive/archive-api.js'
+import { bytesFrom, type PartitionEntry } from '#core/archive/catalog.js'
+import type { ArchiveReport } from '#core/archive/worker-messages.js'
+import type { RoundOutcome } from './point-writer.js'
+import { listText, problemOf } from './refusal.js'
+import type { Rounds } from './rounds.js'
+
+type Totals = Pick<ArchiveReport, 'storedBytes' | 'partitions' | 'problems'>
+
+const totalsByRound = new WeakMap<RoundOutcome, Totals>()
+const nothing: Totals = { storedBytes: 0, partitions: { current: 0, behind: 0, diverged: 0 }, problems: [] }
+
+export function roundReportOf({ outcome, error }: Rounds, missing: readonly string[]): ArchiveReport {
+  if (outcome !== undefined && !totalsByRound.has(outcome)) totalsByRound.set(outcome, totalsOf(outcome))
+  const totals = (outcome && totalsByRound.get(outcome)) ?? nothing
+  const head = outcome?.catalog.head
+  const stopped = error === undefined ? [] : [problemOf('Backups have stopped', error)]
+  const lost: ArchiveProblem = {
+    severity: 'error',
+    what: `The store has lost ${listText(missing)}.`,
+    remedy: '`streambus backup verify` names the partitions. Remove any lifecycle rule that expires objects.',
+  }
+  return {
+    ...totals,
+    wholeMs: head?.isWhole === true ? outcome!.timeMs : head?.wholeMs,
+    oldestMs: head?.oldestMs,
+    backlogBytes: outcome?.backlogBytes ?? 0,
+    holdMs: Math.round(outcome?.holdMs ?? 0),
+    missingObjects: missing.length,
+    problems: [...stopped, ...totals.problems, ...(missing.length > 0 ? [lost] : [])],
+  }
+}
+
+function totalsOf({ catalog, problems, backlogBytes }: RoundOutcome): Totals {
+  const topics = [...catalog.topics.values()].filter(({ state }) => state !== 'restoring')
+  const entries = topics.flatMap(({ partitions }) => partitions)
+  const countOf = (state: PartitionEntry['state']): number => entries.filter((entry) => entry.state === state).length
+  const namesOf = (state: PartitionEntry['state']): string[] =>
+    topics.flatMap(({ name, partitions }) => (partitions.some((entry) => entry.state === state) ? name : []))
+  const own: ArchiveProblem[] = namesOf('diverged')
+    .slice(0, 5)
+    .map((name) => ({
+      severity: 'error',
+      what: `The log of ${name} has lost records that the archive has, so it is not archived any more.`,
+      remedy: `Get them back with \`streambus restore --topics ${name} --replace\`, or give them up with \`streambus backup reset ${name}\`.`,
+    }))
+  const isLong = catalog.head.timeMs - (catalog.head.wholeMs ?? catalog.head.oldestMs) > 30_000
+  if (
+    isLong &&
+    countOf('behind') > 0 &&
+    backlogBytes === 0 &&
+    problems.length === 0 &&
+    catalog.head.region.role !== 'standby'
+  ) {
+    const what = `No leader archives some partitions of ${listText(namesOf('behind'))}.`
+    own.push({ severity: 'warning', what, remedy: 'See `streambus cluster status`, and give every broker archiveUrl.' })
+  }
+  return {
+    storedBytes: entries.reduce((sum, entry) => sum + bytesFrom(entry, entry.start), 0),
+    partitions: {
+      current: countOf('current'),
+      behind: countOf('behind') + countOf('reset'),
+      diverged: countOf('diverged'),
+    },
+    problems: [...problems, ...own],
+  }
+}

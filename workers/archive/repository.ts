@@ -1,0 +1,130 @@
+/**
+ * One archive: its owner, and the published points by which its objects are found. Nothing here needs a listing.
+ * Runs on: the archive worker. Touches: the store.
+ */
+import type { PointChoice } from '#core/archive/archive-api.js'
+import { isKept, type PointHead, type PointLink, type StoredCatalog } from '#core/archive/catalog.js'
+import type { ObjectStore } from '#core/archive/object-store.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { sealJson, unseal } from './blob-format.js'
+import { Objects } from './objects.js'
+import { refusal, timeText } from './refusal.js'
+
+export interface Owner {
+  readonly archiveId: Uuid
+  readonly era: number
+  readonly clusterId: Uuid
+}
+
+export class Repository {
+  readonly objects: Objects
+  readonly url: string
+  /** The catalog that was asked for last. The next one is usually its child. */
+  private last: Promise<StoredCatalog | undefined> = Promise.resolve(undefined)
+
+  constructor(store: ObjectStore, key: Uint8Array | undefined) {
+    this.objects = new Objects(store, key)
+    this.url = store.url
+  }
+
+  catalog(name: string): Promise<StoredCatalog> {
+    const { last } = this
+    const next = last.then((known) => this.objects.catalog(name, known))
+    this.last = next.catch(() => last)
+    return next
+  }
+
+  remember(catalog: StoredCatalog): void {
+    this.last = Promise.resolve(catalog)
+  }
+
+  owner(): Promise<Owner | undefined> {
+    return this.read('owner')
+  }
+
+  claim(owner: Owner): Promise<void> {
+    return this.objects.putAs('owner', sealJson(owner, this.objects.key), 'all')
+  }
+
+  async publish(link: PointLink): Promise<void> {
+    await this.objects.putAs(`points/${link.era}/${link.number}`, sealJson(link, this.objects.key), 'all')
+    await this.touch(link)
+  }
+
+  /** `head` is a hint: a replaced archivist may overwrite it with an older point. */
+  touch(link: PointLink): Promise<void> {
+    return this.objects.store.put(`points/${link.era}/head`, sealJson(link, this.objects.key))
+  }
+
+  async newestOf(era: number): Promise<PointLink | undefined> {
+    let newest = await this.read<PointLink>(`points/${era}/head`)
+    for (let next = newest; next !== undefined; next = await this.read(`points/${era}/${next.number + 1}`))
+      newest = next
+    return newest
+  }
+
+  /** Resolves with undefined if the store has no points. */
+  async newest(): Promise<PointLink | undefined> {
+    for (let era = (await this.owner())?.era ?? -1; era >= 0; era--) {
+      const newest = await this.newestOf(era)
+      if (newest !== undefined) return newest
+    }
+    return undefined
+  }
+
+  async requireNewest(): Promise<PointLink> {
+    const newest = await this.newest()
+    if (newest !== undefined) return newest
+    throw refusal(
+      `${this.url} holds no points`,
+      'Check the URL: it must be the archiveUrl of the cluster that wrote them',
+    )
+  }
+
+  /** `newest` is any later point. */
+  async link({ eras }: PointHead, number: number): Promise<PointLink> {
+    const key = `points/${eras.findLastIndex((first) => first <= number)}/${number}`
+    const link = await this.read<PointLink>(key)
+    if (link !== undefined) return link
+    throw new StreamBusError('ARCHIVE_DAMAGED', `${this.url} lacks ${key}`)
+  }
+
+  /** Returns the last point from `low` to `high` that isn't later than `timeMs`, or `low`. The answer is often near it. */
+  async lastUntil(newest: PointHead, timeMs: number, low: number, high: number): Promise<number> {
+    for (let [found, above, step] = [low, high + 1, 1]; ; step *= 2) {
+      if (above - found <= 1) return found
+      const next = Math.min(found + step, Math.floor((found + above) / 2))
+      if ((await this.link(newest, next)).timeMs <= timeMs) found = next
+      else above = next
+    }
+  }
+
+  /** Finds a kept point. By time or by default, it is a whole one unless `isRough`. */
+  async choose(newest: PointHead, choice: PointChoice | undefined, isRough = false): Promise<PointLink> {
+    if (choice !== undefined && !('timeMs' in choice)) return this.link(newest, keptNumberOf(newest, choice))
+    if (choice !== undefined && choice.timeMs < newest.oldestMs) {
+      const what = `the oldest point is from ${timeText(newest.oldestMs)}, which is after ${timeText(choice.timeMs)}`
+      throw refusal(what, 'Choose a later time; `streambus backup list` shows the points')
+    }
+    const number = choice ? await this.lastUntil(newest, choice.timeMs, newest.horizon, newest.number) : newest.number
+    const link = await this.link(newest, number)
+    if (isRough || link.isWhole) return link
+    if (isKept(newest, link.lastWhole)) return this.link(newest, link.lastWhole)
+    const what = `no whole point is kept up to ${timeText(link.timeMs)}`
+    throw refusal(what, 'Choose another time, or accept missing records and split transactions with --rough')
+  }
+
+  private async read<Value>(key: string): Promise<Value | undefined> {
+    const bytes = await this.objects.store.get(key)
+    return bytes && (JSON.parse(unseal(bytes, this.objects.key, `${key} in ${this.url}`).toString()) as Value)
+  }
+}
+
+function keptNumberOf(newest: PointHead, choice: { readonly number: number } | { readonly name: string }): number {
+  const isNamed = 'name' in choice
+  const number = isNamed ? (Object.hasOwn(newest.pins, choice.name) ? newest.pins[choice.name]! : -1) : choice.number
+  if (isKept(newest, number)) return number
+  const what = isNamed ? `no point is named ${choice.name}` : `point ${number} is not kept`
+  throw refusal(`${what}; the archive has ${newest.horizon} to ${newest.number}`, 'See `streambus backup list`')
+}

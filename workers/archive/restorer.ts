@@ -1,0 +1,120 @@
+/**
+ * Carries out the restore that the metadata holds. Every step can be repeated, so any archivist continues it:
+ *
+ *   delete what is replaced -> create -> a point adopts the chunks -> fill and leap -> groups' offsets -> open
+ *
+ * Runs on: the archivist. Touches: the metadata, the stores (reads), the archive workers of all brokers.
+ */
+import { type CatalogTopic, type StoredCatalog, storedTopicOf } from '#core/archive/catalog.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import type { RestoreJob } from '#core/cluster/metadata/archive-image.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { Archives, Place } from './archives.js'
+import { changePlan, revisionOf } from './cluster-calls.js'
+import { restoreOffsets } from './group-offsets.js'
+import type { ArchiveHost } from './host.js'
+import { type Leap, Leaps } from './leaps.js'
+import { refusal } from './refusal.js'
+import { sourcesOf } from './restore-plan.js'
+import type { Rounds } from './rounds.js'
+import { eachOf } from './tasks.js'
+import { creationOf, type FillOutcome, fillOnce, followStarts } from './topic-copies.js'
+
+export class Restorer {
+  /** Of the running restore. */
+  outcome: FillOutcome | undefined
+  private readonly host: ArchiveHost
+  private readonly archives: Archives
+  private readonly rounds: Rounds
+  private leaps = { revision: -1, byTopic: new Map<Uuid, Leap>() }
+
+  constructor(host: ArchiveHost, archives: Archives, rounds: Rounds) {
+    this.host = host
+    this.archives = archives
+    this.rounds = rounds
+  }
+
+  /** Returns whether the next step should follow at once. */
+  async step(): Promise<boolean> {
+    const { host } = this
+    const [job, archiveRevision] = [host.image().archive?.restore, revisionOf(host)]
+    if (job?.isCreated !== true) this.outcome = undefined
+    if (job === undefined) return false
+    const place: Place = job.from === undefined ? 'own' : { url: job.from }
+    const repository = this.archives.at(place)
+    const catalog = await repository.catalog(job.point.name)
+    if (job.isCreated !== true) return this.create(job, catalog, archiveRevision)
+    const topics = host.image().topics.filter(({ archive }) => archive?.state === 'restoring')
+    if (!(await this.isAdopted(topics))) return true
+    const leaps = await this.leapsOf(job, catalog, topics, archiveRevision)
+    const targets = topics.map(({ topicId, archive }) => ({
+      topicId,
+      sourceId: archive!.sourceId!,
+      ends: leaps.get(topicId)!.ends,
+    }))
+    await followStarts(host, catalog, targets)
+    const before = this.outcome?.progress.doneBytes
+    this.outcome = await fillOnce(host, catalog, { place, point: job.point.name, targets })
+    if (!this.outcome.isDone) return this.outcome.progress.doneBytes !== before
+    const present = targets.filter(({ topicId }) => host.image().topicById(topicId)?.archive?.state === 'restoring')
+    if (job.as === undefined) await restoreOffsets(host, repository.objects, catalog, present)
+    await eachOf(present, 8, ({ topicId }) => {
+      const { losses, isLossy } = leaps.get(topicId)!
+      const marks = { state: 'open', ...((losses > 0 || isLossy) && { losses: losses + Number(isLossy) }) } as const
+      return host.change({ type: 'markTopic', version: 1, archiveRevision, topicId, marks })
+    })
+    await changePlan(host, archiveRevision, { restore: undefined })
+    host.log('info', `archive: the restore from point ${job.point.number} is done`)
+    this.rounds.hurry()
+    return false
+  }
+
+  private async create(job: RestoreJob, catalog: StoredCatalog, archiveRevision: number): Promise<boolean> {
+    const { host } = this
+    const liveOf = (source: CatalogTopic): TopicImage | undefined => host.image().topicByName(job.as ?? source.name)
+    const sources = sourcesOf(catalog, job).filter((source) => liveOf(source)?.archive?.state !== 'restoring')
+    await eachOf(sources, 32, async (source) => {
+      const live = liveOf(source)
+      if (live !== undefined && !job.replace && live.archive?.state !== 'deleting') {
+        throw refusal(`topic ${live.name} was created meanwhile`, 'Delete it, or run `streambus restore --cancel`')
+      }
+      if (live !== undefined) await this.rounds.deleteTopic(live.topicId, archiveRevision)
+    })
+    const keepsId = job.as === undefined && catalog.head.clusterId !== host.image().clusterId
+    await eachOf(sources, 8, (source) => {
+      // A standby must not take it for the topic that it has under this id.
+      const archive = {
+        state: 'restoring',
+        sourceId: source.topicId,
+        lineage: host.newId(),
+        isAdopting: job.from === undefined,
+      } as const
+      const copy = { name: job.as ?? source.name, configs: job.configs, keepsId, archive }
+      return host.change({ ...creationOf(host, source, copy), archiveRevision })
+    })
+    await changePlan(host, archiveRevision, { restore: { ...job, isCreated: true } })
+    return true
+  }
+
+  /** Until a noted point has a new topic, its chunks could be swept, and the topic that it replaces is not on record. */
+  private async isAdopted(topics: readonly TopicImage[]): Promise<boolean> {
+    const noted = await this.archives.noted()
+    const isStored = (topic: TopicImage): boolean =>
+      topic.configs['backup.enable'] === 'false' || storedTopicOf(noted, this.host.image(), topic) !== undefined
+    if (topics.every(isStored)) return true
+    await this.rounds.request({})
+    return false
+  }
+
+  private async leapsOf(job: RestoreJob, catalog: StoredCatalog, topics: readonly TopicImage[], revision: number) {
+    if (this.leaps.revision === revision) return this.leaps.byTopic
+    const foreign = job.from === undefined ? undefined : this.archives.at({ url: job.from })
+    const latest = foreign && (await foreign.catalog((await foreign.requireNewest()).name))
+    const leaps = new Leaps(this.host, this.archives, await this.archives.noted(), latest)
+    const byTopic = new Map<Uuid, Leap>()
+    for (const { topicId, name, archive } of topics)
+      byTopic.set(topicId, await leaps.of(catalog.topics.get(archive!.sourceId!)!, name))
+    this.leaps = { revision, byTopic }
+    return byTopic
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * A standby is a restore that doesn't finish. It applies each whole point of the primary up to the stable ends:
+ *
+ *   read the primary's newest whole point -> stage it -> note that -> follow its topics -> fill
+ *
+ * A promotion finishes the staged point. The first copy reads the primary's archive directly, and can't be promoted.
+ * Runs on: the archivist. Touches: both stores, the metadata, the archive workers of all brokers.
+ */
+import { type PointLink, refOf, type StoredCatalog, userTopicsOf } from '#core/archive/catalog.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { type RegionImage, regionOf } from '#core/cluster/metadata/archive-image.js'
+import type { Archives, Place } from './archives.js'
+import { changePlan, producerIdFloorOf, revisionOf } from './cluster-calls.js'
+import type { FillTarget } from './filler.js'
+import { restoreOffsets } from './group-offsets.js'
+import type { ArchiveHost } from './host.js'
+import type { Rounds } from './rounds.js'
+import { Staging } from './staging.js'
+import { logEnds, StandbyTopics } from './standby-topics.js'
+import { eachOf } from './tasks.js'
+import { type FillOutcome, fillOnce, followStarts, longLeap } from './topic-copies.js'
+
+export class Standby {
+  /** While the first copy or a promotion is under way, or filling fails. */
+  outcome: FillOutcome | undefined
+  /** The standby has everything that the primary had at this time. */
+  followedMs: number | undefined
+  /** Its state is good for one time as a standby. */
+  isUsed = false
+  private readonly host: ArchiveHost
+  private readonly archives: Archives
+  private readonly rounds: Rounds
+  private readonly topics: StandbyTopics
+  private readonly staging: Staging
+  /** The point of the first copy, and whether that is complete. */
+  private first: { readonly catalog: StoredCatalog; isDone: boolean } | undefined
+  /** The staged point that has been applied. */
+  private appliedName = ''
+
+  constructor(host: ArchiveHost, archives: Archives, rounds: Rounds) {
+    this.host = host
+    this.archives = archives
+    this.rounds = rounds
+    this.topics = new StandbyTopics(host, rounds)
+    this.staging = new Staging(host, archives)
+  }
+
+  /** `peer` is the newest point of the other region, if that could be read. Returns whether to continue at once. */
+  async step(peer: PointLink | undefined): Promise<boolean> {
+    const [region, revision] = [regionOf(this.host.image()), revisionOf(this.host)]
+    this.isUsed = true
+    if (region.change === 'promote') return this.promote(region, revision)
+    const whole = peer && (await this.followedPoint(peer, region))
+    const { staged } = region
+    const isPending = staged !== undefined && staged.isOwn !== true && staged.name !== this.appliedName
+    const isNewer =
+      whole !== undefined && (staged === undefined || staged.isOwn === true || whole.number > staged.number)
+    if (isPending) {
+      const isMoving = await this.applyStaged(staged.name, revision).catch((error: unknown) => {
+        if (!isNewer || StreamBusError.from(error).name !== 'ARCHIVE_DAMAGED') throw error
+        return false
+      })
+      if (isMoving || this.appliedName === staged.name) return true
+      // Staging again replaces a copy that was lost.
+      this.staging.distrust()
+    }
+    if (isNewer)
+      return staged === undefined && this.first?.isDone !== true
+        ? this.copyFirst(whole, revision)
+        : this.stage(whole, region, revision)
+    if (isPending || staged === undefined || staged.isOwn === true) return false
+    if (peer?.number === staged.number) this.followedMs = peer.currentMs
+    if (whole?.region.isLast !== true) return false
+    await changePlan(this.host, revision, { region: { ...region, change: 'promote' } })
+    return true
+  }
+
+  /** The newest whole point, unless it is from before this region last was the primary. */
+  private async followedPoint(peer: PointLink, { term }: RegionImage): Promise<PointLink | undefined> {
+    if (peer.lastWhole < peer.horizon) return undefined
+    const whole = peer.isWhole ? peer : await this.archives.at('peer').link(peer, peer.lastWhole)
+    // The other region has called its switch off.
+    const isRevoked = whole.region.isLast === true && peer.region.role === 'primary'
+    return whole.region.term >= term && !isRevoked ? whole : undefined
+  }
+
+  private async copyFirst(whole: PointLink, revision: number): Promise<boolean> {
+    const first = (this.first ??= { catalog: await this.archives.at('peer').catalog(whole.name), isDone: false })
+    const isMoving = await this.apply('peer', first.catalog, revision)
+    first.isDone = this.outcome === undefined
+    // The primary may have given up the point meanwhile.
+    if (!isMoving && !first.isDone) this.first = undefined
+    return isMoving || first.isDone
+  }
+
+  private async stage(whole: PointLink, region: RegionImage, revision: number): Promise<boolean> {
+    const source = await this.archives.at('peer').catalog(whole.name)
+    const ends = await logEnds(this.host)
+    const copies = new Map(userTopicsOf(source).map((topic) => [topic, this.topics.copyOf(topic, ends)]))
+    const catalog = await this.staging.stage(source, (topic, number) => {
+      if (topic.state === 'restoring') return Infinity
+      const partitionId = copies.get(topic)?.partitions[number]?.partitionId
+      if (partitionId === undefined || ends.has(partitionId)) return ends.get(partitionId ?? -1) ?? 0
+      throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `${topic.name}-${number} has no leader`)
+    })
+    await changePlan(this.host, revision, {
+      region: { ...region, term: whole.region.term, staged: refOf(catalog), fork: undefined },
+    })
+    this.archives.at('staged').remember(catalog)
+    this.first = undefined
+    if (region.staged === undefined) this.rounds.hurry()
+    return true
+  }
+
+  private async applyStaged(name: string, revision: number): Promise<boolean> {
+    const catalog = await this.archives.at('staged').catalog(name)
+    const isMoving = await this.apply('staged', catalog, revision)
+    if (this.outcome !== undefined) return isMoving
+    this.appliedName = name
+    this.followedMs = catalog.head.timeMs
+    await this.staging.clear(catalog)
+    return true
+  }
+
+  /** Fills for a few seconds, and returns whether that made progress. `outcome` is undefined once all is there. */
+  private async apply(place: Place, catalog: StoredCatalog, revision: number, leap?: number): Promise<boolean> {
+    const { host } = this
+    const followed = await this.topics.follow(catalog, await logEnds(host), revision)
+    const targets = leap === undefined ? followed : withEnds(catalog, followed, leap)
+    const before = this.outcome?.progress.doneBytes
+    const outcome = await fillOnce(host, catalog, { place, point: catalog.name, targets })
+    if (outcome.isDone) await followStarts(host, catalog, targets)
+    this.outcome = outcome.isDone ? undefined : outcome
+    return outcome.progress.doneBytes !== before && outcome.problems.length === 0
+  }
+
+  private async promote({ staged, term, peerId }: RegionImage, archiveRevision: number): Promise<boolean> {
+    const { host } = this
+    const place = staged!.isOwn === true ? 'own' : 'staged'
+    const repository = this.archives.at(place)
+    const catalog = await repository.catalog(staged!.name)
+    // After a switch that this region began, the other one may have taken writes.
+    const isLossy = catalog.head.region.isLast !== true || place === 'own'
+    const leap = this.leapOf(isLossy)
+    const isMoving = await this.apply(place, catalog, archiveRevision, leap)
+    if (this.outcome !== undefined) return isMoving
+    const targets = withEnds(catalog, await this.topics.follow(catalog, await logEnds(host), archiveRevision), leap)
+    await restoreOffsets(host, repository.objects, catalog, targets)
+    await eachOf(isLossy ? targets : [], 8, ({ topicId, sourceId }) => {
+      const marks = { losses: catalog.topics.get(sourceId)!.losses + 1 }
+      return host.change({ type: 'markTopic', version: 1, archiveRevision, topicId, marks })
+    })
+    const fork = place === 'own' ? undefined : { number: catalog.head.number, isLossy }
+    const region = { role: 'primary', term: term + 1, peerId, fork } as const
+    await changePlan(host, archiveRevision, { region }, { producerIdFloor: producerIdFloorOf(catalog.head) })
+    host.log('info', `archive: this region is the primary now, from point ${catalog.head.number}`)
+    this.followedMs = undefined
+    this.rounds.hurry()
+    await this.staging.clear(undefined)
+    return false
+  }
+
+  leapOf(isLossy: boolean): number {
+    return isLossy ? longLeap : 0
+  }
+}
+
+function withEnds({ topics }: StoredCatalog, targets: readonly FillTarget[], leap: number): FillTarget[] {
+  return targets.map((target) => ({
+    ...target,
+    ends: topics.get(target.sourceId)!.partitions.map(({ end }) => end + leap),
+  }))
+}

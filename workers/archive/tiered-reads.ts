@@ -1,0 +1,105 @@
+/**
+ * Answers the shards' questions about records that are only in the archive: it caches chunks, and searches by time.
+ * Runs on: the archive worker. Touches: the store (reads), the cache.
+ */
+import { type Catalog, type PartitionEntry, type Row, storedTopicOf } from '#core/archive/catalog.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { largestTime } from '#core/storage/log/time-in-batch.js'
+import type { ArchiveFinding, ArchiveQuestion } from '#core/threads/mailbox/archive-messages.js'
+import type { Archives } from './archives.js'
+import { batchesIn, hasRecords } from './batches.js'
+import type { ChunkCache } from './chunk-cache.js'
+import type { ArchiveHost } from './host.js'
+
+const steadyReadAhead = 4
+/** Each holds a chunk in memory. A shard repeats the questions that get no answer. */
+const maxSearches = 4
+const warningIntervalMs = 10_000
+
+export class TieredReads {
+  /** The newest noted point that this broker has read. It serves readers while the store is down. */
+  catalog: Catalog | undefined
+  private readonly host: ArchiveHost
+  private readonly archives: Archives
+  private readonly cache: ChunkCache
+  private readonly searches = new Set<string>()
+  private nextWarningMs = 0
+
+  constructor(host: ArchiveHost, archives: Archives, cache: ChunkCache) {
+    this.host = host
+    this.archives = archives
+    this.cache = cache
+  }
+
+  async answer({ key, partitionId, offset, timestamp }: ArchiveQuestion): Promise<void> {
+    const { logs, clock } = this.host
+    if (timestamp !== undefined && (this.searches.has(key) || this.searches.size === maxSearches)) return
+    if (timestamp !== undefined) this.searches.add(key)
+    try {
+      const entry = await this.entryFor(partitionId, offset, timestamp !== undefined)
+      if (timestamp === undefined) await this.load(partitionId, entry, offset)
+      else logs.tell(partitionId, { kind: 'archiveAnswer', key, finding: await this.search(entry, offset, timestamp) })
+    } catch (error) {
+      logs.tell(partitionId, { kind: 'archiveAnswer', key })
+      if (clock.steadyMs() < this.nextWarningMs) return
+      this.nextWarningMs = clock.steadyMs() + warningIntervalMs
+      const { message, remedy } = StreamBusError.from(error)
+      const topic = this.host.image().partitionById(partitionId)?.topic.name
+      this.host.log('warn', `archive: a reader of ${topic} has to wait: ${message}. ${remedy}`)
+    } finally {
+      this.searches.delete(key)
+    }
+  }
+
+  private async entryFor(partitionId: number, offset: number, needsNewest: boolean): Promise<PartitionEntry> {
+    const image = this.host.image()
+    const place = image.partitionById(partitionId)
+    const entryIn = (catalog: Catalog | undefined): PartitionEntry | undefined => {
+      const entry = place && storedTopicOf(catalog, image, place.topic)?.partitions[place.partition.partition]
+      return entry !== undefined && offset >= entry.start && offset < entry.chunkedEnd ? entry : undefined
+    }
+    const entry = (needsNewest ? undefined : entryIn(this.catalog)) ?? entryIn(await this.archives.noted())
+    if (entry !== undefined) return entry
+    throw new StreamBusError('ARCHIVE_UNAVAILABLE', `the point that this broker knows lacks offset ${offset}`)
+  }
+
+  /** A reader who finds its chunk cached is a steady one. */
+  private async load(partitionId: number, entry: PartitionEntry, offset: number): Promise<void> {
+    const rows: Row[] = []
+    for await (const row of this.archives.own.objects.chunks(entry, offset)) if (rows.push(row) > steadyReadAhead) break
+    const [wanted, ...next] = rows as [Row, ...Row[]]
+    const ahead = this.cache.has(partitionId, wanted) ? next : []
+    const loading = this.cache.load(partitionId, wanted)
+    for (const row of ahead) this.cache.readAhead(partitionId, row)
+    await loading
+  }
+
+  /** The rows' times rule out all chunks but the one with the answer, and perhaps the first. */
+  async search(entry: PartitionEntry, fromOffset: number, timestamp: number): Promise<ArchiveFinding> {
+    const { objects } = this.archives.own
+    const isLargest = timestamp === largestTime
+    let best = { offset: -1, timestamp: -1, endOffset: entry.chunkedEnd }
+    const wholeRows = [...entry.pages, ...entry.chunks].filter(({ baseOffset }) => baseOffset >= fromOffset)
+    let wantedMs = isLargest ? wholeRows.reduce((most, { maxTimeMs }) => Math.max(most, maxTimeMs), 0) : timestamp
+    if (isLargest) wantedMs = await this.largestInFirstPage(entry, fromOffset, wantedMs)
+    for await (const row of objects.chunks(entry, fromOffset, ({ maxTimeMs }) => maxTimeMs >= wantedMs)) {
+      for (const batch of batchesIn(await objects.payload(row))) {
+        if (batch.baseOffset >= row.endOffset) break
+        if (batch.lastOffset < fromOffset || !hasRecords(batch) || batch.maxTimestamp < wantedMs) continue
+        best = { ...best, offset: Math.max(fromOffset, batch.baseOffset), timestamp: batch.maxTimestamp }
+        if (!isLargest) return best
+        wantedMs = batch.maxTimestamp + 1
+      }
+    }
+    return best
+  }
+
+  private async largestInFirstPage(entry: PartitionEntry, fromOffset: number, knownMs: number): Promise<number> {
+    const page = entry.pages.find(({ baseOffset, endOffset }) => baseOffset < fromOffset && fromOffset < endOffset)
+    const rows = page === undefined ? [] : await this.archives.own.objects.page(page)
+    return Math.max(
+      knownMs,
+      ...rows.flatMap(({ baseOffset, maxTimeMs }) => (baseOffset >= fromOffset ? maxTimeMs : [])),
+    )
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * Moves the starts of tiered partitions in the metadata.
+ * Runs on: the archivist. Touches: the metadata.
+ */
+import { type Catalog, storedTopicOf } from '#core/archive/catalog.js'
+import type { Results } from '#core/archive/next-catalog.js'
+import type { Uuid } from '#core/base/bytes/uuid.js'
+import { revisionOf } from './cluster-calls.js'
+import type { ArchiveHost } from './host.js'
+import { eachOf } from './tasks.js'
+
+/** This many fit into one command. */
+const startsPerCommand = 2000
+
+/** `starts` has pairs of a partition number and an offset. */
+export async function proposeStarts(
+  host: ArchiveHost,
+  topicId: Uuid,
+  starts: readonly (readonly number[])[],
+  mayLower = false,
+): Promise<void> {
+  for (let at = 0; at < starts.length; at += startsPerCommand) {
+    const some = { starts: starts.slice(at, at + startsPerCommand), ...(mayLower && { mayLower }) }
+    await host.change({ type: 'moveArchiveStarts', version: 1, archiveRevision: revisionOf(host), topicId, ...some })
+  }
+}
+
+/** Proposes what the leaders have asked for in a round. What fails is asked for again in the next one. */
+export function moveStarts(host: ArchiveHost, parent: Catalog | undefined, results: Results): Promise<void> {
+  const image = host.image()
+  return eachOf(image.topics, 8, async (topic) => {
+    const entries = storedTopicOf(parent, image, topic)?.partitions
+    for (const mayLower of [false, true]) {
+      const starts = topic.partitions.flatMap(({ partition, partitionId }) => {
+        const start = results.get(partitionId)?.start
+        return start !== undefined && (entries?.[partition]?.state === 'reset') === mayLower ? [[partition, start]] : []
+      })
+      await proposeStarts(host, topic.topicId, starts, mayLower).catch(() => undefined)
+    }
+  })
+}

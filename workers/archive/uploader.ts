@@ -1,0 +1,196 @@
+/**
+ * A broker's part of a round: it cuts the partitions that it leads, and then uploads what they have gained.
+ * Runs on: the archive worker. Touches: the shards' rings, the store.
+ */
+import type { ArchiveProblem } from '#core/archive/archive-api.js'
+import { type Catalog, emptyEntry, isArchived, type PartitionEntry, storedTopicOf } from '#core/archive/catalog.js'
+import type { PartitionResult } from '#core/archive/next-catalog.js'
+import { entryPatchOf } from '#core/archive/point-format.js'
+import { type TopicConfig, topicConfigOf } from '#core/base/config/topic-config.js'
+import { holdsStreams } from '#core/base/config/topic-kind.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { ArchivedEnds } from './archived-ends.js'
+import type { Archives } from './archives.js'
+import type { ArchiveHost } from './host.js'
+import { PackWriter } from './pack-writer.js'
+import { type CutPartition, PartitionUpload, type UploadRound } from './partition-upload.js'
+import { problemOf } from './refusal.js'
+import { Rewriter } from './rewriter.js'
+import { eachOf } from './tasks.js'
+import { tieredStartOf } from './tiered-retention.js'
+
+export interface CutCall {
+  readonly roundId: string
+  /** Groups are cut first, so that none is ahead of the records. */
+  readonly phase: 'groups' | 'records'
+  readonly syncs: boolean
+}
+
+export interface UploadCall {
+  readonly roundId: string
+  /** The object of the noted point, or empty. */
+  readonly parent: string
+  readonly number: number
+  readonly timeMs: number
+}
+
+export interface UploadResult {
+  readonly partitions: readonly PartitionResult[]
+  readonly problems: readonly ArchiveProblem[]
+}
+
+interface CutPlace extends CutPartition {
+  readonly topic: TopicImage
+  readonly partition: number
+}
+
+/** A round uploads a backlog for this long. Partitions that were current get twice that. */
+export const uploadBudgetMs = 5000
+const partitionsAtOnce = 4
+const maxProblems = 5
+
+export class Uploader {
+  private readonly host: ArchiveHost
+  private readonly archives: Archives
+  private readonly rewriter: Rewriter
+  private readonly configs = new WeakMap<TopicImage['configs'], TopicConfig>()
+  private roundId = ''
+  private places: CutPlace[] = []
+  private throttledUntilMs = 0
+
+  constructor(host: ArchiveHost, archives: Archives, ends: ArchivedEnds) {
+    this.host = host
+    this.archives = archives
+    this.rewriter = new Rewriter(ends)
+  }
+
+  async cut({ roundId, phase, syncs }: CutCall): Promise<void> {
+    const { host } = this
+    if (roundId !== this.roundId) this.places = []
+    this.roundId = roundId
+    const { places } = this
+    const cutOne = async (topic: TopicImage, partition: number, partitionId: number): Promise<void> => {
+      if (phase === 'groups' && holdsStreams(topic.configs)) return host.logs.holdForks(partitionId)
+      if ((phase === 'groups') !== (topic.isInternal === true)) return
+      const cut = await host.logs.cut(partitionId, syncs)
+      const archiveStart = topic.archive?.starts?.[partition] ?? -1
+      places.push({ topic, partition, partitionId, cut, archiveStart, config: this.configOf(topic) })
+    }
+    // The log of a topic that adopts chunks ends below them for a while.
+    const topics = host.image().topics.filter((topic) => isArchived(topic) && topic.archive?.isAdopting !== true)
+    // Only the leader's copy answers.
+    await Promise.allSettled(
+      topics.flatMap((topic) =>
+        topic.partitions.flatMap(({ partition, partitionId }) =>
+          host.holds(partitionId) ? cutOne(topic, partition, partitionId) : [],
+        ),
+      ),
+    )
+  }
+
+  /** Rejects if the store fails. */
+  async upload({ roundId, parent, number, timeMs }: UploadCall): Promise<UploadResult> {
+    const { host, archives } = this
+    const places = roundId === this.roundId ? this.places : []
+    const startMs = host.clock.steadyMs()
+    this.places = []
+    // This also fails on a broker whose archiveUrl is another store, such as a folder that isn't shared.
+    if (parent === '' && (await archives.own.owner())?.clusterId !== host.image().clusterId) throw this.notShared()
+    const catalog = parent === '' ? undefined : await archives.own.catalog(parent)
+    const { objects } = archives.own
+    const packs = new PackWriter(objects, number)
+    const round = { logs: host.logs, objects, packs, number, timeMs, throttle: (bytes: number) => this.throttle(bytes) }
+    const results: [CutPlace, PartitionEntry, number | undefined][] = []
+    const problems: ArchiveProblem[] = []
+    await eachOf(this.inOrder(catalog, places), partitionsAtOnce, async (place) => {
+      const before = this.entryOf(catalog, place)
+      const budgetMs = before.state === 'current' ? 2 * uploadBudgetMs : uploadBudgetMs
+      const upload = new PartitionUpload(round, place, before)
+      await upload
+        .run(() => host.clock.steadyMs() > startMs + budgetMs)
+        .catch((error: unknown) => {
+          const { name, retriable } = StreamBusError.from(error)
+          if (name.startsWith('ARCHIVE_') || name === 'DATA_FORMAT_TOO_NEW') throw error
+          const hasPassed = retriable || name === 'OFFSET_OUT_OF_RANGE' || name === 'UNKNOWN_TOPIC_ID'
+          if (!hasPassed) problems.push(problemOf(`${place.topic.name}-${place.partition} can't be archived`, error))
+        })
+      results.push([place, ...(await this.finish(round, catalog, place, upload.entry))])
+    })
+    await packs.flush()
+    const led = new Set(places.map(({ partitionId }) => partitionId))
+    this.rewriter.keepOnly((partitionId) => led.has(partitionId))
+    const partitions = results.map(([place, entry, start]) =>
+      resultOf(place, this.entryOf(catalog, place), entry, start),
+    )
+    return { partitions, problems: problems.slice(0, maxProblems) }
+  }
+
+  private async finish(
+    round: UploadRound,
+    catalog: Catalog | undefined,
+    place: CutPlace,
+    uploaded: PartitionEntry,
+  ): Promise<[PartitionEntry, number | undefined]> {
+    if (uploaded.state === 'diverged') return [uploaded, undefined]
+    const rewritten = catalog === undefined ? uploaded : await this.rewriter.step(round, catalog.head, place, uploaded)
+    const entry = await round.objects.paged(rewritten, round.number)
+    if (!place.config.isTiered || place.cut.isTiered === 0) return [entry, undefined]
+    const start = await tieredStartOf(round.objects, place, entry, this.host.clock.trustedMs())
+    const wasReset = this.entryOf(catalog, place).state === 'reset'
+    return [entry, start > place.archiveStart || wasReset ? start : undefined]
+  }
+
+  /** A checkpoint soon deletes the groups' records. A large backlog must not hold up the other partitions. */
+  private inOrder(catalog: Catalog | undefined, places: readonly CutPlace[]): CutPlace[] {
+    const rankOf = (place: CutPlace): number =>
+      place.topic.isInternal === true ? -2 : this.entryOf(catalog, place).state === 'current' ? -1 : place.cut.sizeBytes
+    const ranked = places.map((place) => [rankOf(place), place] as const)
+    return ranked.sort(([one], [other]) => one - other).map(([, place]) => place)
+  }
+
+  private entryOf(catalog: Catalog | undefined, { topic, partition }: CutPlace): PartitionEntry {
+    return storedTopicOf(catalog, this.host.image(), topic)?.partitions[partition] ?? emptyEntry
+  }
+
+  private configOf({ configs }: TopicImage): TopicConfig {
+    if (!this.configs.has(configs)) this.configs.set(configs, topicConfigOf(configs))
+    return this.configs.get(configs)!
+  }
+
+  private async throttle(sizeBytes: number): Promise<void> {
+    const { clock, config } = this.host
+    const waitMs = this.throttledUntilMs - clock.steadyMs()
+    this.throttledUntilMs = clock.steadyMs() + Math.max(0, waitMs) + (1000 * sizeBytes) / config.archiveBytesPerSecond
+    if (waitMs >= 1) await clock.sleep(waitMs)
+  }
+
+  private notShared(): StreamBusError {
+    return new StreamBusError(
+      'ARCHIVE_UNAVAILABLE',
+      `${this.archives.own.url} is not the store that the other brokers use`,
+      {
+        remedy: 'Give all brokers the same archiveUrl. A folder must be on a file system that they share.',
+      },
+    )
+  }
+}
+
+function resultOf(
+  place: CutPlace,
+  before: PartitionEntry,
+  entry: PartitionEntry,
+  start: number | undefined,
+): PartitionResult {
+  const { partitionId, cut, config } = place
+  const share = Math.max(0, cut.end - entry.end) / Math.max(1, cut.highWatermark - cut.start)
+  return {
+    partitionId,
+    patch: entryPatchOf(before, entry),
+    start,
+    backlogBytes: Math.round(cut.sizeBytes * Math.min(1, share)),
+    isClosed: cut.isClosed === 1,
+    isShort: cut.end < cut.highWatermark,
+    isUnheld: config.kind === 'streams' && cut.hadForksHeld === 0,
+  }
+}

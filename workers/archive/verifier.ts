@@ -1,0 +1,85 @@
+/**
+ * Reads everything that a point names, and checks its hashes, checksums and offsets.
+ * Runs on: the archivist. Touches: the store (reads).
+ */
+import type { Verification } from '#core/archive/archive-api.js'
+import { bytesOf, type Catalog, type PartitionEntry, type Row, summaryOf } from '#core/archive/catalog.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { batchCrcMatches } from '#core/storage/log/record-batch.js'
+import { batchesIn, hasRecords } from './batches.js'
+import type { Objects } from './objects.js'
+import { eachOf } from './tasks.js'
+
+const maxFaults = 100
+
+export class Verifier {
+  readonly progress: { -readonly [Key in keyof Verification]: Verification[Key] } & { faults: string[] }
+  isCancelled = false
+  private readonly objects: Objects
+  private readonly catalog: Catalog
+
+  constructor(objects: Objects, catalog: Catalog, id: number) {
+    const entries = [...catalog.topics.values()].flatMap(({ partitions }) => partitions)
+    const totalBytes = entries.reduce(
+      (sum, { pages, chunks, tail }) => sum + bytesOf([...pages, ...chunks, ...tail]),
+      0,
+    )
+    this.objects = objects
+    this.catalog = catalog
+    this.progress = {
+      id,
+      point: summaryOf(catalog.head),
+      isDone: false,
+      totalBytes,
+      doneBytes: 0,
+      records: 0,
+      faults: [],
+    }
+  }
+
+  async run(): Promise<void> {
+    const partitions = [...this.catalog.topics.values()].flatMap(({ name, partitions: entries, isInternal }) =>
+      entries.map((entry, partition) => ({ where: `${name}-${partition}`, entry, isInternal })),
+    )
+    await eachOf(partitions, 2, ({ where, entry, isInternal }) =>
+      this.checkPartition(where, entry, isInternal).catch((error: unknown) => this.fault(where, error)),
+    )
+    this.progress.doneBytes = this.progress.totalBytes
+    this.progress.isDone = true
+  }
+
+  private async checkPartition(where: string, entry: PartitionEntry, isInternal: boolean): Promise<void> {
+    let offset = entry.start
+    const check = async (row: Row): Promise<void> => {
+      if (this.isCancelled || this.progress.faults.length === maxFaults) return
+      if (row.baseOffset > offset) this.fault(where, `the offsets ${offset} to ${row.baseOffset - 1} are missing`)
+      const records = await this.checkRow(row, offset).catch((error: unknown) => this.fault(where, error))
+      if (!isInternal) this.progress.records += records ?? 0
+      this.progress.doneBytes += row.sizeBytes
+      offset = Math.max(offset, row.endOffset)
+    }
+    for await (const row of this.objects.chunks(entry, entry.start)) await check(row)
+    for (const row of entry.tail) await check(row)
+    if (offset < entry.end) this.fault(where, `the offsets ${offset} to ${entry.end - 1} are missing`)
+  }
+
+  /** Returns the number of records in the batches from `fromOffset` on. */
+  private async checkRow(row: Row, fromOffset: number): Promise<number> {
+    const bytes = await this.objects.payload(row)
+    let [records, nextOffset] = [0, -1]
+    for (const batch of batchesIn(bytes)) {
+      const isSound =
+        batchCrcMatches(bytes, batch.view, batch.position, batch.sizeBytes) && batch.baseOffset >= nextOffset
+      if (!isSound) throw new Error(`${row.name} has a bad batch at offset ${batch.baseOffset}`)
+      nextOffset = batch.lastOffset + 1
+      if (hasRecords(batch) && nextOffset > fromOffset && batch.baseOffset < row.endOffset) records += batch.recordCount
+    }
+    if (nextOffset >= row.endOffset) return records
+    throw new Error(`${row.name} ends at offset ${nextOffset}, not at ${row.endOffset}`)
+  }
+
+  private fault(where: string, error: unknown): undefined {
+    if (this.progress.faults.length < maxFaults)
+      this.progress.faults.push(`${where}: ${StreamBusError.from(error).message}`)
+  }
+}
