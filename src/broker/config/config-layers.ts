@@ -11,6 +11,7 @@ import {
 } from '#core/base/config/broker-config.js'
 import { type ConfigRow, quantityExpectationOf } from '#core/base/config/config-row.js'
 import { isQuantityUnit, parseQuantity } from '#core/base/config/quantity.js'
+import { checkArchiveSettings } from './archive-settings.js'
 import { ConfigError, type ConfigProblem } from './config-problems.js'
 import { environmentNameOf, readVariables, type Variables } from './config-variables.js'
 import { FieldCheck, type Fields, type Values } from './field-check.js'
@@ -155,6 +156,7 @@ export function checkTogether(
   placeOf: (key: BrokerConfigKey) => Place,
   problems: ConfigProblem[],
 ): void {
+  checkArchiveSettings(config, placeOf, problems)
   if (config.kafkaExternalPort >= 0 && config.kafkaPort < 0) {
     const message = 'kafkaExternalPort is a second port for Kafka clients; set kafkaPort too'
     problems.push({ ...placeOf('kafkaExternalPort'), message })
