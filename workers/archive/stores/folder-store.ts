@@ -1,0 +1,244 @@
+/**
+ * An object store in a folder, which may be a network mount. Each object is a file.
+ * Runs on: the archive worker. Touches: the folder, through libuv's threads. Only `put` creates anything.
+ */
+import { randomBytes } from 'node:crypto'
+import type { Dir } from 'node:fs'
+import { type FileHandle, lstat, mkdir, open, opendir, rename, unlink } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import type { ByteRange, ObjectStore } from '#core/archive/object-store.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { FileGate, type FileWork } from './file-gate.js'
+import { checkKey, checkPrefix, isKey, maxObjectBytes, unavailable } from './store-rules.js'
+
+export interface FolderOptions {
+  /** The name under which the user gave the folder, for messages. */
+  readonly setting: string
+  /**
+   * Set for another cluster's archive. Listing then removes nothing. The store also takes only one of the two slots,
+   * so that our own backups go on when the other region's mount hangs.
+   */
+  readonly isForeign?: boolean
+  readonly deadlineMs?: number
+}
+
+const temporaryName = /^\.tmp-[\da-f]{24}$/
+/** Far longer than any write, because the file server's clock may differ from ours. */
+const leftoverAgeMs = 24 * 3_600_000
+const entriesPerRead = 1024
+
+const moreSpace = 'Free or add space there. Uploads then continue by themselves.'
+const moreRights = "Let the broker's user read and write that folder and everything in it."
+const checkMount = 'Check the disk, or the mount and its server.'
+const causes: Readonly<Record<string, readonly [what: string, remedy: string]>> = {
+  ENOSPC: ['the disk is full', moreSpace],
+  EDQUOT: ['the disk quota is used up', moreSpace],
+  EACCES: ['permission is denied', moreRights],
+  EPERM: ['permission is denied', moreRights],
+  EROFS: ['the file system is read-only', 'Mount it for writing, or set SETTING to another folder.'],
+  ENOTDIR: ['a part of the path is a file', 'Set SETTING to a folder, or move that file away.'],
+  EISDIR: ['it is a folder, where a file belongs', 'Set SETTING to a folder that holds nothing but the archive.'],
+  ESTALE: ['the network mount is stale', 'Mount it again.'],
+}
+
+export class FolderStore implements ObjectStore {
+  /** The folder's absolute path. */
+  readonly url: string
+  private readonly options: FolderOptions
+  private readonly gate: FileGate
+  /** Folders whose own entries are known to be durable. */
+  private readonly durableFolders = new Set<string>()
+
+  constructor(path: string, options: FolderOptions) {
+    const { isForeign = false, deadlineMs = 30_000 } = options
+    this.url = resolve(path)
+    this.options = options
+    this.gate = new FileGate(isForeign ? 1 : 2, deadlineMs, () => new Error(`no response in ${deadlineMs / 1000} s`))
+  }
+
+  async put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+    checkKey(key)
+    const path = join(this.url, key)
+    const temporary = join(dirname(path), `.tmp-${randomBytes(12).toString('hex')}`)
+    await this.run(`write ${key}`, async (isLate) => {
+      const file = await this.create(temporary)
+      try {
+        await writeAndClose(file, parts)
+        // The caller has moved on, and may have written a newer version since.
+        if (isLate()) throw new Error('too late')
+        await rename(temporary, path)
+      } catch (error) {
+        await unlink(temporary).catch(() => undefined)
+        throw error
+      }
+      await syncFolder(dirname(path))
+    })
+  }
+
+  async get(key: string, range?: ByteRange): Promise<Uint8Array | undefined> {
+    checkKey(key)
+    return this.run(`read ${key}`, async () => {
+      const file = await unlessMissing(open(join(this.url, key), 'r'))
+      try {
+        return file && (await readRange(file, range))
+      } finally {
+        await file?.close()
+      }
+    })
+  }
+
+  async delete(key: string): Promise<void> {
+    checkKey(key)
+    await this.run(`delete ${key}`, () => unlessMissing(unlink(join(this.url, key))))
+  }
+
+  async *list(prefix: string): AsyncIterable<string> {
+    checkPrefix(prefix)
+    const what = `list ${prefix || 'objects'}`
+    const folder = await this.run(what, async (isLate) => {
+      const opened = await unlessMissing(opendir(join(this.url, prefix), { bufferSize: entriesPerRead }))
+      if (isLate()) await opened?.close()
+      return opened
+    })
+    if (folder === undefined) return
+    try {
+      for (let isAtEnd = false; !isAtEnd; ) {
+        const names = await this.run(what, () => readNames(folder))
+        isAtEnd = names.length < entriesPerRead
+        for (const name of names) {
+          if (temporaryName.test(name)) await this.expireLeftover(join(folder.path, name))
+          else if (!name.endsWith('/')) yield* isKey(name) ? [prefix + name] : []
+          else if (isKey(name.slice(0, -1))) yield* this.list(prefix + name)
+        }
+      }
+    } finally {
+      await this.gate.run(() => folder.close()).catch(() => undefined)
+    }
+  }
+
+  private async create(path: string): Promise<FileHandle> {
+    const folder = dirname(path)
+    const file = this.durableFolders.has(folder) ? await unlessMissing(open(path, 'wx')) : undefined
+    if (file !== undefined) return file
+    await createFolder(folder)
+    // Another writer may have created these folders, and not have synced them yet.
+    for (let each = folder; each !== this.url; each = dirname(each)) await syncFolder(dirname(each))
+    this.durableFolders.add(folder)
+    return open(path, 'wx')
+  }
+
+  /** Removes what a killed writer left behind. A failure is harmless, because the next listing tries again. */
+  private async expireLeftover(path: string): Promise<void> {
+    if (this.options.isForeign === true) return
+    const expire = async (): Promise<void> => {
+      if ((await lstat(path)).mtimeMs < Date.now() - leftoverAgeMs) await unlink(path)
+    }
+    await this.gate.run(expire).catch(() => undefined)
+  }
+
+  private async run<T>(what: string, work: FileWork<T>): Promise<T> {
+    try {
+      return await this.gate.run(work)
+    } catch (error) {
+      throw folderError(`can't ${what} in ${this.url}`, this.options.setting, error)
+    }
+  }
+}
+
+export function folderError(what: string, setting: string, error: unknown): StreamBusError {
+  const code = codeOf(error)
+  const known = causes[code]
+  if (known === undefined) return unavailable(`${what}: ${StreamBusError.from(error).message}`, checkMount)
+  return unavailable(`${what}: ${known[0]} (${code})`, known[1].replace('SETTING', setting))
+}
+
+function codeOf(error: unknown): string {
+  return String((error as NodeJS.ErrnoException).code)
+}
+
+async function unlessMissing<T>(call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+/** Unlike a recursive mkdir, this makes each new folder durable. */
+async function createFolder(path: string): Promise<void> {
+  const create = async (): Promise<void> => {
+    try {
+      await mkdir(path)
+    } catch (error) {
+      if (codeOf(error) === 'EEXIST') return
+      throw error
+    }
+    await syncFolder(dirname(path))
+  }
+  try {
+    await create()
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT' || dirname(path) === path) throw error
+    await createFolder(dirname(path))
+    await create()
+  }
+}
+
+async function syncFolder(path: string): Promise<void> {
+  if (process.platform === 'win32') return
+  const folder = await open(path, 'r')
+  try {
+    await folder.sync()
+  } catch (error) {
+    // Some network file systems can't sync a folder. Their servers make a rename durable before they answer.
+    if (!['EINVAL', 'ENOTSUP', 'ENOSYS'].includes(codeOf(error))) throw error
+  } finally {
+    await folder.close()
+  }
+}
+
+async function writeAndClose(file: FileHandle, parts: readonly Uint8Array[]): Promise<void> {
+  try {
+    // A nearly full disk takes a part of the bytes, and reports its error only at the next write.
+    for (let rest = parts.filter((part) => part.length > 0); rest.length > 0; ) {
+      rest = after(rest, (await file.writev(rest)).bytesWritten)
+    }
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+}
+
+function after(parts: readonly Uint8Array[], writtenBytes: number): Uint8Array[] {
+  let position = 0
+  return parts.flatMap((part) => {
+    const skippedBytes = Math.max(0, writtenBytes - position)
+    position += part.length
+    return skippedBytes < part.length ? [part.subarray(skippedBytes)] : []
+  })
+}
+
+async function readRange(file: FileHandle, range: ByteRange | undefined): Promise<Uint8Array> {
+  const { position = 0, sizeBytes = Infinity } = range ?? {}
+  const wantedBytes = Math.max(0, Math.min(sizeBytes, (await file.stat()).size - position))
+  if (wantedBytes > maxObjectBytes) throw new Error(`it has ${wantedBytes} bytes, more than any object of an archive`)
+  const bytes = Buffer.allocUnsafeSlow(wantedBytes)
+  for (let filled = 0; filled < wantedBytes; ) {
+    const { bytesRead } = await file.read(bytes, filled, wantedBytes - filled, position + filled)
+    if (bytesRead === 0) throw new Error('the file got shorter while it was read')
+    filled += bytesRead
+  }
+  return bytes
+}
+
+/** Returns the next names. Those of folders end with a slash. */
+async function readNames(folder: Dir): Promise<string[]> {
+  const names: string[] = []
+  while (names.length < entriesPerRead) {
+    const entry = await folder.read()
+    if (entry === null) break
+    names.push(entry.isDirectory() ? `${entry.name}/` : entry.name)
+  }
+  return names
+}
