@@ -5,6 +5,7 @@
 import { parseArchiveUrl } from '#core/archive/archive-url.js'
 import type { ObjectStore } from '#core/archive/object-store.js'
 import { FolderStore } from './folder-store.js'
+import { S3Store } from './s3-store.js'
 import { sizeOf } from './store-rules.js'
 
 type Method = 'put' | 'get' | 'delete' | 'list'
@@ -14,8 +15,10 @@ export type OnRequest = (method: Method, isOk: boolean, sizeBytes: number, durat
 /** Throws INVALID_CONFIG. A `setting` other than archiveUrl marks a foreign archive; see FolderOptions. */
 export function openStore(url: string, setting: string, onRequest?: OnRequest): ObjectStore {
   const location = parseArchiveUrl(url, setting)
-  if (location.kind === 's3') throw new Error('buckets are not supported yet')
-  const store = new FolderStore(location.path, { setting, isForeign: setting !== 'archiveUrl' })
+  const store =
+    location.kind === 's3'
+      ? new S3Store(location, { setting, environment: process.env })
+      : new FolderStore(location.path, { setting, isForeign: setting !== 'archiveUrl' })
   return onRequest === undefined ? store : observed(store, onRequest)
 }
 

@@ -1,0 +1,172 @@
+/**
+ * Signs the requests to one bucket, and retries them with a growing, random delay.
+ * Runs on: the archive worker. Touches: the network, over connections that it keeps alive.
+ */
+import { Agent as HttpAgent, type OutgoingHttpHeaders } from 'node:http'
+import { Agent as HttpsAgent } from 'node:https'
+import type { LookupFunction } from 'node:net'
+import aws4 from 'aws4'
+import { type BucketLocation, bucketUrlOf, hostOf } from '#core/archive/archive-url.js'
+import { visibleInLine } from '#core/base/text/safe-text.js'
+import { type Deadlines, exchange, type HttpResponse } from './http-exchange.js'
+import { addressOf, type BucketAddress } from './s3-address.js'
+import { CredentialSource, type Credentials, type Environment, type LoadChain } from './s3-credentials.js'
+import { refusalFailure, S3Failure } from './s3-failure.js'
+import { type ErrorDocument, errorDocumentOf } from './s3-xml.js'
+import { maxObjectBytes, unavailable } from './store-rules.js'
+
+export interface S3Limits extends Deadlines {
+  readonly maxAttempts: number
+  /** The longest delay before the first retry. It doubles with each further one. */
+  readonly firstDelayMs: number
+  /** No retry begins later than this. With `connectMs`, it bounds a call to a store that is down. */
+  readonly retryWindowMs: number
+  readonly credentialsMs: number
+  readonly maxResponseBytes: number
+}
+
+export interface S3Options {
+  /** The name under which the user gave the URL, for messages. */
+  readonly setting: string
+  readonly environment: Environment
+  /** Tests replace these three. */
+  readonly limits?: Partial<S3Limits>
+  readonly loadChain?: LoadChain
+  readonly lookup?: LookupFunction
+}
+
+export interface S3Response extends HttpResponse {
+  readonly error: ErrorDocument | undefined
+}
+
+export interface S3Request<T> {
+  /** Continues "can't" in messages. */
+  readonly what: string
+  readonly rights: string
+  readonly method: 'PUT' | 'GET' | 'DELETE'
+  /** What follows the bucket in the URL, percent-encoded. */
+  readonly path: string
+  readonly headers?: OutgoingHttpHeaders
+  readonly parts?: readonly Uint8Array[]
+  /** Returns `refused` for a response that is no success. It may also throw an S3Failure. */
+  readonly read: (response: S3Response) => T | typeof refused
+}
+
+export const refused = Symbol('refused')
+
+const defaultLimits: S3Limits = {
+  connectMs: 4000,
+  stallMs: 15_000,
+  totalMs: 600_000,
+  maxAttempts: 7,
+  firstDelayMs: 100,
+  retryWindowMs: 6000,
+  credentialsMs: 10_000,
+  maxResponseBytes: maxObjectBytes,
+}
+/** S3 accepts 15 minutes. Some other stores accept less, and name no reason. */
+const maxSkewMs = 4 * 60_000
+/** Idle connections are closed before servers usually close them. */
+const idleMs = 4000
+const maxCauseChars = 500
+
+export class S3Client {
+  readonly url: string
+  private readonly setting: string
+  private readonly address: BucketAddress
+  private readonly limits: S3Limits
+  private readonly credentials: CredentialSource
+  private readonly agent: HttpAgent
+  /** The store's clock minus ours, as far as signing needs it. */
+  private skewMs = 0
+
+  constructor(location: BucketLocation, { setting, environment, limits, loadChain, lookup }: S3Options) {
+    this.url = bucketUrlOf(location)
+    this.setting = setting
+    this.address = addressOf(location, environment)
+    this.limits = { ...defaultLimits, ...limits }
+    this.credentials = new CredentialSource(environment, this.limits.credentialsMs, loadChain)
+    const Agent = this.address.protocol === 'https' ? HttpsAgent : HttpAgent
+    this.agent = new Agent({ keepAlive: true, timeout: idleMs, ...(lookup && { lookup }) })
+  }
+
+  /** Rejects with ARCHIVE_UNAVAILABLE. */
+  async call<T>(request: S3Request<T>): Promise<T> {
+    const { maxAttempts, firstDelayMs, retryWindowMs } = this.limits
+    const lastStartMs = performance.now() + retryWindowMs
+    let next = request
+    let credentials: Credentials | undefined
+    for (let attempt = 1; ; attempt++) {
+      try {
+        credentials = await this.credentials.get()
+        return await this.attempt(next, credentials)
+      } catch (error) {
+        if (!(error instanceof S3Failure)) throw error
+        const delayMs = (firstDelayMs * 2 ** (attempt - 1) * (1 + Math.random())) / 2
+        const isInTime = performance.now() + delayMs < lastStartMs || (error.retry === 'reset' && attempt === 1)
+        if (error.retry === 'never' || attempt >= maxAttempts || !isInTime) {
+          const cause = visibleInLine(withoutSecrets(error.message, credentials).slice(0, maxCauseChars))
+          const remedy = error.remedy.replace('SETTING', this.setting)
+          throw unavailable(`can't ${request.what} in ${this.url}: ${cause}`, remedy)
+        }
+        // A server that refuses a large upload may close the connection, and its reason gets lost. So ask it first.
+        if (error.retry === 'reset' && request.method === 'PUT') {
+          next = { ...request, headers: { ...request.headers, Expect: '100-continue' } }
+        }
+        if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs))
+      }
+    }
+  }
+
+  private async attempt<T>(request: S3Request<T>, credentials: Credentials): Promise<T> {
+    const { skewMs } = this
+    const response = await this.send(request, credentials)
+    const { status, headers, body } = response
+    // An error can come with status 200. An object that looks like an error has an ETag.
+    const isObject =
+      request.method === 'GET' && status < 300 && headers.etag !== undefined && !request.path.includes('?')
+    const document = isObject ? undefined : errorDocumentOf(body)
+    const result = status < 300 && document !== undefined ? refused : request.read({ ...response, error: document })
+    if (result !== refused) return result
+    const failure = refusalFailure({ status, headers, document, rights: request.rights, region: this.address.region })
+    if (status !== 400 && status !== 403) throw failure
+    if (/Token|AccessKey/.test(document?.code ?? '')) this.credentials.reset()
+    const seenSkewMs = Date.parse(headers.date ?? '') - Date.now()
+    const toleranceMs = document?.code === 'RequestTimeTooSkewed' ? 2000 : maxSkewMs
+    if (Number.isNaN(seenSkewMs) || Math.abs(seenSkewMs - skewMs) <= toleranceMs) throw failure
+    this.skewMs = seenSkewMs
+    throw new S3Failure(failure.message, failure.remedy, 'later')
+  }
+
+  private send(request: S3Request<unknown>, credentials: Credentials): Promise<HttpResponse> {
+    const { protocol, hostname, port, region } = this.address
+    const { method, parts = [] } = request
+    const host = hostOf(this.address)
+    const target = this.address.path + request.path
+    const unsigned = {
+      ...request.headers,
+      Host: host,
+      'X-Amz-Date': new Date(Date.now() + this.skewMs).toISOString().replace(/[:-]|\.\d+/g, ''),
+    }
+    const { path, headers } = aws4.sign(
+      { service: 's3', region, method, path: target.startsWith('/') ? target : `/${target}`, headers: unsigned },
+      credentials,
+    )
+    const server = { protocol: `${protocol}:`, hostname: hostname.replace(/[[\]]/g, ''), port }
+    return exchange({
+      options: { ...server, agent: this.agent, method, path, headers },
+      host,
+      parts,
+      maxResponseBytes: this.limits.maxResponseBytes,
+      deadlines: this.limits,
+    })
+  }
+}
+
+/** A server's message may quote what we sent. Very short keys, as in a trial, would match ordinary words. */
+function withoutSecrets(text: string, credentials: Credentials | undefined): string {
+  return [credentials?.sessionToken, credentials?.secretAccessKey, credentials?.accessKeyId].reduce<string>(
+    (rest, secret = '') => (secret.length < 8 ? rest : rest.replaceAll(secret, '***')),
+    text,
+  )
+}
