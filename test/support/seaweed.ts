@@ -29,6 +29,8 @@ export class Seaweed {
   private readonly child: ChildProcess
   private readonly closed: Promise<unknown>
   private readonly kill = (): void => void this.child.kill('SIGKILL')
+  /** SeaweedFS puts these in /tmp whatever its options say, and a killed one leaves them there. */
+  private readonly sockets: readonly string[]
   private output = ''
 
   /** Resolves when the bucket takes writes. */
@@ -49,16 +51,30 @@ export class Seaweed {
   private constructor(weed: string, firstPort: number) {
     const { folder } = this
     this.port = firstPort + 2 * services.indexOf('s3')
+    this.sockets = services.map((name, index) => `/tmp/seaweedfs-${name}-grpc-${firstPort + 2 * index + 1}.sock`)
     const credentials = [{ accessKey: keys.accessKeyId, secretKey: keys.secretAccessKey }]
     const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }]
     writeFileSync(join(folder, 's3.json'), JSON.stringify({ identities }))
     const args = [
-      ...['-logtostderr', 'server', `-dir=${folder}`, '-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-s3.ip.bind=127.0.0.1'],
-      ...['-filer', '-s3', '-s3.config=s3.json', '-s3.iam=false', '-s3.port.iceberg=0', '-master.telemetry=false'],
-      ...['-filer.localSocket=filer.sock', '-s3.localSocket=s3.sock'],
+      '-logtostderr',
+      'server',
+      `-dir=${folder}`,
+      '-ip=127.0.0.1',
+      '-ip.bind=127.0.0.1',
+      '-s3.ip.bind=127.0.0.1',
+      '-filer',
+      '-s3',
+      '-s3.config=s3.json',
+      '-s3.iam=false',
+      '-s3.port.iceberg=0',
+      '-master.telemetry=false',
+      '-filer.localSocket=filer.sock',
+      '-s3.localSocket=s3.sock',
       // A master without peers needs no election.
       '-master.peers=none',
-      ...['-master.volumeSizeLimitMB=1024', '-volume.max=100', '-volume.minFreeSpace=0'],
+      '-master.volumeSizeLimitMB=1024',
+      '-volume.max=100',
+      '-volume.minFreeSpace=0',
       ...services.flatMap((name, index) => [
         `-${name}.port=${firstPort + 2 * index}`,
         `-${name}.port.grpc=${firstPort + 2 * index + 1}`,
@@ -82,7 +98,7 @@ export class Seaweed {
     process.off('exit', this.kill)
     this.kill()
     await this.closed
-    rmSync(this.folder, { recursive: true, force: true })
+    for (const path of [this.folder, ...this.sockets]) rmSync(path, { recursive: true, force: true })
   }
 
   private async untilAccepted(method: string, path: string, body = ''): Promise<void> {
