@@ -4,6 +4,7 @@
  */
 import { InvalidArgumentError } from 'commander'
 import type { StartPoint } from '#src/client/index.js'
+import type { PointChoice } from '#core/archive/archive-api.js'
 import { startOfText, startsInWords } from '#core/client/start-text.js'
 import { isPort } from './plain-arguments.js'
 import type { HeaderFilter } from './records/filter-text.js'
@@ -75,6 +76,11 @@ export function listOf(text: string): string[] {
   throw new InvalidArgumentError('Expected one or several, with commas between.')
 }
 
+/** A comma-separated list that may be repeated. */
+export function collectList(text: string, before: readonly string[] = []): string[] {
+  return [...new Set([...before, ...listOf(text)])]
+}
+
 /** For options that may be repeated. */
 export function collectNames(text: string, before: readonly string[] = []): string[] {
   return [...before, text]
@@ -122,4 +128,33 @@ export function parseFrom(text: string, _before?: unknown, nowMs = Date.now()): 
   const start = startOfText(text, nowMs)
   if (start !== undefined) return start
   throw new InvalidArgumentError(`Expected ${startsInWords}.`)
+}
+
+const timesInWords = "a time ('2027-01-08 09:14' is local; add Z for UTC) or a time ago (10m, 2d)"
+const pointName = /^[A-Za-z][\w-]*$/
+
+/** A time as for --from. A time ago may lack its minus, because no backup lies in the future. */
+function timeOf(text: string): number | undefined {
+  const start = startOfText(text, Date.now()) ?? startOfText(`-${text}`, Date.now())
+  return typeof start === 'object' && 'timestampMs' in start ? start.timestampMs : undefined
+}
+
+export function asTime(text: string): number {
+  const timeMs = timeOf(text)
+  if (timeMs !== undefined) return timeMs
+  throw new InvalidArgumentError(`Expected ${timesInWords}.`)
+}
+
+export function asPointName(text: string): string {
+  if (pointName.test(text)) return text
+  throw new InvalidArgumentError('Expected letters, digits, - and _, beginning with a letter.')
+}
+
+/** A bare number of ten digits or more is probably a time since 1970, so it is refused. */
+export function asPoint(text: string): PointChoice {
+  if (/^(#\d{1,15}|\d{1,9})$/.test(text)) return { number: Number(text.replace('#', '')) }
+  if (pointName.test(text)) return { name: text }
+  const timeMs = timeOf(text)
+  if (timeMs !== undefined) return { timeMs }
+  throw new InvalidArgumentError(`Expected a point's number, a kept name, ${timesInWords}.`)
 }

@@ -3,6 +3,8 @@
  * usage.
  * Runs on: main. Touches: nothing.
  */
+import type { ArchiveStatus } from '#core/archive/archive-api.js'
+import { archiveProblemsOf, archiveStateText } from '#core/archive/archive-summary.js'
 import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'
 import { wholeClusterLines } from './cluster/cluster-lines.js'
 import { tableLines } from '#src/terminal/columns.js'
@@ -31,9 +33,13 @@ const dayMs = 86_400_000
 export function clusterLines(document: Document, server: string, colours: Colours): string[] {
   const cluster = clusterIn(document)
   if (cluster !== undefined) {
-    return [...wholeClusterLines(cluster, numberAt(document, 'brokerId'), colours), ...slowTable(document, colours)]
+    const facts = archiveFacts(document).map(([name, text]) => `  ${name}: ${text}`)
+    return [
+      ...wholeClusterLines(cluster, numberAt(document, 'brokerId'), colours, facts),
+      ...slowTable(document, colours),
+    ]
   }
-  const troubles = problemsOf(document)
+  const troubles = [...problemsOf(document), ...archiveWarnings(document).map((one) => ({ ...one, isBad: false }))]
   return [
     `StreamBus ${textAt(document, 'version')} at ${printable(server)} ${verdict(troubles, colours)}`,
     ...troubles.flatMap(({ isBad, what, remedy }) => [
@@ -71,7 +77,24 @@ function clusterIn(document: Document): ClusterDocument | undefined {
     }),
   )
   const rank = ({ severity }: ClusterProblem) => ['critical', 'warning', 'note'].indexOf(severity)
-  return { ...cluster, problems: [...cluster.problems, ...own].sort((a, b) => rank(a) - rank(b)) }
+  return {
+    ...cluster,
+    problems: [...cluster.problems, ...own, ...archiveWarnings(document)].sort((a, b) => rank(a) - rank(b)),
+  }
+}
+
+/** Clients are served while backups fail, so these are never critical. `backup status` has the exit code for them. */
+function archiveWarnings(document: Document): ClusterProblem[] {
+  const archive = document['archive'] as ArchiveStatus | undefined
+  const problems = archive === undefined ? [] : archiveProblemsOf(archive, numberAt(document, 'uptimeMs'))
+  return problems.map(({ what, remedy }) => ({ severity: 'warning', what: printable(what), remedy: printable(remedy) }))
+}
+
+function archiveFacts(document: Document): (readonly [name: string, text: string])[] {
+  const archive = document['archive'] as ArchiveStatus | undefined
+  if (archive === undefined) return []
+  const restoring = archive.restore === undefined ? '' : '; a restore is running'
+  return [['backups', printable(`${archiveStateText(archive)}${restoring}`)]]
 }
 
 function verdict(troubles: readonly Problem[], { bold, green, red, yellow }: Colours): string {
@@ -154,6 +177,7 @@ function factLines(document: Document): string[] {
         count('subscriptions', 'subscription'),
     ],
     ...(Number.isNaN(number('diskFreeBytes')) ? [] : [['disk', `${bytesText(number('diskFreeBytes'))} free`] as const]),
+    ...archiveFacts(document),
     ['data folder', textAt(document, 'dataFolder')],
     [
       'process',

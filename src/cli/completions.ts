@@ -131,6 +131,9 @@ async function valuesOf(name: string, choices: readonly string[] | undefined, so
       return plain(await sources.contexts())
     case 'WHERE':
       return plain(['earliest', 'latest', '-5m', '-1h', '-1d'])
+    case 'POINT':
+    case 'TIME':
+      return plain(['10m', '1h', '1d'])
     case 'KEY':
       return plain([...Object.keys(brokerConfigRows), ...Object.keys(topicConfigRows)])
     case 'ACKS':

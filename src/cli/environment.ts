@@ -5,6 +5,7 @@
 import type { Command } from 'commander'
 import type { CalledBy } from './called-by.js'
 import { quoted } from './command-line.js'
+import { readContexts } from './contexts.js'
 import type { GlobalOptions } from './program/global-options.js'
 import { resolveTarget, type Target } from './target.js'
 
@@ -53,5 +54,23 @@ export function invocationOf(command: Command, environment: CliEnvironment): Inv
     isJson: environment.isJson,
     typed: typedFor(environment.typed, options),
     target: () => resolveTarget(options, process.env, environment.typed),
+  }
+}
+
+/**
+ * The same run against a second cluster. A saved context brings all of its own settings. An address takes the place of
+ * --server, and so gets the credentials that --server would get.
+ */
+export function invocationFor(contextOrServer: string, command: Command, environment: CliEnvironment): Invocation {
+  const isContext = readContexts(process.env).byName.has(contextOrServer)
+  const options = isContext
+    ? { context: contextOrServer }
+    : { ...command.optsWithGlobals<GlobalOptions>(), server: contextOrServer }
+  const variables = isContext ? { XDG_CONFIG_HOME: process.env['XDG_CONFIG_HOME'] } : process.env
+  return {
+    environment,
+    isJson: environment.isJson,
+    typed: typedFor(environment.typed, options),
+    target: () => resolveTarget(options, variables, environment.typed),
   }
 }

@@ -33,10 +33,6 @@ interface ForeignArgument {
   readonly instead?: readonly [message: string, remedy: string]
 }
 
-const backup = [
-  'there is no backup command yet',
-  'Stop the broker and copy its data folder; "Back it up" in docs/operating/operations.md has the commands.',
-] as const
 const partitions = ['give the new total of partitions instead', 'PROGRAM topic alter TOPIC --partitions 12'] as const
 
 export const foreignArguments: readonly ForeignArgument[] = [
@@ -106,8 +102,7 @@ export const foreignArguments: readonly ForeignArgument[] = [
   { typed: 'group reset-offsets --execute', ours: '--yes' },
   { typed: 'dlq', ours: 'dead-letters' },
   { typed: 'dead-letters redeliver', ours: 'dead-letters redrive' },
-  { typed: 'backup', instead: backup },
-  { typed: 'restore', instead: backup },
+  { typed: 'restore --topic', ours: '--topics' },
   {
     typed: 'acl',
     instead: ['rights belong to tokens', 'PROGRAM token create --name NAME --roles produce,consume --topics PREFIX'],

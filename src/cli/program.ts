@@ -7,6 +7,7 @@ import { visible } from '#core/base/text/safe-text.js'
 import { releaseVersion } from '#core/version.js'
 import type { CliEnvironment } from './environment.js'
 import { printText } from './output.js'
+import { addBackup, addRestore } from './program/backup.js'
 import { addBench } from './program/bench.js'
 import { addBroker } from './program/broker.js'
 import { addCertificate } from './program/certificate.js'
@@ -25,6 +26,7 @@ import { helpStyle } from './program/help-style.js'
 import { addLog } from './program/log.js'
 import { addMigrate } from './program/migrate.js'
 import { addProduce } from './program/produce.js'
+import { addRegion } from './program/region.js'
 import { addTicket } from './program/ticket.js'
 import { addToken } from './program/token.js'
 import { addTop } from './program/top.js'
@@ -63,6 +65,10 @@ export function buildProgram(environment: CliEnvironment): Command {
   addTransaction(program, environment)
   addTop(program, environment)
   addMigrate(program, environment)
+  program.commandsGroup('Backups and regions:')
+  addBackup(program, environment)
+  addRestore(program, environment)
+  addRegion(program, environment)
   program.commandsGroup('Running a broker:')
   addBroker(program, environment)
   addDoctor(program, environment)

@@ -10,6 +10,9 @@ import { quoted } from './command-line.js'
  * For each command that changes something, the command that shows whether it took effect. NAME is its first argument.
  */
 const checks: readonly (readonly [command: RegExp, check: string])[] = [
+  [/^(restore|topic undelete|backup (reset|start-over))$/, 'backup status'],
+  [/^backup (keep|forget)$/, 'backup list'],
+  [/^region (?!status$)/, 'region status'],
   [/^topic delete$/, 'topic list'],
   [/^topic (?!list$|describe$)/, 'topic describe NAME'],
   [/^group delete$/, 'group list'],

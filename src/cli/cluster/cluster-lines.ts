@@ -2,6 +2,7 @@
  * What `cluster status` shows for a cluster: the verdict, what to do, then brokers, sets, moves and events; 80 columns.
  * Runs on: main. Touches: nothing.
  */
+import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import type {
   BrokerStatus,
   ClusterDocument,
@@ -20,8 +21,13 @@ const columns = 80
 const maxRows = 12
 const maxEvents = 10
 
-/** `brokerId` is the broker that answered. */
-export function wholeClusterLines(cluster: ClusterDocument, brokerId: number, colours: Colours): string[] {
+/** `brokerId` is the broker that answered. `facts` are lines that follow the problems. */
+export function wholeClusterLines(
+  cluster: ClusterDocument,
+  brokerId: number,
+  colours: Colours,
+  facts: readonly string[] = [],
+): string[] {
   const { brokers, problems, metadataLeader } = cluster
   const up = brokers.filter(({ state }) => state !== 'down').length
   if (cluster.isCutOff === true && brokers.some(({ state, fault }) => state === 'down' && fault !== 'not running')) {
@@ -30,6 +36,7 @@ export function wholeClusterLines(cluster: ClusterDocument, brokerId: number, co
   const leader = metadataLeader < 0 ? 'nobody' : `broker ${metadataLeader}`
   const sections = [
     ...problems.map((problem) => problemLines(problem, colours)),
+    facts,
     brokerTable(brokers, colours),
     setTable(cluster.sets, colours),
     moveTable(cluster, colours),
@@ -63,8 +70,8 @@ function verdict(problems: readonly ClusterProblem[], { bold, green, red, yellow
 }
 
 /** A command gets its own line, so that it is easy to copy. */
-function problemLines({ severity, what, remedy }: ClusterProblem, colours: Colours): string[] {
-  const colour = severity === 'critical' ? colours.red : severity === 'warning' ? colours.yellow : colours.cyan
+export function problemLines({ severity, what, remedy }: ClusterProblem | ArchiveProblem, colours: Colours): string[] {
+  const colour = severity === 'note' ? colours.cyan : severity === 'warning' ? colours.yellow : colours.red
   const [advice = '', command] = remedy.split(/(?<=:) (?=streambus )/)
   const lines = [
     ...wrapped(what).map((line) => colour(line)),

@@ -8,6 +8,7 @@ import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-conf
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { readConfig } from '#src/broker/config/load-config.js'
 import type { ConnectOptions } from '#src/client/index.js'
+import { archiveChecks } from '../doctor/archive-check.js'
 import {
   type Answer,
   brokerClockCheck,
@@ -116,6 +117,7 @@ function answerChecks(answer: Answer, server: string): Finding[] {
     brokerClockCheck(answer),
     ...expiryChecks(answer),
     clusterCheck(answer, server),
+    ...archiveChecks(answer),
     groupsCheck(answer, server),
     transactionsCheck(answer, server),
   ].filter((finding) => finding !== undefined)

@@ -18,6 +18,7 @@ import { retentionWarningOf } from '#core/frontend/keys/retention-warning.js'
 import { internalTopicNames } from '#core/cluster/metadata/internal-topics.js'
 import type { Client, StartPoint, TopicDescription, TopicInfo } from '#src/client/index.js'
 import { idsText } from '../cluster/cluster-lines.js'
+import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import {
@@ -130,12 +131,14 @@ export async function describeTopic(invocation: Invocation, name: string): Promi
   })
   const hasCopies = partitions.some(({ replicas }) => replicas.length > 1)
   if (invocation.isJson) return printJson({ ...topic, partitions, topicId: uuidToBase64(topic.topicId) })
+  const isTiered = topic.configs['remote.storage.enable'] === 'true'
+  const size = bytesText(topic.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
   printFacts([
     ['topic', topic.name],
     ['id', uuidToBase64(topic.topicId)],
     ['partitions', topic.partitions.length],
     ['records', `${mayHaveGaps(topic) ? 'up to ' : ''}${countText(recordCountOf(topic))}`],
-    ['size', bytesText(topic.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))],
+    ['size', isTiered ? `${size} on local disks; older records are in the archive` : size],
   ])
   printLine('')
   const heads = [
@@ -144,7 +147,7 @@ export async function describeTopic(invocation: Invocation, name: string): Promi
     ...(hasCopies ? ['COPIES', 'IN SYNC'] : []),
     'START',
     'END',
-    'SIZE',
+    isTiered ? 'LOCAL SIZE' : 'SIZE',
     'SEGMENTS',
     'SHARD',
   ]
@@ -224,14 +227,23 @@ export interface DestroyOptions {
 }
 
 export async function deleteTopic(invocation: Invocation, name: string, { yes }: DestroyOptions): Promise<void> {
-  await withClient(invocation, async (client) => {
+  const canUndelete = await withClient(invocation, async (client) => {
+    // A token may delete topics without the right to see the status.
+    const hasBackup = !invocation.isJson && (await isBackedUp(client, name).catch(() => false))
     if (canAsk() && !yes) {
       const topic = await withSuggestion(invocation, client, name, client.admin().describeTopic(name))
       await confirm(`delete topic ${name} and its ${countOf(recordCountOf(topic), 'record')}?`)
     }
     await withSuggestion(invocation, client, name, client.admin().deleteTopic(name))
+    return hasBackup
   })
   printOutcome(invocation, `deleted topic ${name}`, { topic: name, deleted: true })
+  if (canUndelete) printStderr(`to get it back from the backup: ${invocation.typed} topic undelete ${quoted(name)}`)
+}
+
+async function isBackedUp(client: Client, name: string): Promise<boolean> {
+  if ((await client.admin().clusterStatus())['archive'] === undefined) return false
+  return (await client.admin().describeTopic(name)).configs['backup.enable'] !== 'false'
 }
 
 export interface DeleteRecordsOptions extends DestroyOptions {

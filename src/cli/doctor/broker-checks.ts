@@ -8,6 +8,7 @@ import { damagedPartitionOf, deleteDamagedCommand } from '#core/coordinators/com
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { releaseVersion } from '#core/version.js'
 import { type Client, connect, type ConnectOptions, type TransactionList } from '#src/client/index.js'
+import { type ArchiveReading, archiveIn } from '../archive/archive-session.js'
 import { isOlderThan } from '../broker-release.js'
 import { type ClusterSummary, clusterSummaryOf } from '../cluster-summary.js'
 import { commandLineRemedyOf } from '../command-line-remedies.js'
@@ -38,6 +39,8 @@ export interface Answer {
   readonly transactions?: TransactionList | undefined
   readonly cluster?: ClusterSummary | undefined
   readonly brokers?: ClusterDocument['brokers'] | undefined
+  /** Undefined if backups are off. */
+  readonly archive?: ArchiveReading | undefined
   /** The free space at which it stops writes. */
   readonly stopBytes?: number | undefined
 }
@@ -58,6 +61,7 @@ export async function askBroker(options: ConnectOptions, nowMs: () => number): P
       uncertaintyMs,
       clockProblems: status['clockProblems'],
       cluster: clusterSummaryOf(status),
+      archive: archiveIn(status),
       // The status is JSON, whose fields docs/reference/protocol.md lists.
       brokers: (status['cluster'] as ClusterDocument | undefined)?.brokers,
       stopBytes: typeof diskReserveBytes === 'number' && diskReserveBytes > 0 ? diskReserveBytes : undefined,

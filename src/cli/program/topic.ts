@@ -1,5 +1,5 @@
 /**
- * `topic create | list | describe | alter | delete | delete-records`.
+ * `topic create | list | describe | alter | delete | undelete | delete-records`.
  * Runs on: main. Touches: nothing until one is run.
  */
 import type { Command } from 'commander'
@@ -16,6 +16,7 @@ export function addTopic(program: Command, environment: CliEnvironment): void {
   addRead(topic, environment)
   addAlter(topic, environment)
   addDelete(topic, environment)
+  addUndelete(topic, environment)
   addDeleteRecords(topic, environment)
 }
 
@@ -93,6 +94,20 @@ function addDelete(topic: Command, environment: CliEnvironment): void {
       await deleteTopic(invocationOf(command, environment), name, options)
     })
   examples(remove, environment, [['topic delete orders --yes']])
+}
+
+function addUndelete(topic: Command, environment: CliEnvironment): void {
+  const undelete = topic
+    .command('undelete')
+    .argument('<NAME>')
+    .description('restore a deleted topic from its last backup')
+    .option(...configs, collectEntries)
+    .option('--no-wait', 'return at once; the cluster continues by itself')
+    .action(async (name, options, command) => {
+      const { restore } = await import('../commands/restore.js')
+      await restore(invocationOf(command, environment), { ...options, topics: [name] })
+    })
+  examples(undelete, environment, [['topic undelete orders', '`backup list` shows the deleted topics']])
 }
 
 function addDeleteRecords(topic: Command, environment: CliEnvironment): void {

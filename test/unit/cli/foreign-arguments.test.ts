@@ -32,6 +32,7 @@ const lines: readonly (readonly [typed: string, ours: string])[] = [
   ['cluster info', 'cluster status'],
   ['cluster health', 'cluster status'],
   ['start --port 9401', 'broker --port 9401'],
+  ['restore --topic orders', 'restore --topics orders'],
   ['serve', 'broker'],
   ['server', 'broker'],
   ['pub orders', 'produce orders'],

@@ -1,0 +1,207 @@
+/**
+ * `backup status | list | now | verify | keep | forget | reset | start-over`.
+ * Runs on: main. Touches: the client, stdout; asks on a terminal before backups are given up.
+ */
+import type { ArchiveStatus, PointChoice, PointList, PointSummary } from '#core/archive/archive-api.js'
+import { archiveProblemsOf, archiveStateText } from '#core/archive/archive-summary.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { bytesText, countText, spanText } from '#core/base/text/quantities.js'
+import {
+  type Approval,
+  approve,
+  bytesDoneText,
+  namesText,
+  pointText,
+  printProblems,
+  printSentences,
+  restoreText,
+  timeText,
+} from '../archive/archive-lines.js'
+import { clock, withArchive } from '../archive/archive-session.js'
+import type { Invocation } from '../environment.js'
+import { countOf, printFacts, printJson, printLine, printOutcome, printStderr, printTable } from '../output.js'
+import { requireTopic } from '../with-client.js'
+
+/** Each attempt syncs all topics and writes a point. */
+const attemptEveryMs = 1000
+const stallMs = 60_000
+
+/** Returns false if the archive has an error. */
+export async function backupStatus(invocation: Invocation): Promise<boolean> {
+  const { archive, uptimeMs } = await withArchive(invocation, (session) => session.read())
+  const problems = archiveProblemsOf(archive, uptimeMs)
+  if (invocation.isJson) printJson({ ...archive, problems })
+  else {
+    printFacts(factsOf(archive))
+    printProblems(problems)
+  }
+  return problems.every(({ severity }) => severity !== 'error')
+}
+
+function factsOf(archive: ArchiveStatus): [string, string][] {
+  const { newest, oldestMs, restore, missingObjects } = archive
+  const partitions = Object.entries(archive.partitions).filter(([state, count]) => count > 0 || state === 'current')
+  const facts: [string, string | undefined][] = [
+    ['backups', archiveStateText(archive)],
+    ['archive', `${archive.url}${archive.isEncrypted ? ', encrypted' : ''}`],
+    ['points', `every ${spanText(archive.intervalMs)}, kept for ${spanText(archive.retentionMs)}`],
+    ['newest', newest && pointText(newest)],
+    ['oldest', oldestMs === undefined ? undefined : timeText(oldestMs)],
+    ['stored', bytesText(archive.storedBytes)],
+    ['backlog', bytesText(archive.backlogBytes)],
+    ['partitions', partitions.map(([state, count]) => `${countText(count)} ${state}`).join(', ')],
+    ['missing', missingObjects > 0 ? countOf(missingObjects, 'object') : undefined],
+    ['restoring', restore && `${namesText(restore.topics)}: ${restoreText(restore)}`],
+  ]
+  return facts.filter((fact): fact is [string, string] => fact[1] !== undefined)
+}
+
+export async function listBackups(invocation: Invocation, { from }: { from?: string }): Promise<void> {
+  const list = await withArchive(invocation, (session) => session.ask('list', { from }))
+  if (invocation.isJson) return printJson(list)
+  if (list.count === 0) return printStderr('the archive has no points yet')
+  const rowOf = ({ number, timeMs, isWhole }: PointSummary) => [
+    String(number),
+    timeText(timeMs),
+    isWhole ? 'yes' : 'no',
+  ]
+  printTable(['POINT', 'TIME', 'WHOLE'], list.points.map(rowOf))
+  if (list.named.length > 0) {
+    printLine('')
+    printTable(
+      ['KEPT AS', 'POINT', 'TIME', 'WHOLE'],
+      list.named.map((point) => [point.name, ...rowOf(point)]),
+    )
+  }
+  if (list.deleted.length > 0) {
+    printLine('')
+    printTable(
+      ['DELETED TOPIC', 'POINT', 'DELETED'],
+      list.deleted.map(({ name, point, deletedMs }) => [name, String(point), timeText(deletedMs)]),
+    )
+  }
+  if (list.count <= list.points.length) return
+  printStderr(`\nThese are ${list.points.length} of ${countOf(list.count, 'point')}. --at TIME finds the others.`)
+}
+
+export function backUpNow(invocation: Invocation): Promise<void> {
+  return withArchive(invocation, async (session) => {
+    let point!: PointSummary
+    let least = { bytes: Infinity, partitions: Infinity, sinceMs: 0 }
+    await session.repeat(async () => {
+      point = await session.ask('now', {})
+      if (point.isWhole) return undefined
+      const archive = await session.status()
+      const [bytes, partitions] = [archive.backlogBytes, archive.partitions.behind]
+      if (bytes < least.bytes || partitions < least.partitions) {
+        const sinceMs = clock.nowMs()
+        least = { bytes: Math.min(bytes, least.bytes), partitions: Math.min(partitions, least.partitions), sinceMs }
+      }
+      const backlog = `${bytesText(bytes)} to upload, ${countOf(partitions, 'partition')} behind`
+      const hasError = archive.problems.some(({ severity }) => severity === 'error')
+      if (!hasError && clock.nowMs() - least.sinceMs < stallMs) return backlog
+      const problems = archive.problems.map(({ what, remedy }) => `${what} ${remedy}`).join('\n  ')
+      const why = hasError ? '' : `: no progress for ${spanText(stallMs)}, with ${backlog}`
+      throw new StreamBusError('ARCHIVE_UNAVAILABLE', `the cluster can't write a whole point${why}`, {
+        remedy: problems || 'Check `streambus cluster status`, or raise archiveBytesPerSecond.',
+      })
+    }, attemptEveryMs)
+    printOutcome(invocation, `backed up everything as ${pointText(point)}`, { ...point })
+  })
+}
+
+/** Returns false if the point has faults. */
+export function verifyBackup(invocation: Invocation, { at }: { at?: PointChoice }): Promise<boolean> {
+  return withArchive(invocation, async (session) => {
+    let check = await session.ask('verify', { at })
+    await session.repeat(async () => {
+      if (!check.isDone) check = await session.ask('verify', { id: check.id })
+      return check.isDone ? undefined : `verifying point ${check.point.number}: ${bytesDoneText(check)}`
+    })
+    const { point, faults, records, totalBytes } = check
+    const verdict =
+      faults.length === 0
+        ? `is intact: ${countOf(records, 'record')}, ${bytesText(totalBytes)}`
+        : `is damaged: ${countOf(faults.length, 'fault')}`
+    printSentences(invocation, faults)
+    printOutcome(invocation, `${pointText(point)} ${verdict}`, { ...check })
+    return faults.length === 0
+  })
+}
+
+export async function keepPoint(invocation: Invocation, name: string, { at }: { at?: PointChoice }): Promise<void> {
+  const point = await withArchive(invocation, (session) => session.ask('keep', { name, at }))
+  printOutcome(invocation, `keeping ${pointText(point)} as ${name}`, { name, ...point })
+}
+
+export interface ForgetOptions extends Approval {
+  readonly before?: number
+}
+
+export async function forget(invocation: Invocation, name: string | undefined, options: ForgetOptions): Promise<void> {
+  const beforeMs = options.before
+  if ((name === undefined) === (beforeMs === undefined)) {
+    throw new StreamBusError('USAGE', name === undefined ? 'no point is named' : '--before takes no name', {
+      remedy: 'Give the name of a kept point, or --before TIME.',
+    })
+  }
+  await withArchive(invocation, async (session) => {
+    const list = await session.ask('list', {})
+    const what = name ?? `the points before ${timeText(beforeMs!)}`
+    printSentences(invocation, name === undefined ? lossBefore(list, beforeMs!) : lossOfName(list, name))
+    await approve(invocation, options, `forget ${what}`, { name, beforeMs })
+    const { oldest } = await session.ask('forget', { name, beforeMs })
+    printOutcome(invocation, `forgot ${what}; the oldest is ${pointText(oldest)}`, {
+      name,
+      beforeMs,
+      oldest,
+      done: true,
+    })
+  })
+}
+
+function lossOfName({ named }: PointList, name: string): string[] {
+  const point = named.find((one) => one.name === name)
+  if (point !== undefined) return [`${name} is ${pointText(point)}. Without its name, it expires like any other.`]
+  throw new StreamBusError('ARCHIVE_REFUSED', `no point is kept as "${name}"`, {
+    remedy: '`streambus backup list` shows the names.',
+  })
+}
+
+function lossBefore({ named, deleted }: PointList, beforeMs: number): string[] {
+  const lost = deleted.filter(({ deletedMs }) => deletedMs < beforeMs).map(({ name }) => name)
+  const kept = named.filter(({ timeMs }) => timeMs < beforeMs).map(({ name }) => name)
+  return [
+    `You will be unable to restore to a time before ${timeText(beforeMs)}. The newest whole point stays.`,
+    ...(lost.length === 0 ? [] : [`These deleted topics can't be undeleted afterwards: ${namesText(lost)}.`]),
+    ...(kept.length === 0 ? [] : [`These named points stay, with their records: ${namesText(kept)}.`]),
+  ]
+}
+
+export function resetTopic(invocation: Invocation, topic: string, options: Approval): Promise<void> {
+  return withArchive(invocation, async (session) => {
+    await session.status()
+    await requireTopic(invocation, session.client, topic)
+    printSentences(invocation, [
+      `${topic} will be archived again, as the brokers have it now.`,
+      'New points will lack the records that only the archive has.',
+    ])
+    await approve(invocation, options, `reset the backup of ${topic}`, { topic })
+    await session.ask('reset', { topic })
+    printOutcome(invocation, `archiving ${topic} again`, { topic, done: true })
+  })
+}
+
+export function startOver(invocation: Invocation, options: Approval): Promise<void> {
+  return withArchive(invocation, async (session) => {
+    const { url } = await session.status()
+    printSentences(invocation, [
+      `The cluster will begin a new archive at ${url}.`,
+      'It gives up all earlier points, and the tiered records that only the old archive had.',
+    ])
+    await approve(invocation, options, 'give up the old archive', { url })
+    await session.ask('startOver', {})
+    const line = `began a new archive; to wait for its first whole point, run: ${invocation.typed} backup now`
+    printOutcome(invocation, line, { url, done: true })
+  })
+}

@@ -1,0 +1,159 @@
+/**
+ * `region status | follow | switch | promote | rejoin`.
+ * Runs on: main. Touches: the client, stdout; asks on a terminal before records are given up.
+ */
+import type { ArchiveStatus, RegionStatus, RejoinPlan } from '#core/archive/archive-api.js'
+import { archiveProblemsOf, archiveStateText } from '#core/archive/archive-summary.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { countText, preciseSpanText, spanText } from '#core/base/text/quantities.js'
+import {
+  type Approval,
+  approve,
+  namesText,
+  printProblems,
+  printSentences,
+  restoreText,
+  timeText,
+} from '../archive/archive-lines.js'
+import { type ArchiveSession, clock, unlessInterrupted, withArchive } from '../archive/archive-session.js'
+import { quoted } from '../command-line.js'
+import type { Invocation } from '../environment.js'
+import { printFacts, printJson, printLine, printOutcome, printTable } from '../output.js'
+
+/** Returns false if the archive has an error. */
+export async function regionStatus(invocation: Invocation): Promise<boolean> {
+  const { archive, uptimeMs } = await withArchive(invocation, (session) => session.read())
+  const { region, url, restore, nowMs } = archive
+  const problems = archiveProblemsOf(archive, uptimeMs)
+  if (invocation.isJson) printJson({ ...region, url, nowMs, restore, problems })
+  else {
+    printFacts([
+      [
+        'this region',
+        `${region.peerUrl === '' && region.role === 'primary' ? 'primary, ' : ''}${archiveStateText(archive)}`,
+      ],
+      ['term', region.term],
+      ['archive', url],
+      ['other region', peerText(archive)],
+      ...(region.peerUrl === '' ? [] : [['its archive', region.peerUrl] as const]),
+      ...(restore === undefined ? [] : [['copying', restoreText(restore)] as const]),
+    ])
+    printProblems(problems)
+  }
+  return problems.every(({ severity }) => severity !== 'error')
+}
+
+function peerText({ region: { peer, peerUrl }, nowMs }: ArchiveStatus): string {
+  if (peerUrl === '') return 'none; set peerArchiveUrl, as in docs/operating/regions.md'
+  if (peer === undefined) return 'unknown: its archive is empty or out of reach'
+  return `${peer.role} in term ${peer.term}, seen ${spanText(Math.max(0, nowMs - peer.seenMs))} ago`
+}
+
+/** Waits for a step that the cluster has stored, and continues without this command. */
+function waitFor(
+  session: ArchiveSession,
+  doing: string,
+  isDone: (region: RegionStatus) => boolean,
+): Promise<ArchiveStatus> {
+  const { invocation } = session
+  const watching = session.watch((archive) => {
+    if (isDone(archive.region)) return undefined
+    return `${doing}: ${archive.restore ? restoreText(archive.restore) : archiveStateText(archive)}`
+  })
+  const message = `the cluster continues ${doing}; watch it with: ${invocation.typed} region status`
+  return unlessInterrupted(invocation, message, watching)
+}
+
+export function follow(invocation: Invocation, { wait }: { wait: boolean }): Promise<void> {
+  return withArchive(invocation, async (session) => {
+    await session.ask('follow', {})
+    if (!wait) {
+      const line = `following the primary; watch it with: ${invocation.typed} region status`
+      return printOutcome(invocation, line, { done: false })
+    }
+    const archive = await waitFor(session, 'catching up', ({ followedMs }) => followedMs !== undefined)
+    printOutcome(invocation, `this region is a ${archiveStateText(archive)}`, { ...archive.region, done: true })
+  })
+}
+
+export function hasSwitched({ role, term, peer }: RegionStatus): boolean {
+  return role === 'standby' && peer?.role === 'primary' && peer.term === term
+}
+
+export function switchRegion(invocation: Invocation): Promise<void> {
+  return withArchive(invocation, async (session) => {
+    const startMs = clock.nowMs()
+    await session.ask('switch', {})
+    const { region } = await waitFor(session, 'switching', hasSwitched)
+    // This region learns of the new primary a little after that one takes writes.
+    const pauseMs = Math.round(clock.nowMs() - startMs)
+    const line = `the other region is the primary now; writes paused for at most ${preciseSpanText(pauseMs)}`
+    printOutcome(invocation, line, { ...region, pauseMs, done: true })
+  })
+}
+
+export async function promote(invocation: Invocation, options: Approval & { force?: boolean }): Promise<void> {
+  if (!options.force) {
+    throw new StreamBusError('USAGE', 'a promotion can lose the newest records, so it needs --force', {
+      remedy: 'If the primary still runs, use `region switch` there, which loses nothing.',
+    })
+  }
+  await withArchive(invocation, async (session) => {
+    const archive = await session.status()
+    const { role, followedMs } = archive.region
+    if (role !== 'standby') {
+      throw new StreamBusError('ARCHIVE_REFUSED', `this cluster is ${role === 'primary' ? 'the primary' : role}`, {
+        remedy: 'Run the command on the standby.',
+      })
+    }
+    printSentences(invocation, [
+      followedMs === undefined
+        ? 'This standby has not caught up yet.'
+        : `This standby has everything up to ${timeText(followedMs)}. Newer records may be lost.`,
+      `The other region: ${peerText(archive)}.`,
+      'Stop it if you can: it takes writes until it sees the promotion.',
+    ])
+    await approve(invocation, options, 'make this region the primary', archive.region)
+    const answer = await session.ask('promote', {})
+    const { region } = await waitFor(session, 'taking over', ({ role }) => role === 'primary')
+    const line = `this region is the primary now; records written after ${timeText(answer.followedMs)} may be missing`
+    printOutcome(invocation, line, { ...region, ...answer, done: true })
+  })
+}
+
+export function rejoin(invocation: Invocation, options: Approval): Promise<void> {
+  return withArchive(invocation, async (session) => {
+    const { url } = await session.status()
+    const plan = await session.ask('planRejoin', {})
+    if (!invocation.isJson) printRejoinPlan(plan)
+    await approve(invocation, options, 'make this region a standby', plan)
+    const answer = await session.ask('rejoin', {})
+    const { pointName, unsent } = answer
+    const commands = [...new Set(unsent.map(({ topic }) => topic))].map((topic) => {
+      const words = ['restore', '--from', url, '--at', pointName, '--topics', topic, '--as', `${topic}-unsent`]
+      return `  ${invocation.environment.typed} ${words.map(quoted).join(' ')}`
+    })
+    const advice = `The unsent records are kept in the point "${pointName}". To read them, run this on the primary:`
+    if (commands.length > 0) printSentences(invocation, [advice, ...commands, ''])
+    await waitFor(session, 'rejoining', ({ role }) => role === 'standby')
+    printOutcome(invocation, 'this region is a standby now', { ...answer, url, done: true })
+  })
+}
+
+function printRejoinPlan({ unsent, recreated }: RejoinPlan): void {
+  if (unsent.length === 0) printLine('The primary has all records of this region.')
+  else {
+    printLine('The primary never received these records:\n')
+    printTable(
+      ['TOPIC', 'PARTITION', 'FIRST OFFSET', 'LAST OFFSET'],
+      unsent.map((range) => [
+        range.topic,
+        range.partition,
+        countText(range.fromOffset),
+        countText(range.endOffset - 1),
+      ]),
+    )
+    printLine('')
+  }
+  if (recreated.length > 0) printLine(`These topics are deleted here, and copied again: ${namesText(recreated, 20)}.`)
+}
