@@ -12,6 +12,7 @@ import { brokerFigures, clusterDocument } from '../store/cluster.js'
 import { figures, isWholeBroker, newestShown } from '../store/live.js'
 import { NoTopics } from '../topics/no-topics.js'
 import { exactText, roughSpanText, sizeText, timeText } from '../words.js'
+import { Backups } from './backups.js'
 import { groupConcernsOf, fetchGroupsSnapshot, groupsPollMs } from './groups-snapshot.js'
 import { Inside, Traffic } from './panels.js'
 import { Brokers, Busiest, Groups, WhatHappened } from './tables.js'
@@ -28,8 +29,8 @@ function Concerns({ concerns }: { concerns: readonly Concern[] }) {
   if (concerns.length === 0) return null
   return (
     <ol>
-      {concerns.map(({ name, href, fact, detail, sinceMs }) => (
-        <li key={name}>
+      {concerns.map(({ name, href, fact, detail, sinceMs }, index) => (
+        <li key={`${name} ${index}`}>
           {href === '' ? <b>{name}</b> : <a href={href}>{name}</a>}
           <span>
             <b>{withoutStop(fact)}</b>. {withoutStop(detail)}.
@@ -62,15 +63,7 @@ function Facts() {
   )
 }
 
-function VerdictOfHour({ found }: { found: readonly Concern[] | Uncertainty }) {
-  const { answer } = useAnswer<BrokerState | undefined>(
-    // The client has no type for the fields that only the console reads.
-    async (client, signal) =>
-      me.value?.seesBroker ? ((await client.admin().clusterStatus({ signal })) as unknown as BrokerState) : undefined,
-    '',
-    stateMs,
-  )
-  const own = answer.value.value
+function VerdictOfHour({ found, own }: { found: readonly Concern[] | Uncertainty; own: BrokerState | undefined }) {
   const state = own && { ...own, ...(clusterDocument.value && { cluster: clusterDocument.value }) }
   const isWaiting = newestShown.value === undefined || (me.value?.seesBroker === true && state === undefined)
   const samples = figures.between(nowMs.value - hourMs, nowMs.value)
@@ -96,6 +89,11 @@ function VerdictOfHour({ found }: { found: readonly Concern[] | Uncertainty }) {
   )
 }
 
+/** An empty cluster may be a standby, or be waiting for a restore. Advice to create a topic would then mislead. */
+function hasArchiveNews(state: BrokerState | undefined): boolean {
+  return state?.archive !== undefined && (state.archive.region.role !== 'primary' || state.archive.problems.length > 0)
+}
+
 export function Overview() {
   const topics = useAnswer(
     async (client, signal) => {
@@ -110,6 +108,13 @@ export function Overview() {
     '',
     groupsPollMs,
   )
+  const own = useAnswer<BrokerState | undefined>(
+    // The client has no type for the fields that only the console reads.
+    async (client, signal) =>
+      me.value?.seesBroker ? ((await client.admin().clusterStatus({ signal })) as unknown as BrokerState) : undefined,
+    '',
+    stateMs,
+  ).answer.value.value
   const look = groups.answer.value
   // Polling stops while the tab is hidden, and answers freeze while the page is paused.
   const shownSinceMs = useMemo(() => Date.now(), [isHidden.value, isStill.value])
@@ -117,19 +122,20 @@ export function Overview() {
   return (
     <Answered of={topics} what="The topics">
       {({ items, all }) =>
-        all === 0 && seesTopics.value ? (
+        all === 0 && seesTopics.value && !hasArchiveNews(own) ? (
           <>
             <Title text="Nothing is here yet" />
             <NoTopics />
           </>
         ) : (
           <>
-            <VerdictOfHour found={found} />
+            <VerdictOfHour found={found} own={own} />
             {isWholeBroker.value && <Traffic />}
             <div class="pairs-of-tables">
               {seesGroups.value && <Groups look={look.value} hasFailed={'why' in found && found.why === 'failed'} />}
               <Brokers />
               {all > 0 && <Busiest items={items} all={all} />}
+              {own?.archive && <Backups archive={own.archive} />}
               <WhatHappened />
             </div>
             {isWholeBroker.value && <Inside />}

@@ -2,6 +2,8 @@
  * Sums up the broker's health in a sentence, and lists what needs attention.
  * Runs on: browsers. Touches: nothing.
  */
+import type { ArchiveStatus } from '#core/archive/archive-api.js'
+import { archiveProblemsOf } from '#core/archive/archive-summary.js'
 import type { ClusterDocument, ClusterProblem } from '#core/cluster/status/cluster-document.js'
 import type { HistorySample } from '#core/wire/protocol/codecs.generated.js'
 import { clusterVerdictOf } from '../cluster/verdict.js'
@@ -42,6 +44,9 @@ export interface BrokerState {
   readonly connections: number
   readonly maxConnections: number
   readonly cluster?: ClusterDocument
+  /** Undefined if backups are off. */
+  readonly archive?: ArchiveStatus
+  readonly uptimeMs?: number
   /** In a cluster, these also appear among the cluster's problems. */
   readonly clockProblems?: readonly ClusterProblem[]
 }
@@ -108,6 +113,8 @@ function problemsOf(state: BrokerState | undefined, groups: readonly Concern[]):
   const cluster = state?.cluster && clusterVerdictOf(state.cluster)
   if (cluster?.trouble) found.push({ sentence: cluster.trouble, tone: cluster.tone })
   if (state?.problem) found.push({ sentence: 'The broker is not ready.', tone: 'bad' })
+  if (state?.archive?.region.role === 'fenced') found.push({ sentence: 'This region takes no writes.', tone: 'warn' })
+  if (backupProblemsOf(state)[0]?.severity === 'error') found.push({ sentence: 'Backups are failing.', tone: 'warn' })
   if (isHeldUp(state)) found.push({ sentence: 'Readers wait for an open transaction.', tone: 'warn' })
   const stopped = groups.filter(({ hasStopped }) => hasStopped)
   if (stopped.length > 0) {
@@ -133,6 +140,8 @@ function calmOf(samples: readonly HistorySample[], doubt: Uncertainty | undefine
   return { sentence: `${isQuiet ? 'No records flow' : 'Records flow'}. Your token sees no groups.`, tone: '' }
 }
 
+const backupProblemsOf = (state: BrokerState | undefined) =>
+  state?.archive === undefined ? [] : archiveProblemsOf(state.archive, state.uptimeMs ?? 0)
 const isHeldUp = (state: BrokerState | undefined) => (state?.transactionWaitMs ?? 0) > longWaitMs
 
 function looks(count: number): string {
@@ -150,6 +159,7 @@ function stateConcerns(state: BrokerState | undefined, nowMs: number): Concern[]
   if (worst && worst.severity !== 'note') add('Cluster', worst.what, worst.remedy, '/cluster')
   const clock = state.cluster === undefined ? state.clockProblems?.[0] : undefined
   if (clock !== undefined) add('Clock', clock.what, clock.remedy)
+  for (const { what, remedy } of backupProblemsOf(state)) add('Backups', what, remedy)
   if (damagedSegments > 0) {
     add('Storage', countOf(damagedSegments, 'damaged segment'), 'Their records can’t be read; the log names the files')
   }

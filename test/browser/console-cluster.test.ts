@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { connect } from '#src/index.js'
 import { clusterWithout } from '../support/cluster-documents.js'
 import { TestCluster } from '../support/cluster-fixture.js'
+import { healthy, point } from '../unit/cli/fake-archive.js'
 import { chromiumPath } from './chromium.js'
 import { ConsoleRoom } from './console-room.js'
 
@@ -33,6 +34,20 @@ describe('the Cluster page of the console', function () {
     await room.see('All brokers are up, and copies are moving.')
     await room.page.getByRole('row', { name: /orders-3 0 0, 1, 2 62/ }).waitFor()
     await room.expectToFit('moves')
+  })
+
+  it('shows backups, their problems and a restore in the overview', async () => {
+    const problems = [{ severity: 'error', what: 'The bucket <b> refuses our keys.', remedy: 'Check them.' }]
+    const restore = { point, topics: ['orders'], partitions: 3, donePartitions: 1, totalBytes: 2048, doneBytes: 1024 }
+    const region = { role: 'standby', term: 1, peerUrl: 'file:///mnt/other', followedMs: point.timeMs }
+    const status = room.broker.status()
+    room.broker.status = () => ({ ...status, cluster: undefined, archive: { ...healthy, problems, restore, region } })
+    await room.open('/', room.broker.port, { viewport: { width: 360, height: 740 } })
+    await room.see('Backups are failing.')
+    await room.see('The bucket <b> refuses our keys')
+    expect(await room.page.locator('.backups').textContent()).to.match(/Standby.*primary4\ss.*50\s%.*1 of 3 partitions/)
+    await room.expectToFit('backups')
+    await room.expectAccessible('backups')
   })
 
   it('shows a dead broker and who leads in its place, also on a phone and in the overview', async () => {
