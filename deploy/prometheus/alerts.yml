@@ -257,6 +257,41 @@ groups:
           summary: Readers on {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for an open transaction.
           action: streambus transaction list names it. Restart its producer, or abort it with streambus transaction abort.
 
+  # Every broker reports the same figures for its cluster, and none without archiveUrl. With an archiveIntervalMs above
+  # 30 s, raise the two limits of 300 s to ten intervals.
+  - name: streambus-backups
+    rules:
+      - alert: StreamBusBackupIsOld
+        expr: min by (job) (streambus_archive_whole_point_age_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has had no whole backup for {{ $value | humanizeDuration }}."
+          action: streambus backup status names the cause. Until it is fixed, tiered and compacted topics grow on disk.
+
+      - alert: StreamBusStandbyIsBehind
+        expr: min by (job) (streambus_archive_standby_lag_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The standby {{ $labels.job }} is {{ $value | humanizeDuration }} behind. A promotion could lose that much.
+          action: Run streambus region status on the standby, and streambus backup status on the primary.
+
+      - alert: StreamBusBackupDiverged
+        expr: max by (job) (streambus_archive_partitions{state="diverged"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} differ from their archive, and are no longer backed up."
+          action: streambus backup status names them. Choose between streambus restore --replace and streambus backup reset.
+
+      - alert: StreamBusArchiveLacksObjects
+        expr: max by (job) (streambus_archive_missing_objects) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The archive of {{ $labels.job }} lacks {{ $value }} objects that backups or tiered topics need.
+          action: streambus backup verify names them. Put them back from a copy, and check the bucket's lifecycle rules.
+
   - name: streambus-kafka
     rules:
       - alert: StreamBusKafkaThreadRestarted
