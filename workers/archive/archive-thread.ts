@@ -101,7 +101,9 @@ export class ArchiveThread implements ArchiveHost {
       case 'leader':
         this.leads = message.isLeader
         return this.node.review()
-      default:
+      case 'call':
+      case 'answer':
+      case 'refusal':
         return this.calls.receive(message)
     }
   }

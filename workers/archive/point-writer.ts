@@ -183,7 +183,7 @@ export class PointWriter {
       nextProducerId: Math.max(image.nextProducerId, parent?.nextProducerId ?? 0),
       region: headRegionOf(round.region, isWhole && round.wasClosed),
     }
-    return edits.reduce((catalog, edit) => edit(catalog), {
+    return edits.reduce<Catalog>((catalog, edit) => edit(catalog), {
       head,
       topics,
       deleted: nextDeleted(image, noted, topics, head),
