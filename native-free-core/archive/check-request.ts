@@ -9,6 +9,8 @@ type Rule = readonly [expected: string, holds: (value: unknown) => boolean]
 
 /** A restore's job is stored in one command of the metadata. */
 export const maxRestoredByName = 200
+/** Every point has the list of names. */
+export const maxPins = 100
 
 const isText = (value: unknown): value is string => typeof value === 'string' && value !== '' && value.length <= 2048
 const isObject = (value: unknown): value is object =>

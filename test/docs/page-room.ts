@@ -102,9 +102,13 @@ export class PageRoom {
   }
 
   /** A broker with its data in ./data, unless there is one. */
-  async startBroker(): Promise<void> {
+  async startBroker(settings: NodeJS.ProcessEnv = {}): Promise<void> {
     if (this.broker !== undefined) return
-    const child = spawn('streambus', ['broker'], { cwd: this.folder, env: this.environment, stdio: 'pipe' })
+    const child = spawn('streambus', ['broker'], {
+      cwd: this.folder,
+      env: { ...this.environment, ...settings },
+      stdio: 'pipe',
+    })
     this.broker = child
     let said = ''
     await new Promise<void>((resolve, reject) => {

@@ -199,6 +199,13 @@ export const parts: readonly Part[] = [
     },
   },
   {
+    name: 'archive',
+    job: 'cluster',
+    when: 'ordinary',
+    paths: [...product, ...mocha, ...helpers, 'test/archive/'],
+    steps: { waiting: ['npm run test:archive'] },
+  },
+  {
     name: 'hosts',
     job: 'cluster',
     when: 'ordinary',

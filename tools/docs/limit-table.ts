@@ -5,6 +5,8 @@
  * To add a limit, add a row to the section it belongs to. Its `test` must reach the limit; test/tidy/limits.test.ts
  * checks that the test exists and that every setting named max... has a row.
  */
+import { maxPins, maxRestoredByName } from '#core/archive/check-request.js'
+import { maxDeletedTopics } from '#core/archive/next-catalog.js'
 import { defaultMaxDecompressedBytes } from '#core/base/config/buffer-sizes.js'
 import { maxOpenQueries } from '#core/frontend/figures/other-brokers.js'
 import { maxCopiedOffsets } from '#core/storage/log/copied-batch.js'
@@ -1195,6 +1197,32 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       limit: count(fixedLimits.memberEvents),
       effect: 'The broker drops newer ones. The members learn of the change with their next heartbeat.',
       test: 'unit/shard/member-events.test.ts > are dropped when very many wait',
+    },
+  ],
+  'The archive': [
+    {
+      what: 'Tiered records that readers have made a broker download',
+      setting: 'archiveCacheBytes',
+      effect: 'The broker deletes the chunks that were read least recently.',
+      test: 'archive/tiering.test.ts > keeps its cache within archiveCacheBytes',
+    },
+    {
+      what: 'Topics that one restore names',
+      limit: count(maxRestoredByName),
+      effect: 'The broker answers with `INVALID_REQUEST`. `--all` restores any number.',
+      test: 'archive/restore.test.ts > names what is wrong with a request',
+    },
+    {
+      what: 'Points with a name',
+      limit: count(maxPins),
+      effect: 'The broker answers with `ARCHIVE_REFUSED`.',
+      test: 'archive/restore.test.ts > keeps a limited number of points by name',
+    },
+    {
+      what: 'Deleted topics that `topic undelete` finds',
+      limit: count(maxDeletedTopics),
+      effect: 'Those deleted earliest need `restore --at`.',
+      test: 'unit/archive/catalog.test.ts > remembers a limited number of deleted topics',
     },
   ],
 }

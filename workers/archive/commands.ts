@@ -11,6 +11,7 @@ import type {
   RestoreRequest,
 } from '#core/archive/archive-api.js'
 import { type Catalog, isKept, refOf, type StoredCatalog, storedTopicOf, summaryOf } from '#core/archive/catalog.js'
+import { maxPins } from '#core/archive/check-request.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Archives } from './archives.js'
 import type { Archivist } from './archivist.js'
@@ -24,7 +25,6 @@ import { Verifier } from './verifier.js'
 
 type Handlers = { [Action in ArchiveAction]: (request: RequestOf<Action>) => Promise<AnswerOf<Action>> }
 
-export const maxPins = 100
 const listedNewest = 10
 const attempts = 5
 

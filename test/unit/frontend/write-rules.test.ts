@@ -205,9 +205,19 @@ describe('a rule for writes', () => {
   }
 
   /** With an index, so that keys can be written. */
-  async function topicOf({ name, configs }: WriteRule['example']): Promise<TopicImage> {
+  async function topicOf({ name, configs, access }: WriteRule['example']): Promise<TopicImage> {
     const entries = holdsStreams(configs ?? {}) ? configs : { 'key.index': 'latest', ...configs }
     const find = () => fixture.broker.image().topicByName(name)
+    if (access === 'restoring') {
+      const shape = { partitions: 1, replicationFactor: 1, configs: entries, archive: { state: access } }
+      await fixture.broker.change({
+        type: 'createTopic',
+        version: 1,
+        name,
+        topicId: fixture.broker.newTopicId(),
+        ...shape,
+      })
+    }
     if (find() === undefined) expect((await kafka.createTopic(name, 1, entries)).errorMessage).to.equal(null)
     return find()!
   }
@@ -215,13 +225,14 @@ describe('a rule for writes', () => {
   /** Returns the names of the paths that the rule has closed. */
   async function tryPaths(rule: WriteRule, topic: TopicImage, isTried = (_path: Path) => true): Promise<string[]> {
     const closed: string[] = []
+    const image = fixture.broker.image()
     for (const [title, path] of Object.entries(paths)) {
       const { kind, via } = path
       const principal = via === 'peer' ? undefined : anonymous
       const batch = kind === 'produce' || kind === 'putKey' ? wholeBatch(keyedBatch()) : undefined
       const write: Write = { kind, topic, principal, batch }
-      if (!isTried(path) || path.reaches?.(topic) === false || !rule.refuses(write, authorizeByRole)) continue
-      const error = rule.error(write)
+      if (!isTried(path) || path.reaches?.(topic) === false || !rule.refuses(write, authorizeByRole, image)) continue
+      const error = rule.error(write, image)
       const { name, message = error.message } = await path.write(topic)
       expect(name, title).to.equal(via === 'kafka' ? kafkaErrorOf(rule, kind) : error.name)
       expect(message, title).to.contain(error.message)
@@ -232,7 +243,15 @@ describe('a rule for writes', () => {
 
   for (const rule of writeRules) {
     it(`binds every protocol: ${rule.name}`, async () => {
-      expect(await tryPaths(rule, await topicOf(rule.example))).not.to.deep.equal([])
+      const topic = await topicOf(rule.example)
+      const become = (role: string) =>
+        fixture.broker.change({ type: 'noteArchive', version: 1, plan: { region: { role, term: 0 } } })
+      if (rule.example.access === 'standby') await become('standby')
+      try {
+        expect(await tryPaths(rule, topic)).not.to.deep.equal([])
+      } finally {
+        await become('primary')
+      }
     })
   }
 
