@@ -3,7 +3,7 @@
  * producer's next marker in the point commits it.
  * Runs on: the archive worker. Touches: the store (reads).
  */
-import type { PartitionEntry, Row } from '#core/archive/catalog.js'
+import { bytesOf, type PartitionEntry, type Row } from '#core/archive/catalog.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { markerAt } from '#core/storage/transactions/marker.js'
@@ -17,6 +17,9 @@ export interface CommittedPiece {
   /** Nothing else is committed below this offset. */
   readonly endOffset: number
 }
+
+const maxAheadRows = 8
+const maxAheadBytes = 4 << 20
 
 /** By producer id, newest first. */
 type Markers = Map<number, { readonly offset: number; readonly isCommit: boolean }[]>
@@ -57,20 +60,25 @@ async function* rowsOf(
   yield* entry.tail.filter((row) => row.endOffset > offset && row.baseOffset < endOffset)
 }
 
-async function* downloads(objects: Objects, rows: AsyncIterable<Row>): AsyncGenerator<[Row, Uint8Array]> {
-  let last: [Row, Promise<Uint8Array>] | undefined
+/** Small rows are requested together, because a tail has up to 128 of them, and each takes a round trip. */
+async function* downloads(
+  objects: Objects,
+  rows: AsyncIterable<Row> | Iterable<Row>,
+): AsyncGenerator<[Row, Uint8Array]> {
+  const open: [Row, Promise<Uint8Array>][] = []
+  const isFull = (): boolean => open.length > maxAheadRows || bytesOf(open.map(([row]) => row)) > maxAheadBytes
   for await (const row of rows) {
-    const next = started(objects.payload(row))
-    if (last !== undefined) yield [last[0], await last[1]]
-    last = [row, next]
+    open.push([row, started(objects.payload(row))])
+    while (open.length > 1 && isFull()) yield [open[0]![0], await open.shift()![1]]
   }
-  if (last !== undefined) yield [last[0], await last[1]]
+  for (const [row, bytes] of open) yield [row, await bytes]
 }
 
 async function markersIn(objects: Objects, tail: readonly Row[]): Promise<Markers> {
   const markers: Markers = new Map()
-  for (const row of tail.filter(({ hasTransactions }) => hasTransactions)) {
-    for (const { view, position, baseOffset } of batchesIn(await objects.payload(row))) {
+  const rows = tail.filter(({ hasTransactions }) => hasTransactions)
+  for await (const [, bytes] of downloads(objects, rows)) {
+    for (const { view, position, baseOffset } of batchesIn(bytes)) {
       const marker = markerAt(view, position)
       if (marker === undefined) continue
       if (!markers.has(marker.producerId)) markers.set(marker.producerId, [])

@@ -47,6 +47,8 @@ interface Fill extends PartitionPlace {
 
 /** A call reports its progress after about this time. */
 export const fillBudgetMs = 2000
+/** A call that continues within a tail reads all its markers again, so a tail that has begun gets more time. */
+const tailBudgetMs = 30_000
 const partitionsAtOnce = 4
 
 export class Filler {
@@ -135,7 +137,8 @@ export class Filler {
           nextOffset = batch.lastOffset + 1
         }
         await appendUpTo(piece.endOffset, batches, nextOffset)
-        if (log.end < recordsEnd && clock.steadyMs() > untilMs) return false
+        const extraMs = log.end > entry.chunkedEnd ? tailBudgetMs : 0
+        if (log.end < recordsEnd && clock.steadyMs() > untilMs + extraMs) return false
       }
     }
     if (log.end < (finalEnd ?? recordsEnd)) await appendUpTo(finalEnd ?? recordsEnd)

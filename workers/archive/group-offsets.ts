@@ -71,6 +71,9 @@ export async function restoreOffsets(
 
 async function hasReadAll(objects: Objects, entry: PartitionEntry, offset: number): Promise<boolean> {
   if (offset < entry.start || entry.end - offset > maxTrailingOffsets) return false
+  // A staged point lacks the rows that the standby had already.
+  const first = entry.pages[0] ?? entry.chunks[0] ?? entry.tail[0]
+  if (offset < (first?.baseOffset ?? entry.end)) return false
   for await (const { batches } of committedPieces(objects, entry, offset, entry.end)) {
     if (batches[Symbol.iterator]().next().done !== true) return false
   }
