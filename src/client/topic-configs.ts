@@ -45,6 +45,18 @@ export interface TopicConfigs {
   readonly migrating?: ConfigValue | null | undefined
   /** The number of in-sync replicas that acks -1 requires. */
   readonly 'min.insync.replicas'?: ConfigValue | null | undefined
+  /** With the broker's `archiveUrl`: 'false' leaves the topic out of backups and the standby region. */
+  readonly 'backup.enable'?: ConfigValue | null | undefined
+  /** 'true' keeps older records only in the archive. */
+  readonly 'remote.storage.enable'?: ConfigValue | null | undefined
+  /** With tiering: how much of a partition stays on the brokers' disks. */
+  readonly 'local.retention.bytes'?: ConfigValue | null | undefined
+  /** With tiering: how long records stay on the brokers' disks. */
+  readonly 'local.retention.ms'?: ConfigValue | null | undefined
+  /** With tiering: 'true' lets no more records leave the disks early. */
+  readonly 'remote.log.copy.disable'?: ConfigValue | null | undefined
+  /** 'true' allows turning tiering off, which deletes the records that are only in the archive. */
+  readonly 'remote.log.delete.on.disable'?: ConfigValue | null | undefined
   /** Old segments are deleted when a partition is larger than this; -1: no limit. */
   readonly 'retention.bytes'?: ConfigValue | null | undefined
   /** Segments older than this are deleted, for example '7d'; -1: never. */

@@ -59,7 +59,7 @@ describe('two regions', () => {
   })
 
   it('switches without a loss or a leap, and aborts what is open', async () => {
-    await eu.admin.resetOffsets('shop', { offset: 7 }, { topic: 'orders' })
+    await eu.admin.resetOffsets('shop', 7, { topic: 'orders' })
     const { next } = await eu.stream('POST', 'chats/stream/a', ' world')
     const outcome = await failureOf(
       eu.client.producer({ transactionalId: 'open' }).transaction(async (tx) => {

@@ -28,7 +28,7 @@ describe('a restore', () => {
     await one.admin.createTopic({ name: 'orders' })
     await one.write('orders', 0, 10)
     await one.admin.resetOffsets('done', 'latest', { topic: 'orders' })
-    await one.admin.resetOffsets('slow', { offset: 4 }, { topic: 'orders' })
+    await one.admin.resetOffsets('slow', 4, { topic: 'orders' })
     const { timeMs } = await one.point()
     await until(() => Date.now() > timeMs)
     await one.write('orders', 10, 5)
@@ -36,7 +36,7 @@ describe('a restore', () => {
     await one.restore({ topics: ['orders'], at: { timeMs }, replace: true })
     await one.write('orders', 15, 1)
     expect(await one.read('orders')).to.deep.equal([...numbered(0, 10), [15, '15']])
-    expect(await one.read('orders', { from: { offset: 12 } })).to.deep.equal([[15, '15']])
+    expect(await one.read('orders', { from: 12 })).to.deep.equal([[15, '15']])
     expect([await offsetOf('done'), await offsetOf('slow')]).to.deep.equal([15, 4])
   })
 
@@ -166,6 +166,17 @@ describe('a restore', () => {
     const at = { number: (await one.point()).number }
     await Promise.all(Array.from({ length: 99 }, (_, index) => one.manage('keep', { name: `n${index}`, at })))
     expect(await failureOf(one.manage('keep', { name: 'more', at }))).to.contain('100 points have names')
+  })
+
+  it('takes its settings while it runs, and spreads a first backup over time', async () => {
+    await one.admin.createTopic({ name: 'late', configs: { 'backup.enable': 'false' } })
+    await one.write('late', 0, 9, 1_000_000)
+    await one.admin.alterBrokerConfig({ archiveIntervalMs: '2s', backupRetentionMs: '1d', archiveBytesPerSecond: '8MiB' })
+    const startMs = performance.now()
+    await one.admin.alterTopicConfig('late', { 'backup.enable': 'true' })
+    await one.point()
+    expect(performance.now() - startMs).to.be.above(800)
+    expect(one.status()).to.include({ intervalMs: 2000, retentionMs: 86_400_000 })
   })
 
   it('keeps clients out while an object is damaged, continues after a restart, and can be cancelled', async () => {

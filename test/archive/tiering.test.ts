@@ -163,7 +163,7 @@ describe('a tiered topic', () => {
   })
 
   it('keeps its cache within archiveCacheBytes', async () => {
-    await restart({ archiveCacheBytes: 64 << 20 })
+    await one.admin.alterBrokerConfig({ archiveCacheBytes: '64MiB' })
     await one.admin.createTopic({ name: 'large', configs: { ...tiered, 'segment.bytes': String(4 << 20) } })
     await one.write('large', 0, 100, 900_000)
     await one.tier('large', 90)

@@ -12,7 +12,7 @@ const threads = process.getBuiltinModule('node:worker_threads')
 
 const bundleFolder = programFile('../../../dist/workers/')
 const cachedNames = ['shard', 'metadata', 'sync', 'read', 'peer', 'kafka', 'keys', 'filter', 'archive']
-const importPattern = /^import (\{[^}]*\}|\* as \w+) from ("[^"]+");$/gm
+const importPattern = /^import (\{[^}]*\}|\* as \w+|\w+) from ("[^"]+");$/gm
 
 /** Call this before the product is loaded. */
 export function cacheWorkers(): void {

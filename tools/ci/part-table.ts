@@ -181,6 +181,7 @@ export const parts: readonly Part[] = [
       ...helpers,
       'test/browser/',
       'test/docs/',
+      'test/unit/cli/fake-archive.ts',
       'console/',
       'packages/',
       'examples/',

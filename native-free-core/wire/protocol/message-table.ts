@@ -636,7 +636,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       + '`region` send these.')],
     response: [field('json', 'string', 'A document: a point, a list or a plan.')],
     errors: ['INVALID_REQUEST', 'INVALID_CONFIG', 'ARCHIVE_UNAVAILABLE', 'ARCHIVE_DAMAGED', 'ARCHIVE_REFUSED',
-      'DATA_FORMAT_TOO_NEW', ...metadataChange],
+      ...metadataChange],
   },
   JoinGroup: {
     api: 22, kind: 'request', since: 1, operation: 'read', resource: 'group',

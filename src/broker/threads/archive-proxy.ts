@@ -103,7 +103,7 @@ export class ArchiveProxy {
     } catch (error) {
       const { name, message, remedy } = StreamBusError.from(error)
       const isSilent = name === 'NETWORK_EXCEPTION'
-      throw new StreamBusError(isSilent ? 'ARCHIVE_UNAVAILABLE' : name, isSilent ? message : `${message}. ${remedy}`)
+      throw new StreamBusError(isSilent ? 'ARCHIVE_UNAVAILABLE' : name === 'DATA_FORMAT_TOO_NEW' ? 'ARCHIVE_REFUSED' : name, isSilent ? message : `${message}. ${remedy}`)
     }
   }
 

@@ -151,6 +151,12 @@ describe('options of the client', () => {
 
   it('of a topic have all names of its configuration, and take numbers', async () => {
     const named: Required<TopicConfigs> = {
+      'backup.enable': 'true',
+      'remote.storage.enable': 'false',
+      'local.retention.bytes': 1,
+      'local.retention.ms': 1,
+      'remote.log.copy.disable': 'false',
+      'remote.log.delete.on.disable': 'false',
       'cleanup.policy': 'delete',
       'delete.retention.ms': 1,
       'max.compaction.lag.ms': 1,

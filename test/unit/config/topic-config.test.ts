@@ -32,7 +32,7 @@ describe('topic configuration', () => {
     it(`knows no entry "${name}" and tells which there are`, () => {
       const error = refusal(Object.fromEntries([[name, '1']]))
       expect(error.name).to.equal('INVALID_CONFIG')
-      expect(error.message).to.contain(`topic configuration ${name} is unknown; known are cleanup.policy, `)
+      expect(error.message).to.contain(`topic configuration ${name} is unknown; known are backup.enable, `)
     })
   }
 
@@ -49,7 +49,7 @@ describe('topic configuration', () => {
     ['min.cleanable.dirty.ratio', '1.5', '0 to 1, such as 0.5'],
     ['flush.messages', '9223372036854775808', '1 to 9223372036854775807'],
     ['message.timestamp.type', 'BrokerTime', 'CreateTime, LogAppendTime'],
-    ['remote.storage.enable', 'true', 'false'],
+    ['remote.storage.enable', 'yes', 'false, true'],
   ]
   for (const [name, text, expected] of wrong) {
     it(`refuses "${text}" for ${name} and tells the range`, () => {

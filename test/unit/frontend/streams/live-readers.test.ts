@@ -75,7 +75,7 @@ class Scene {
       return this.later({ kind: 'found', state: this.states.get(path)!, endOffset: this.log.length } as const)
     }
     const following = this.readers.add({
-      stream: { path, partitionId: 0, ask },
+      stream: { path, partitionId: 0, ask, shown: (state) => state },
       offset: '-1',
       read: ({ state }, from) => {
         this.counts.reads++
