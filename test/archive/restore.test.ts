@@ -24,7 +24,7 @@ describe('a restore', () => {
 
   const offsetOf = async (group: string) => (await one.admin.describeGroup(group)).partitions[0].committedOffset
 
-  it('replaces a topic by an earlier point, uses no offset twice, and moves a group at the end across the gap', async () => {
+  it('replaces a topic by an earlier point, uses no offset twice, and moves a group across the gap', async () => {
     await one.admin.createTopic({ name: 'orders' })
     await one.write('orders', 0, 10)
     await one.admin.resetOffsets('done', 'latest', { topic: 'orders' })
@@ -171,7 +171,11 @@ describe('a restore', () => {
   it('takes its settings while it runs, and spreads a first backup over time', async () => {
     await one.admin.createTopic({ name: 'late', configs: { 'backup.enable': 'false' } })
     await one.write('late', 0, 9, 1_000_000)
-    await one.admin.alterBrokerConfig({ archiveIntervalMs: '2s', backupRetentionMs: '1d', archiveBytesPerSecond: '8MiB' })
+    await one.admin.alterBrokerConfig({
+      archiveIntervalMs: '2s',
+      backupRetentionMs: '1d',
+      archiveBytesPerSecond: '8MiB',
+    })
     const startMs = performance.now()
     await one.admin.alterTopicConfig('late', { 'backup.enable': 'true' })
     await one.point()

@@ -35,7 +35,7 @@ describe('a tiered topic', () => {
   async function filled(name: string, configs = {}) {
     await one.admin.createTopic({ name, configs: { ...tiered, ...configs } })
     for (const first of [0, 100, 200]) {
-      await one.write(name, first, 100, 1000, (number) => ({ timestampMs: firstMs + 1000 * number }))
+      await one.write(name, first, 100, 1000, (number) => ({ timestampMs: firstMs + 10_000 * number }))
       await one.point()
     }
     await one.tier(name, 300)
@@ -74,7 +74,7 @@ describe('a tiered topic', () => {
   })
 
   it('finds records by time, and tells Kafka where its tiers begin and end', async () => {
-    const times = [0, firstMs + 150_500, firstMs + 299_000, firstMs + 299_001, -1, -2, -3, -4, -5]
+    const times = [0, firstMs + 1_505_000, firstMs + 2_990_000, firstMs + 2_990_001, -1, -2, -3, -4, -5]
     const offsets = await Promise.all(times.map((time) => listOffset('clicks', time)))
     expect(offsets).to.deep.equal([0, 151, 299, -1, 300, 0, 299, 300, 299])
   })
@@ -129,7 +129,7 @@ describe('a tiered topic', () => {
     expect((await fetched('short', 49)).errorCode).to.equal(1)
     await one.admin.alterTopicConfig('short', { 'retention.bytes': '150000' })
     await until(async () => (await one.point()) && (await listOffset('short', -2)) === 100)
-    await one.admin.alterTopicConfig('short', { 'retention.ms': String(3_600_000 - 250_000) })
+    await one.admin.alterTopicConfig('short', { 'retention.ms': String(3_600_000 - 2_100_000) })
     await until(async () => (await one.point()) && (await listOffset('short', -2)) === 200)
     expect(await one.read('short')).to.deep.equal(numbered(200, 100))
   })

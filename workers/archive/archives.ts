@@ -8,7 +8,7 @@ import type { ArchiveHost } from './host.js'
 import { refusal } from './refusal.js'
 import { Repository } from './repository.js'
 
-/** Where a restore or a standby reads. `staged` is the part of the own store with the copies that a standby has made. */
+/** Where a restore or a standby reads. `staged` is the part of the own store with a standby's copies. */
 export type Place = 'own' | 'peer' | 'staged' | { readonly url: string }
 
 export class Archives {

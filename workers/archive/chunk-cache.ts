@@ -8,6 +8,7 @@ import type { Row } from '#core/archive/catalog.js'
 import type { ArchiveCounters } from '#core/archive/worker-messages.js'
 import { FairSemaphore } from '#core/base/queues/fair-semaphore.js'
 import type { CachedChunk } from '#core/threads/mailbox/archive-messages.js'
+import { batchesIn } from './batches.js'
 import type { ArchiveHost } from './host.js'
 import type { Objects } from './objects.js'
 
@@ -80,7 +81,7 @@ export class ChunkCache {
       this.loadingCount++
       try {
         const bytes = await this.downloads.run(partitionId, () => this.objects.payload(row))
-        this.store(partitionId, row, slot, bytes)
+        this.store(partitionId, row, slot, batchesBelow(bytes, row.endOffset))
       } catch (error) {
         this.slots.delete(key)
         this.counts.failed++
@@ -136,6 +137,13 @@ export class ChunkCache {
     const spareBytes = bavail * bsize - 2 * ((diskReserveBytes || 1 << 30) + journalMemoryBytes)
     return Math.min(archiveCacheBytes, Math.max(leastBytes, this.usedBytes + spareBytes))
   }
+}
+
+/** After `backup reset`, a chunk may go on with records that the log has lost, at offsets that now hold others. */
+function batchesBelow(bytes: Uint8Array, endOffset: number): Uint8Array {
+  for (const { baseOffset, position } of batchesIn(bytes))
+    if (baseOffset >= endOffset) return bytes.subarray(0, position)
+  return bytes
 }
 
 function keyOf(partitionId: number, { name, baseOffset, endOffset }: Row): string {

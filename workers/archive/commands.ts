@@ -244,7 +244,13 @@ export class Commands implements Handlers {
     const archiveRevision = revisionOf(host)
     const topics = host.image().topics.filter(({ archive }) => archive?.state === 'restoring')
     await eachOf(topics, 8, ({ topicId }) => host.change({ type: 'deleteTopic', version: 1, archiveRevision, topicId }))
-    if (host.image().archive?.restore !== undefined) await changePlan(host, revisionOf(host), { restore: undefined })
+    const isRunning = (): boolean => host.image().archive?.restore !== undefined
+    if (isRunning()) {
+      await changePlan(host, revisionOf(host), { restore: undefined }).catch((error: unknown) => {
+        // The restorer, which has nothing left to fill, may have been faster.
+        if (isRunning()) throw error
+      })
+    }
     return {}
   }
 

@@ -30,7 +30,7 @@ export interface PieceRange {
   readonly maxBytes?: number
 }
 
-/** Returns the beginning of the range, which must not be empty. Throws SEGMENT_DAMAGED rather than archive bad bytes. */
+/** Returns the start of the range, which must not be empty. Throws SEGMENT_DAMAGED rather than archive bad bytes. */
 export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
   const { partitionId, view, fromOffset, endOffset, maxBytes = chunkBytes - readBytes } = range
   const parts: Uint8Array[] = []

@@ -4,6 +4,7 @@
  * Runs on: the archivist. Touches: the store.
  */
 import type { PointLink, StoredCatalog } from '#core/archive/catalog.js'
+import type { PointRef } from '#core/cluster/metadata/archive-image.js'
 import { requireLevel } from '#core/cluster/metadata/feature-level.js'
 import type { Archives } from './archives.js'
 import type { ArchiveHost } from './host.js'
@@ -38,17 +39,19 @@ export class Ownership {
     const { own } = archives
     requireLevel(host.image(), 5, 'the archive')
     const point = host.image().archive?.point
-    const owner = await own.owner()
-    if (point === undefined) return { owner: await this.begin(owner), noted: undefined }
+    const known = await own.owner()
+    if (point === undefined) return { owner: await this.begin(known), noted: undefined }
+    const owner = known && (await this.repaired(known, point))
     if (owner?.archiveId !== point.archiveId) {
-      const what = `${own.url} ${owner === undefined ? 'is empty' : 'holds another archive'}, but this cluster has written ${point.number + 1} points`
+      const state = owner === undefined ? 'is empty' : 'holds another archive'
+      const what = `${own.url} ${state}, but this cluster has written ${point.number + 1} points`
       throw refusal(what, `Check archiveUrl, and that its disk is mounted. If the archive is lost, ${startOver}`)
     }
     this.checkOwner(owner)
     const noted = await own.catalog(point.name)
     const newest = await own.newestOf(owner.era)
     if (newest !== undefined && newest.number >= point.number && newest.name !== point.name) {
-      const what = `${own.url} has point ${newest.number}, which this cluster did not write; its own last one is ${point.number}`
+      const what = `${own.url} has point ${newest.number}, but this cluster's last one is ${point.number}`
       throw refusal(what, `The data folder is an older copy. Restore onto empty data folders, or ${startOver}`)
     }
     if (point.era === owner.era && newest?.name !== point.name) await own.publish(linkOf(host, noted))
@@ -59,6 +62,18 @@ export class Ownership {
     if (clusterId === this.host.image().clusterId) return
     const what = `cluster ${clusterId} has taken over ${this.archives.own.url}`
     throw refusal(what, `Shut this cluster down, or ${startOver}`)
+  }
+
+  /** A first claim that seemed to fail may land after the one that replaced it. It names an archive without points. */
+  private async repaired(known: Owner, { archiveId, era, name }: PointRef): Promise<Owner> {
+    const { own } = this.archives
+    const isOurs = known.clusterId === this.host.image().clusterId && known.era === 0 && era === 0
+    if (known.archiveId === archiveId || !isOurs) return known
+    const isOtherArchive = ((await own.newestOf(0))?.archiveId ?? archiveId) !== archiveId
+    if (isOtherArchive || (await own.objects.store.get(name)) === undefined) return known
+    const owner = { ...known, archiveId }
+    await own.claim(owner)
+    return owner
   }
 
   private async begin(known: Owner | undefined): Promise<Owner> {

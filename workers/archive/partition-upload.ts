@@ -60,6 +60,7 @@ export class PartitionUpload {
     this.update({ state: 'behind' })
     if (await this.hasDiverged()) return this.update({ state: 'diverged' })
     this.followStart()
+    this.update({ leaderEpoch: cut.leaderEpoch })
     if (isOverdue() && this.entry.end < cut.end) return
     const first =
       this.entry.end < cut.end ? await this.read('raw', this.entry.end, cut.end, this.tailSpace()) : undefined
@@ -70,7 +71,7 @@ export class PartitionUpload {
     // Only a topic that doesn't sync each write may lack its newest records in a whole point.
     const isCurrent = this.entry.end >= (config.flush === 'commit' ? cut.highWatermark : cut.end)
     const stable = Math.max(this.entry.stable, Math.min(cut.stable, this.entry.end))
-    this.update({ stable, state: isCurrent ? 'current' : 'behind', leaderEpoch: cut.leaderEpoch })
+    this.update({ stable, state: isCurrent ? 'current' : 'behind' })
   }
 
   private update(changes: Partial<PartitionEntry>): void {
@@ -90,7 +91,7 @@ export class PartitionUpload {
   async hasDiverged(): Promise<boolean> {
     const { partitionId, cut, config } = this.partition
     const { last, end, chunkedEnd, leaderEpoch } = this.entry
-    if (cut.highWatermark < end) return true
+    if (cut.highWatermark < end || (await this.isEndReplaced())) return true
     if (last === undefined || last.offset < cut.start || (cut.end === end && cut.leaderEpoch === leaderEpoch))
       return false
     if (last.offset < chunkedEnd && isCompactable(config)) return false
@@ -99,6 +100,16 @@ export class PartitionUpload {
     const batch = bytes.length === 0 ? undefined : new RecordBatchView(bytes)
     // A copy that was filled from a compacted one may have an empty batch there.
     return batch !== undefined && batch.recordCount > 0 && (batch.baseOffset !== last.offset || batch.crc !== last.crc)
+  }
+
+  /** Whether a later leader has written the last archived offset. This also works for markers and compacted batches. */
+  async isEndReplaced(): Promise<boolean> {
+    const { partitionId, cut } = this.partition
+    const { end, leaderEpoch } = this.entry
+    if (leaderEpoch < 0 || cut.leaderEpoch <= leaderEpoch || end <= cut.start) return false
+    const bytes = await this.round.logs.read(partitionId, end - 1, 'raw', 1)
+    const batch = bytes.length === 0 ? undefined : new RecordBatchView(bytes)
+    return batch !== undefined && batch.baseOffset < end && batch.partitionLeaderEpoch > leaderEpoch
   }
 
   private followStart(): void {

@@ -50,6 +50,8 @@ interface Round extends OpenedArchive {
   readonly isConsistent: boolean
   readonly results: Results
   readonly wasClosed: boolean
+  /** The topics that were being restored when the cut began. */
+  readonly restoring: readonly Uuid[]
 }
 
 const idleIntervalMs = 60_000
@@ -80,6 +82,9 @@ export class PointWriter {
     const [region, revision, roundId] = [regionOf(host.image()), revisionOf(host), host.newId()]
     const isFenced = region.role === 'fenced'
     const isDeleting = host.image().topics.some(({ archive }) => archive?.state === 'deleting')
+    const restoring = host
+      .image()
+      .topics.flatMap(({ topicId, archive }) => (archive?.state === 'restoring' ? topicId : []))
     const timeMs = host.clock.timeMs()
     const syncs = wishes.isForced === true || isFenced || isDeleting
     const { isConsistent, holdMs } = await this.cut.run({ roundId, syncs, endsAll: isFenced })
@@ -97,6 +102,7 @@ export class PointWriter {
       region,
       results,
       wasClosed,
+      restoring,
       isConsistent: isConsistent && !all.some((one) => one.isUnheld),
     }
     const catalog = await this.commit(round, wishes)
@@ -190,11 +196,13 @@ export class PointWriter {
     })
   }
 
-  private isWhole({ isConsistent, region }: Round, topics: Catalog['topics']): boolean {
+  private isWhole({ isConsistent, region, restoring }: Round, topics: Catalog['topics']): boolean {
     const restore = this.host.image().archive?.restore
     // A standby's partitions are filled one after another, and so are those of a cluster that is being restored.
     if (!isConsistent || region.role === 'standby' || (restore !== undefined && restore.topics === undefined))
       return false
+    // The cut may have only a part of a topic that has opened since, or lack its groups' offsets.
+    if (restoring.some((topicId) => topics.get(topicId)?.state === 'open')) return false
     return [...topics.values()].every(
       ({ state, partitions }) => state === 'restoring' || partitions.every((entry) => entry.state === 'current'),
     )

@@ -67,7 +67,8 @@ export class Regions {
     const isOther = role === 'standby' && peer?.archiveId !== peerId
     this.peer = isOther ? undefined : peer
     if (isOther) {
-      const what = `${repository.url} ${peer === undefined ? 'is empty' : 'is not the archive that this standby follows'}`
+      const state = peer === undefined ? 'is empty' : 'is not the archive that this standby follows'
+      const what = `${repository.url} ${state}`
       throw refusal(what, 'Check peerArchiveUrl. If that region is lost, run `streambus region promote --force`')
     }
     if (peer !== undefined) await fenceIfSuperseded(this.host, peer)

@@ -46,7 +46,9 @@ function totalsOf({ catalog, problems, backlogBytes }: RoundOutcome): Totals {
     .map((name) => ({
       severity: 'error',
       what: `The log of ${name} has lost records that the archive has, so it is not archived any more.`,
-      remedy: `Get them back with \`streambus restore --topics ${name} --replace\`, or give them up with \`streambus backup reset ${name}\`.`,
+      remedy:
+        `Get them back with \`streambus restore --topics ${name} --replace\`, ` +
+        `or give them up with \`streambus backup reset ${name}\`.`,
     }))
   const isLong = catalog.head.timeMs - (catalog.head.wholeMs ?? catalog.head.oldestMs) > 30_000
   if (

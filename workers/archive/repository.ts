@@ -90,7 +90,7 @@ export class Repository {
     throw new StreamBusError('ARCHIVE_DAMAGED', `${this.url} lacks ${key}`)
   }
 
-  /** Returns the last point from `low` to `high` that isn't later than `timeMs`, or `low`. The answer is often near it. */
+  /** Returns the last point from `low` to `high` that isn't later than `timeMs`, or `low`. It is often near `low`. */
   async lastUntil(newest: PointHead, timeMs: number, low: number, high: number): Promise<number> {
     for (let [found, above, step] = [low, high + 1, 1]; ; step *= 2) {
       if (above - found <= 1) return found

@@ -84,7 +84,7 @@ export class RestorePlanner {
       if (image.archive?.point !== undefined) return
       throw refusal(
         'this cluster has not written a point of its own yet',
-        '`streambus backup status` shows why. To bring back the cluster that wrote to archiveUrl, use --all --take-over',
+        "`streambus backup status` shows why. To bring back the archive's own cluster, use --all --take-over",
       )
     }
     if (topics !== undefined || from !== undefined)
@@ -193,7 +193,8 @@ export class RestorePlanner {
     const keptAt = (timeMs: number): number =>
       bytesOf(rows.filter(({ maxTimeMs }) => maxTimeMs >= timeMs - totalRetentionMs))
     const [then, now] = [keptAt(pointMs), keptAt(this.host.clock.timeMs())]
-    const what = `the retention of ${name}, ${spanText(totalRetentionMs)}, would soon delete ${Math.round(100 - (100 * now) / then)} % of what is restored`
+    const share = `${Math.round(100 - (100 * now) / then)} % of what is restored`
+    const what = `the retention of ${name}, ${spanText(totalRetentionMs)}, would soon delete ${share}`
     if (2 * now < then)
       throw refusal(
         what,

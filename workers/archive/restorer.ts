@@ -96,7 +96,7 @@ export class Restorer {
     return true
   }
 
-  /** Until a noted point has a new topic, its chunks could be swept, and the topic that it replaces is not on record. */
+  /** Until a noted point has a new topic, its chunks could be swept, and the topic it replaces is not on record. */
   private async isAdopted(topics: readonly TopicImage[]): Promise<boolean> {
     const noted = await this.archives.noted()
     const isStored = (topic: TopicImage): boolean =>

@@ -23,6 +23,9 @@ export const deletionPatienceMs = 10_000
 /** The pause before another attempt at a whole point. It doubles up to the interval. */
 const firstRetryMs = 100
 
+const abandoned = (): StreamBusError =>
+  new StreamBusError('ARCHIVE_UNAVAILABLE', 'another broker has taken over the archive')
+
 export class Rounds {
   /** The last round that succeeded. */
   outcome: RoundOutcome | undefined
@@ -35,6 +38,7 @@ export class Rounds {
   private readonly alarm: Alarm
   private requests: Request[] = []
   private retryMs = firstRetryMs
+  private isAbandoned = false
   /** When this archivist first saw that each topic is being deleted. */
   private deletingSinceMs = new Map<Uuid, number>()
 
@@ -46,6 +50,7 @@ export class Rounds {
 
   /** Resolves after a round that begins from now on. */
   request(wishes: RoundWishes): Promise<RoundOutcome> {
+    if (this.isAbandoned) return Promise.reject(abandoned())
     this.hurry()
     return new Promise((resolve, reject) => this.requests.push({ wishes, resolve, reject }))
   }
@@ -95,8 +100,8 @@ export class Rounds {
 
   /** Call it when this broker stops being the archivist. */
   abandon(): void {
-    const error = new StreamBusError('ARCHIVE_UNAVAILABLE', 'another broker has taken over the archive')
-    for (const { reject } of this.requests.splice(0)) reject(error)
+    this.isAbandoned = true
+    for (const { reject } of this.requests.splice(0)) reject(abandoned())
   }
 
   /** Closes the topic, and resolves when it is gone. */

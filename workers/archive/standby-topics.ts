@@ -3,6 +3,7 @@
  * Runs on: the archivist. Touches: the metadata.
  */
 import { type Catalog, type CatalogTopic, isArchived, lineageOf, userTopicsOf } from '#core/archive/catalog.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { askAll } from './cluster-calls.js'
 import type { FillTarget } from './filler.js'
@@ -35,13 +36,13 @@ export class StandbyTopics {
       return undefined
     // Rewritten chunks may lack the tombstones for values that the copy has.
     const hasMissedDeletions = source.partitions.some(({ rewritten, start }, partition) => {
-      const end = ends.get(topic.partitions[partition]?.partitionId ?? -1) ?? 0
-      return (
-        rewritten !== undefined &&
-        rewritten.number > (topic.archive?.since ?? -1) &&
-        start < end &&
-        end < rewritten.endOffset
-      )
+      const partitionId = topic.partitions[partition]?.partitionId
+      if (partitionId === undefined || rewritten === undefined || rewritten.number <= (topic.archive?.since ?? -1))
+        return false
+      const end = ends.get(partitionId)
+      if (end === undefined)
+        throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `${topic.name}-${partition} has no leader`)
+      return start < end && end < rewritten.endOffset
     })
     return hasMissedDeletions ? undefined : topic
   }
@@ -59,7 +60,7 @@ export class StandbyTopics {
     await eachOf(copies, 8, async ([source, copy]) => {
       if (copy !== undefined) return this.update(copy, source, archiveRevision)
       if (host.image().topicByName(source.name) !== undefined) {
-        const what = `topic ${source.name} exists here with backup.enable=false, and the primary has another of that name`
+        const what = `topic ${source.name} has backup.enable=false here, and the primary has another of that name`
         throw refusal(what, 'Set backup.enable=false on the primary too, or switch back and delete it here')
       }
       const archive = {

@@ -4,7 +4,7 @@
  */
 import type { ArchiveClock } from './host.js'
 
-/** Runs `act` for the items in order, `width` at a time. After a failure it starts no more, and waits for the others. */
+/** Runs `act` for the items in order, `width` at a time. After a failure it starts no more, and awaits the rest. */
 export async function eachOf<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
   width: number,

@@ -74,8 +74,10 @@ export class Uploader {
       if (phase === 'groups' && holdsStreams(topic.configs)) return host.logs.holdForks(partitionId)
       if ((phase === 'groups') !== (topic.isInternal === true)) return
       const cut = await host.logs.cut(partitionId, syncs)
-      const archiveStart = topic.archive?.starts?.[partition] ?? -1
-      places.push({ topic, partition, partitionId, cut, archiveStart, config: this.configOf(topic) })
+      // The shard may have trimmed a tiered log by metadata that has arrived meanwhile.
+      const newest = host.image().topicById(topic.topicId) ?? topic
+      const archiveStart = newest.archive?.starts?.[partition] ?? -1
+      places.push({ topic, partition, partitionId, cut, archiveStart, config: this.configOf(newest) })
     }
     // The log of a topic that adopts chunks ends below them for a while.
     const topics = host.image().topics.filter((topic) => isArchived(topic) && topic.archive?.isAdopting !== true)

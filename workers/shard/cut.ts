@@ -11,6 +11,8 @@ import type { Shard } from './shard.js'
 export function cutPartition(shard: Shard, partition: Partition, port: ReplyPort, requestId: number): void {
   // Whatever was accepted before the partition closed is agreed by the time of the answer.
   const isClosed = partition.config.access !== 'open' || !shard.coordinators.isPrimary
+  // Otherwise a successor with older metadata would take writes after the partition's last point.
+  if (isClosed && !partition.config.takesCopies) partition.set?.announceImage()
   const answer: Completion = {
     agreed() {
       const cut = cutOf(shard, partition, isClosed)

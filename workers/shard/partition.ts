@@ -84,6 +84,8 @@ export interface PartitionSet {
   readonly appliedPlacement: number
   /** Ensures that no replica applies the next entry before it knows every topic that this broker knows. */
   announceTopics(): void
+  /** Ensures that no replica applies the next entry before it has all the metadata that this broker has. */
+  announceImage(): void
   add(partition: Partition): void
   remove(partition: Partition): void
 }
@@ -439,6 +441,8 @@ export class Partition {
     if (this.access !== 'open') return false
     if (set === undefined) return this.writeLogStart(offset)
     if (set.refusalOf(8) !== 0) return false
+    // Otherwise a successor that doesn't know the archive's start would take the local one for it.
+    if (this.config.isTiered) set.announceImage()
     set.leadership!.body.logStart(this.identity.partitionId, offset)
     this.replica.moveLogStart(offset)
     return true

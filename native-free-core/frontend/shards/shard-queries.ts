@@ -82,7 +82,7 @@ export class ShardQueries {
     )
   }
 
-  /** For offset-for-time.ts. A `fromOffset` above 0 needs feature level 4. Returns undefined until the archive answers. */
+  /** For offset-for-time.ts. A `fromOffset` above 0 needs feature level 4. Undefined: wait for the archive. */
   searchTime(partitionId: number, timestampMs: number, fromOffset: number): Promise<TimestampOffset | undefined> {
     const { timestampAt, sizeBytes, fromOffsetAt, longBytes } = ListOffsetsRequest
     const fill = (view: DataView, at: number): void => {

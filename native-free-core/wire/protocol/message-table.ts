@@ -76,7 +76,8 @@ const skip = field('skip', 'u32', 'How many to leave out from the start of the l
 const limit = field('limit', 'u32', 'How many to return at most: 1 to 500.')
 const sinceMs = field('sinceMs', 'i64', 'Return what is newer than this, in milliseconds since 1970. 0: the last hour.')
 const noLeader = ['NOT_LEADER_OR_FOLLOWER', 'NETWORK_EXCEPTION'] as const
-const storage = [...noLeader, 'KAFKA_STORAGE_ERROR', 'SEGMENT_DAMAGED', 'SHUTTING_DOWN'] as const
+const storage = [...noLeader, 'KAFKA_STORAGE_ERROR', 'SEGMENT_DAMAGED', 'ARCHIVE_UNAVAILABLE', 'ARCHIVE_DAMAGED',
+  'TOPIC_RESTORING', 'SHUTTING_DOWN'] as const
 const keyErrors = ['KEY_INDEX_OFF', 'KEY_INDEX_BUILDING', 'UNKNOWN_TOPIC_ID', 'MESSAGE_TOO_LARGE', 'REQUEST_TIMED_OUT',
   'UNSUPPORTED_COMPRESSION_TYPE', 'THROTTLING_QUOTA_EXCEEDED', 'DISK_RESERVE_REACHED', ...storage] as const
 const indexedOffset = field('endOffset', 'i64', 'The answer accounts for all records below this offset. Subscribe from '
@@ -92,7 +93,7 @@ const assigned = field('assigned', 'AssignedPartition[]',
 const problems = field('problems', 'PartitionProblem[]',
   'The partitions for which it failed. For all others, it succeeded.')
 const coordinator = ['INVALID_GROUP_ID', 'COORDINATOR_NOT_AVAILABLE', 'NOT_COORDINATOR', 'THROTTLING_QUOTA_EXCEEDED',
-  'SHUTTING_DOWN', ...noLeader] as const
+  'SHUTTING_DOWN', 'NOT_PRIMARY', ...noLeader] as const
 const membership = ['UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH', 'FENCED_INSTANCE_ID', ...coordinator] as const
 const commitFields = [
   group,
@@ -114,7 +115,8 @@ const ofTransactions = ['PRODUCER_FENCED', 'INVALID_PRODUCER_ID_MAPPING', 'INVAL
   'CONCURRENT_TRANSACTIONS', 'COORDINATOR_NOT_AVAILABLE', 'NOT_COORDINATOR'] as const
 const onTheWay = ['THROTTLING_QUOTA_EXCEEDED', 'SHUTTING_DOWN', ...noLeader] as const
 const placementVersion = field('placementVersion', 'i64', 'Increases when a partition may have moved.')
-const metadataChange = ['NOT_CONTROLLER', 'REQUEST_TIMED_OUT', 'SHUTTING_DOWN', 'THROTTLING_QUOTA_EXCEEDED'] as const
+const metadataChange = ['NOT_CONTROLLER', 'NOT_PRIMARY', 'REQUEST_TIMED_OUT', 'SHUTTING_DOWN',
+  'THROTTLING_QUOTA_EXCEEDED'] as const
 
 export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
   ErrorBody: [
@@ -449,7 +451,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     about: 'Deletes a partition\'s records below an offset.',
     fields: [partition, field('beforeOffset', 'i64', 'The new log start offset. -1: the high watermark.')],
     response: [field('logStartOffset', 'i64', 'The log start offset now.')],
-    errors: ['UNKNOWN_TOPIC_ID', 'OFFSET_OUT_OF_RANGE', 'THROTTLING_QUOTA_EXCEEDED', ...storage],
+    errors: ['UNKNOWN_TOPIC_ID', 'OFFSET_OUT_OF_RANGE', 'THROTTLING_QUOTA_EXCEEDED', 'NOT_PRIMARY', ...storage],
   },
   InitProducerId: {
     api: 8, kind: 'request', since: 1, operation: 'write', resource: 'cluster',
@@ -479,7 +481,8 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       'OUT_OF_ORDER_SEQUENCE_NUMBER', 'INVALID_PRODUCER_EPOCH', 'DUPLICATE_SEQUENCE_NUMBER', 'UNKNOWN_PRODUCER_ID',
       'TOO_MANY_PRODUCERS', 'INVALID_TIMESTAMP', ...noLeader, 'NOT_ENOUGH_REPLICAS',
       'UNSUPPORTED_COMPRESSION_TYPE', 'UNSUPPORTED_FOR_MESSAGE_FORMAT', 'THROTTLING_QUOTA_EXCEEDED',
-      'DISK_RESERVE_REACHED', 'KAFKA_STORAGE_ERROR', 'SHUTTING_DOWN', 'TOPIC_MIGRATING', ...ofTransactions],
+      'DISK_RESERVE_REACHED', 'KAFKA_STORAGE_ERROR', 'SHUTTING_DOWN', 'TOPIC_MIGRATING', 'TOPIC_RESTORING',
+      'NOT_PRIMARY', ...ofTransactions],
   },
   Fetch: {
     api: 10, kind: 'request', since: 1, operation: 'read', resource: 'topic',
@@ -1011,7 +1014,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     ],
     response: [field('offset', 'i64', 'The record\'s offset.')],
     errors: ['KEY_CHANGED', 'CORRUPT_MESSAGE', 'INVALID_RECORD', 'INVALID_TIMESTAMP', 'NOT_ENOUGH_REPLICAS',
-      'TOPIC_MIGRATING', ...keyErrors],
+      'TOPIC_MIGRATING', 'NOT_PRIMARY', ...keyErrors],
   },
   ListKeys: {
     api: 112, kind: 'request', since: 3, operation: 'read', resource: 'topic',

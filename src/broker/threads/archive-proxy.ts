@@ -102,8 +102,8 @@ export class ArchiveProxy {
       return (await this.ask(leader, { call: 'manage', args: request }, manageTimeoutMs)) as object
     } catch (error) {
       const { name, message, remedy } = StreamBusError.from(error)
-      const isSilent = name === 'NETWORK_EXCEPTION'
-      throw new StreamBusError(isSilent ? 'ARCHIVE_UNAVAILABLE' : name === 'DATA_FORMAT_TOO_NEW' ? 'ARCHIVE_REFUSED' : name, isSilent ? message : `${message}. ${remedy}`)
+      if (name === 'NETWORK_EXCEPTION') throw new StreamBusError('ARCHIVE_UNAVAILABLE', message)
+      throw new StreamBusError(name === 'DATA_FORMAT_TOO_NEW' ? 'ARCHIVE_REFUSED' : name, `${message}. ${remedy}`)
     }
   }
 

@@ -25,6 +25,8 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   appliedPlacement = 0
   /** The image's `nextPartitionId` when this leadership last announced its topics. */
   private announcedPartitionId = -1
+  /** The image's version when this leadership last announced all of it. */
+  private announcedVersion = -1
   /** The sum of the open partitions' high watermarks. Heartbeats ask for it, so it is not added up each time. */
   private openRecords = 0
   private readonly setId: number
@@ -63,6 +65,7 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
   lead(leadership: Leadership): void {
     this.leadership = leadership
     this.announcedPartitionId = -1
+    this.announcedVersion = -1
     for (const partition of this.partitions.values()) partition.lead(leadership.term)
     this.announcePlacement()
   }
@@ -79,6 +82,12 @@ export class SetPartitions implements ReplicatedPartitions, PartitionSet {
     const { nextPartitionId, version } = this.context.image
     if (nextPartitionId !== this.announcedPartitionId) this.leadership!.body.placement(version)
     this.announcedPartitionId = nextPartitionId
+  }
+
+  announceImage(): void {
+    const { version } = this.context.image
+    if (version !== this.announcedVersion) this.leadership?.body.placement(version)
+    this.announcedVersion = version
   }
 
   takeBack(): void {
