@@ -265,7 +265,7 @@ describe('an archive and its owner', () => {
     old = await stage.start('old')
     await old.point()
     const copy = await stage.start('copy', { archiveUrl })
-    await copy.problem(/which this cluster did not write.*older copy/)
+    await copy.problem(/but this cluster's last one is.*older copy/)
     await copy.close()
     rmSync(archiveUrl, { recursive: true })
     await old.problem(/is empty, but this cluster has written .* start-over/)
