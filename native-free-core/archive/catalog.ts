@@ -49,7 +49,7 @@ export interface PartitionEntry {
   readonly floor: number
   readonly leaderEpoch: number
   /** The last batch with records, by which a log that has lost its end is recognized. */
-  readonly last?: { readonly offset: number; readonly crc: number } | undefined
+  readonly last?: { readonly offset: number; readonly end: number; readonly crc: number } | undefined
   /** Point `number` replaced the rows below `endOffset` by compacted ones, which may lack tombstones. */
   readonly rewritten?: { readonly number: number; readonly endOffset: number } | undefined
 }

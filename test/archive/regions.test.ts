@@ -82,6 +82,11 @@ describe('two regions', () => {
   })
 
   it('promotes by force without the other region, which is fenced before it serves again', async () => {
+    await us.admin.createTopic({ name: 'paid' })
+    await us.client.producer({ transactionalId: 'till' }).transaction((tx) => tx.send({ topic: 'paid', value: '0' }))
+    await us.admin.resetOffsets('books', 1, { topic: 'paid' })
+    await catchUp(us, eu)
+    await catchUp(us, eu)
     await eu.close()
     await us.write('orders', 14, 2)
     await us.close()
@@ -94,6 +99,8 @@ describe('two regions', () => {
       [13, '13'],
       [14 + leap, '16'],
     ])
+    // This group had read everything but the transaction's marker.
+    expect((await eu.admin.describeGroup('books')).partitions[0].committedOffset).to.equal(2 + leap)
     await eu.point()
     renameSync(`${stage.folder}/away`, `${stage.folder}/us-archive`)
     us = await start('us', 'eu')

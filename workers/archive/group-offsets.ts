@@ -71,6 +71,7 @@ export async function restoreOffsets(
 
 async function hasReadAll(objects: Objects, entry: PartitionEntry, offset: number): Promise<boolean> {
   if (offset < entry.start || entry.end - offset > maxTrailingOffsets) return false
+  if (offset >= (entry.last?.end ?? entry.end)) return true
   // A staged point lacks the rows that the standby had already.
   const first = entry.pages[0] ?? entry.chunks[0] ?? entry.tail[0]
   if (offset < (first?.baseOffset ?? entry.end)) return false

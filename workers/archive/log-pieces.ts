@@ -50,7 +50,7 @@ export async function readPiece(logs: Logs, range: PieceRange): Promise<Piece> {
       hasTransactions ||= batch.isTransactional
       if (!hasRecords(batch)) continue
       maxTimeMs = Math.max(maxTimeMs, batch.maxTimestamp)
-      last = { offset: batch.baseOffset, crc: batch.crc }
+      last = { offset: batch.baseOffset, end: batch.lastOffset + 1, crc: batch.crc }
     }
     parts.push(bytes.subarray(0, length))
     sizeBytes += length
