@@ -45,6 +45,7 @@ const simulate: Family = {
     sets: { program: 'test/simulation/simulate-sets.js', about: 'replica sets on three to five brokers' },
     streams: { program: 'test/simulation/simulate-streams.js', about: 'streams, forks and TTLs on three brokers' },
     transactions: { program: 'test/simulation/simulate-transactions.js', about: 'transactions on three brokers' },
+    archive: { program: 'test/simulation/simulate-archive.js', about: 'backups, restores, tiering and two regions' },
     cuts: { program: 'test/simulation/simulate-cuts.js', about: 'broken links, lost majorities and changed addresses' },
   },
 }

@@ -1,0 +1,173 @@
+/**
+ * The clients of one cluster: tellers who move money in transactions, producers, a group, and readers of tiered records.
+ * Runs on: the process that simulates.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { groupPartitionOf } from '#core/coordinators/common/group-partition.js'
+import { transactionMessages } from '#core/coordinators/transaction/messages.js'
+import { encode } from '#core/coordinators/common/shapes.js'
+import { Api } from '#core/wire/protocol/codecs.generated.js'
+import type { ArchiveCluster } from './archive-cluster.js'
+import { batchOf, committedIn, type ModelLog, type Transfer } from './model-log.js'
+
+const forEver = { 'retention.ms': '-1' }
+const tiered = { 'remote.storage.enable': 'true', 'local.retention.ms': '600', 'segment.bytes': '1048576' }
+
+export const topicTable = {
+  bank: { partitions: 2, configs: forEver },
+  table: { partitions: 1, configs: { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '1000' } },
+  tiered: { partitions: 1, configs: { ...tiered, ...forEver } },
+  aging: { partitions: 1, configs: { ...tiered, 'retention.ms': '6000' } },
+  brief: { partitions: 1, configs: { 'retention.ms': '2000' } },
+  loose: { partitions: 1, configs: { ...forEver, flush: 'os' } },
+}
+
+/** What the clients of all clusters have done. */
+export class Ledger {
+  readonly transfers: Transfer[] = []
+  /** By partition's label: the log that has given out the highest offset, and the offset after that. */
+  readonly highest = new Map<string, { log: ModelLog; end: number }>()
+  nextValue = 0
+  isQuiet = false
+}
+
+export class ArchiveClients {
+  private readonly cluster: ArchiveCluster
+  private readonly ledger: Ledger
+
+  constructor(cluster: ArchiveCluster, ledger: Ledger) {
+    this.cluster = cluster
+    this.ledger = ledger
+  }
+
+  start(): void {
+    const { cluster, ledger } = this
+    const { time } = cluster
+    const repeat = (leastMs: number, mostMs: number, step: () => unknown) =>
+      time.repeat(leastMs, mostMs, () => ledger.isQuiet || cluster.isGone || step())
+    for (const group of ['teller-0', 'teller-1']) {
+      const teller = { group, producer: undefined }
+      repeat(20, 900, () => this.transfer(teller))
+    }
+    repeat(20, 300, () => this.produce(time.random.pick(['table', 'table', ...Object.keys(topicTable)])))
+    repeat(20, 600, () => this.consume())
+    repeat(3000, 12_000, () => this.deleteRecords(time.random.pick(['tiered', 'loose', 'bank'])))
+    repeat(200, 600, () => this.lookUp())
+  }
+
+  private write(log: ModelLog, records: { key: string; isTombstone?: boolean }[], options = {}): number {
+    const { cluster, ledger } = this
+    if (cluster.shardOf(log).partitionOf(log).config.access !== 'open') throw new StreamBusError('NOT_PRIMARY', '')
+    const encoded = records.map(({ key, isTombstone }) => ({
+      key: Buffer.from(key),
+      value: isTombstone ? null : Buffer.from(`v${ledger.nextValue++}`),
+    }))
+    const { base, end } = log.append(batchOf(encoded, cluster.timeMs, options))
+    if (end > (ledger.highest.get(log.label)?.end ?? 0)) ledger.highest.set(log.label, { log, end })
+    return base
+  }
+
+  private produce(name: string): void {
+    const { random } = this.cluster.time
+    const log = random.pick(this.cluster.logsOf(name))
+    if (name === 'table') this.write(log, [{ key: `k${random.below(12)}`, isTombstone: random.chance(0.35) }])
+    else this.write(log, Array(random.between(1, 3)).fill({ key: 'k' }))
+  }
+
+  /** The coordinator of a group or a transactional id, and the partition whose offsets the groups commit. */
+  private placesOf(topic: '__consumer_offsets' | '__transaction_state', name: string): [ModelLog, ModelLog] {
+    const { cluster } = this
+    const [input] = cluster.logsOf('bank')
+    if (cluster.shardOf(input).partitionOf(input!).config.access !== 'open') throw new StreamBusError('NOT_PRIMARY', '')
+    cluster.createInternal(topic)
+    return [cluster.logsOf(topic)[groupPartitionOf(name, 2)]!, input!]
+  }
+
+  private async consume(): Promise<void> {
+    this.produce('bank')
+    const [coordinator, input] = this.placesOf('__consumer_offsets', 'reader')
+    const body = encode(transactionMessages.restoreOffsets.request, commitOf('reader', input, input.end, ''))
+    await this.cluster.coordinators.send(coordinator.partitionId, Api.CommitOffsets, body)
+  }
+
+  private async transfer(teller): Promise<void> {
+    const { cluster, ledger } = this
+    const { coordinators, time } = cluster
+    const { group } = teller
+    const [coordinator, input] = this.placesOf('__transaction_state', group)
+    const [groups] = this.placesOf('__consumer_offsets', group)
+    const logs = [...cluster.logsOf('bank'), ...(time.random.chance(0.3) ? cluster.logsOf('tiered') : [])]
+    const producer = teller.producer ?? (await this.init(coordinator, group))
+    // After a refusal, the teller begins again with a new epoch.
+    teller.producer = undefined
+    const partitionIds = [...logs, groups].map(({ partitionId }) => partitionId)
+    const { serial } = await coordinators.ask(coordinator, 'join', { ...producer, partitionIds, mayAdd: true })
+    const { producerId, epoch: producerEpoch } = producer
+    const transfer: Transfer = { id: ledger.transfers.length, group, parts: [], hasOffset: false }
+    ledger.transfers.push(transfer)
+    for (const log of logs) {
+      await time.sleep(1, time.random.chance(0.04) ? 4000 : 40)
+      if (log.hasEnded({ producerId, serial })) return
+      const offset = this.write(log, [{ key: 'k' }], { producerId, producerEpoch, baseSequence: 0, isTransactional: true })
+      transfer.parts.push({ log, offset })
+    }
+    const commit = commitOf(group, input, input.stable, String(transfer.id))
+    const asked = { producerId, serial, isKafka: false, instanceId: '', commit }
+    transfer.hasOffset = (await coordinators.ask(groups, 'commitOffsets', asked)).problems.length === 0
+    const ending = { isCommit: transfer.hasOffset && time.random.chance(0.8), raisesEpoch: false, spareProducerId: -1 }
+    await coordinators.ask(coordinator, 'end', { id: group, ...producer, ...ending })
+    teller.producer = producer
+    time.count('transactions')
+  }
+
+  private init(coordinator: ModelLog, id: string) {
+    const { cluster } = this
+    const { start: spareProducerId } = cluster.apply({ type: 'allocateProducerIds', brokerId: 0, count: 1 })
+    const asked = { id, producerId: -1, epoch: -1, timeoutMs: 6000, spareProducerId }
+    return cluster.coordinators.ask(coordinator, 'init', asked)
+  }
+
+  /** As in a front end, the start of a tiered partition moves in the metadata first. */
+  private async deleteRecords(name: string): Promise<void> {
+    const { cluster } = this
+    const [log] = cluster.logsOf(name)
+    const { config } = cluster.shardOf(log).partitionOf(log!)
+    if (config.access !== 'open') return
+    const offset = Math.max(0, Math.min(log!.stable, log!.durableEnd) - cluster.time.random.below(30))
+    log!.keptFrom = Math.max(log!.keptFrom, offset)
+    log!.deletedTo = Math.max(log!.deletedTo, offset)
+    if (config.isTiered) this.moveArchiveStart(log!, offset)
+    await cluster.time.sleep(1, 100)
+    const partition = cluster.shardOf(log).partitionOf(log!)
+    if (partition.config.access === 'open' && (!config.isTiered || offset <= partition.replica.archiveStart)) log!.trim(offset)
+  }
+
+  private moveArchiveStart({ topicId, partition }: ModelLog, offset: number): void {
+    this.cluster.apply({ type: 'moveArchiveStarts', topicId, starts: [[partition, offset]] })
+  }
+
+  /** Looks a recent time up: in the archive first, and then in the log. */
+  private async lookUp(): Promise<void> {
+    const { cluster } = this
+    const { time } = cluster
+    const [log] = cluster.logsOf('tiered')
+    const timeMs = cluster.timeMs - time.random.below(2500)
+    for (let attempt = 0; attempt < 4; attempt++, await time.sleep(10, 480)) {
+      const shard = cluster.shardOf(log)
+      const partition = shard.partitionOf(log!)
+      const from = partition.replica.archiveStart
+      const isSound = partition.config.access === 'open' && log!.lostHistories.length === 0
+      if (!isSound || from < log!.keptFrom || from >= log!.start) return
+      const finding = shard.archive.search(partition, timeMs, from)
+      if (typeof finding === 'string') continue
+      const found = finding.offset < 0 ? log!.start : finding.offset
+      const skipped = committedIn(log!.history, from).find((one) => one.offset < found && one.timeMs >= timeMs)
+      time.require(skipped === undefined, () => `a look-up by time in ${log!.label} skips offset ${skipped!.offset}`)
+      return time.count('look-ups')
+    }
+  }
+}
+
+function commitOf(group: string, { topicId, partition }: ModelLog, offset: number, metadata: string) {
+  return { group, memberId: '', memberEpoch: -1, offsets: [{ topicId, partition, offset, leaderEpoch: -1, metadata }] }
+}

@@ -1,0 +1,125 @@
+/**
+ * One broker's view of the logs: what the archive worker asks of its shards, and retention and compaction within the
+ * limits of the real ShardArchive.
+ * Runs on: the process that simulates.
+ */
+import { topicConfigOf } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { accessOf, regionOf } from '#core/cluster/metadata/archive-image.js'
+import { checkCopiedBatch, isCopied } from '#core/storage/log/copied-batch.js'
+import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import type { Logs } from '#workers/archive/host.js'
+import { ShardArchive } from '#workers/shard/shard-archive.js'
+import type { ArchiveBroker } from './archive-broker.js'
+import type { ModelLog } from './model-log.js'
+
+export const notLeader = () => new StreamBusError('NOT_LEADER_OR_FOLLOWER', 'another broker leads')
+const configs = new Map()
+
+export class ModelShard implements Logs {
+  readonly archive: ShardArchive
+  private readonly broker: ArchiveBroker
+
+  constructor(broker: ArchiveBroker) {
+    const { time } = broker.cluster
+    this.broker = broker
+    this.archive = new ShardArchive({
+      get steadyMs() {
+        return time.nowMs
+      },
+    })
+  }
+
+  leads(log: ModelLog): boolean {
+    const { broker } = this
+    const { version } = broker.image()
+    const isServing = broker.isUp && log.leader === broker.id && version >= log.imageVersion
+    if (isServing) log.imageVersion = version
+    return isServing && broker.holds(log.partitionId)
+  }
+
+  /** The fields of a Partition that ShardArchive reads, by this broker's metadata. */
+  partitionOf(log: ModelLog) {
+    const image = this.broker.image()
+    const { topic } = image.partitionById(log.partitionId)!
+    const access = accessOf(image, topic)
+    const key = access + JSON.stringify(topic.configs)
+    if (!configs.has(key)) configs.set(key, topicConfigOf(topic.configs, access))
+    const replica = { archiveStart: topic.archive?.starts?.[log.partition] ?? -1, highWatermark: log.end }
+    return { identity: log, config: configs.get(key), replica, logStartOffset: log.start }
+  }
+
+  async cut(partitionId: number, syncs = false) {
+    const log = await this.led(partitionId)
+    const { config } = this.partitionOf(log)
+    const { start, sizeBytes, cleanOffset, rewrites, leaderEpoch, end: highWatermark } = log
+    const end = config.flush === 'commit' ? highWatermark : log.durableEnd
+    const isClosed = Number(config.access !== 'open' || regionOf(this.broker.image()).role !== 'primary')
+    const flags = { isTiered: Number(config.isTiered), isClosed, hadForksHeld: 0 }
+    const stable = Math.min(end, log.stable)
+    if (syncs) log.durableEnd = log.end
+    await this.broker.travel()
+    return { start, stable, end, highWatermark, sizeBytes, cleanOffset, rewrites, leaderEpoch, ...flags }
+  }
+
+  async holdForks(): Promise<void> {}
+
+  async read(partitionId: number, offset: number, view: 'committed' | 'raw', maxBytes: number) {
+    const log = await this.held(partitionId)
+    if (offset < log.start) throw new StreamBusError('OFFSET_OUT_OF_RANGE', `${log.label} begins at ${log.start}`)
+    return log.read(offset, view, maxBytes === 1 ? 1 : this.broker.cluster.time.random.pick([2, 10, 100]))
+  }
+
+  async append(partitionId: number, batches: readonly Uint8Array[]): Promise<void> {
+    const { time } = this.broker.cluster
+    const log = await this.led(partitionId)
+    for (const bytes of batches.map((one) => Uint8Array.from(one))) {
+      const batch = new RecordBatchView(bytes)
+      const isSound = isCopied(batch.view, 0, bytes.length) && checkCopiedBatch(batch.view, 0, true) === 'ok'
+      time.require(isSound && batch.crcMatches(), () => `${log.label} got a batch that no shard takes as a copy`)
+      if (!this.partitionOf(log).config.takesCopies || batch.baseOffset !== log.end) throw notLeader()
+      if (time.isFaulty(0.003)) throw notLeader()
+      log.durableEnd = log.append(bytes).end
+    }
+  }
+
+  async trim(partitionId: number, offset: number): Promise<void> {
+    const log = await this.led(partitionId)
+    log.trim(offset)
+  }
+
+  tell(_partitionId: number, message): void {
+    this.archive.receive(message)
+  }
+
+  tellEnds(ends): void {
+    this.archive.receive({ kind: 'archivedEnds', ends })
+  }
+
+  /** Syncs, expires and compacts, as a shard does from time to time. */
+  maintain(log: ModelLog): void {
+    const { cluster, clock } = this.broker
+    const partition = this.partitionOf(log)
+    const { isCompacted, retentionMs } = partition.config
+    if (cluster.time.random.chance(0.2)) log.durableEnd = log.end
+    if (isCompacted && cluster.time.random.chance(0.3)) log.compact(this.archive.compactableEnd(partition))
+    if (retentionMs < 0) return
+    const isYoung = ({ bytes }) => new RecordBatchView(bytes).maxTimestamp >= clock.trustedMs() - retentionMs
+    log.trim(this.archive.allowedStart(partition, Math.min(log.stable, log.batches.find(isYoung)?.base ?? log.end)))
+  }
+
+  private async held(partitionId: number): Promise<ModelLog> {
+    await this.broker.travel()
+    const log = this.broker.cluster.logs.get(partitionId)
+    if (log !== undefined && this.broker.holds(partitionId)) return log
+    throw new StreamBusError('UNKNOWN_TOPIC_ID', `there is no partition ${partitionId}`)
+  }
+
+  private async led(partitionId: number): Promise<ModelLog> {
+    // A follower refuses at once.
+    if (this.broker.cluster.logs.get(partitionId)?.leader !== this.broker.id) throw notLeader()
+    const log = await this.held(partitionId)
+    if (!this.leads(log) || !this.broker.holds(partitionId)) throw notLeader()
+    return log
+  }
+}
