@@ -24,6 +24,7 @@ import { ArchivedEnds } from '#workers/archive/archived-ends.js'
 import { ShardArchive } from '#workers/shard/shard-archive.js'
 import { around } from '../sets/set-canaries.js'
 import { ModelShard } from './model-shard.js'
+import { isCompacted } from './point-judge.js'
 
 type Canary = () => () => void
 
@@ -36,8 +37,11 @@ const together =
     }
   }
 
-function withEntries(catalog, change: (entry) => object) {
-  const changed = ([id, topic]) => [id, { ...topic, partitions: topic.partitions.map(change) }]
+function withCompactedEntries(catalog, change: (entry) => object) {
+  const changed = ([id, topic]) => [
+    id,
+    isCompacted(topic) ? { ...topic, partitions: topic.partitions.map(change) } : topic,
+  ]
   return catalog && { ...catalog, topics: new Map([...catalog.topics].map(changed)) }
 }
 
@@ -48,7 +52,10 @@ const uploads: Readonly<Record<string, Canary>> = {
     return real(isOverdue)
   }),
   'lost-ends-are-not-noticed': around(PartitionUpload, 'hasDiverged', async () => false),
-  'uploads-are-not-read-back': around(Objects, 'putAs', (objects, _real, name, sealed) => objects.store.put(name, sealed)),
+  'only-the-last-checksum-is-compared': around(PartitionUpload, 'isEndReplaced', async () => false),
+  'uploads-are-not-read-back': around(Objects, 'putAs', (objects, _real, name, sealed) =>
+    objects.store.put(name, sealed),
+  ),
   'trimmed-before-the-note': around(Uploader, 'upload', async (uploader, real, call) => {
     const result = await real(call)
     const ends = result.partitions.flatMap(({ partitionId, patch }) => (patch ? [[partitionId, patch.chunkedEnd]] : []))
@@ -88,7 +95,11 @@ const cuts: Readonly<Record<string, Canary>> = {
 }
 
 const tiersAndCompaction: Readonly<Record<string, Canary>> = {
-  'local-start-passes-the-archive': around(ShardArchive, 'allowedStart', (_archive, _real, _partition, wanted) => wanted),
+  'local-start-passes-the-archive': around(
+    ShardArchive,
+    'allowedStart',
+    (_archive, _real, _partition, wanted) => wanted,
+  ),
   'look-up-ignores-a-trim': around(ShardArchive, 'search', (_archive, real, partition: object, ...rest) =>
     real({ ...partition, logStartOffset: 0 }, ...rest),
   ),
@@ -102,7 +113,7 @@ const tiersAndCompaction: Readonly<Record<string, Canary>> = {
   ),
   'compaction-reaches-the-tail': together(
     around(ArchivedEnds, 'follow', (_ends, real, catalog) =>
-      real(withEntries(catalog, (entry) => (entry.rewritten ? { ...entry, chunkedEnd: entry.end } : entry))),
+      real(withCompactedEntries(catalog, (entry) => ({ ...entry, chunkedEnd: entry.end }))),
     ),
     around(PartitionUpload, 'followStart', (upload, real) => {
       const { cut } = upload['partition']
@@ -128,9 +139,11 @@ const sweeps: Readonly<Record<string, Canary>> = {
     const { clock, config } = horizon['host']
     return clock.trustedMs() - config.backupRetentionMs
   }),
-  'only-the-oldest-point-is-marked': around(Sweep, 'mark', async (sweep, _real, { head }) =>
-    sweep['markWhole']((await sweep['own'].link(head, head.horizon)).name),
-  ),
+  'only-the-oldest-point-is-marked': around(Sweep, 'mark', async (sweep, _real, { head }) => {
+    for (const number of [head.horizon, ...Object.values(head.pins)]) {
+      await sweep['markWhole']((await sweep['own'].link(head, number)).name)
+    }
+  }),
   'named-points-are-not-marked': around(Sweep, 'mark', (_sweep, real, { head, name }) =>
     real({ name, head: { ...head, pins: {} } }),
   ),
@@ -142,12 +155,20 @@ const sweeps: Readonly<Record<string, Canary>> = {
     return Reflect.apply(realNext, blind, [parent, beforeMs])
   }),
   'owner-is-not-read': around(Ownership, 'checkOwner', () => undefined),
-  'takeover-reads-before-it-claims': around(Commands, 'takeOver', async (commands, real, request, planned, revision) => {
-    const { own } = commands['archives']
-    own.requireNewest = async () => planned.newest
-    return real(request, planned, revision).finally(() => delete own.requireNewest)
-  }),
-  'swept-before-publishing': around(Repository, 'publish', (_repository, real, link) => void real(link).catch(() => undefined)),
+  'takeover-reads-before-it-claims': around(
+    Commands,
+    'takeOver',
+    async (commands, real, request, planned, revision) => {
+      const { own } = commands['archives']
+      own.requireNewest = async () => planned.newest
+      return real(request, planned, revision).finally(() => delete own.requireNewest)
+    },
+  ),
+  'swept-before-publishing': around(
+    Repository,
+    'publish',
+    (_repository, real, link) => void real(link).catch(() => undefined),
+  ),
 }
 const realNext = Horizon.prototype.next
 
@@ -156,6 +177,9 @@ const copies: Readonly<Record<string, Canary>> = {
     ...(await real(source, name)),
     ends: source.partitions.map(({ end }) => end),
   })),
+  'half-restored-topic-is-whole': around(PointWriter, 'commit', (_writer, real, round, wishes) =>
+    real({ ...round, restoring: [] }, wishes),
+  ),
   'promotion-does-not-leap': around(Standby, 'leapOf', () => 0),
   'staged-copies-are-cleared-early': around(Staging, 'stage', async (staging, real, ...args) => {
     const catalog = await real(...args)
@@ -169,6 +193,7 @@ const copies: Readonly<Record<string, Canary>> = {
   'first-closed-point-is-the-last': around(PointWriter, 'commit', (_writer, real, round, wishes) =>
     real({ ...round, wasClosed: round.region.role === 'fenced' }, wishes),
   ),
+  'successor-has-old-metadata': around(ModelShard, 'announceImage', () => undefined),
   'rejoin-recreates-nothing': around(Regions, 'rejoin', (regions, real) => {
     const host = regions['host']
     const change = (command) => (command.type === 'markTopic' ? Promise.resolve() : host.change(command))

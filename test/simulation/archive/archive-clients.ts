@@ -49,10 +49,11 @@ export class ArchiveClients {
       const teller = { group, producer: undefined }
       repeat(20, 900, () => this.transfer(teller))
     }
-    repeat(20, 300, () => this.produce(time.random.pick(['table', 'table', ...Object.keys(topicTable)])))
+    repeat(20, 400, () => this.produce(time.random.pick(['tiered', ...Object.keys(topicTable)])))
+    repeat(20, 300, () => this.produce('table'))
     repeat(20, 600, () => this.consume())
     repeat(3000, 12_000, () => this.deleteRecords(time.random.pick(['tiered', 'loose', 'bank'])))
-    repeat(200, 600, () => this.lookUp())
+    repeat(50, 300, () => this.lookUp())
   }
 
   private write(log: ModelLog, records: { key: string; isTombstone?: boolean }[], options = {}): number {
@@ -67,10 +68,10 @@ export class ArchiveClients {
     return base
   }
 
-  private produce(name: string): void {
+  produce(name: string, log = this.cluster.time.random.pick(this.cluster.logsOf(name))): void {
     const { random } = this.cluster.time
-    const log = random.pick(this.cluster.logsOf(name))
-    if (name === 'table') this.write(log, [{ key: `k${random.below(12)}`, isTombstone: random.chance(0.35) }])
+    if (name === 'table')
+      this.write(log, [{ key: `k${random.below(random.pick([2, 2, 2, 10]))}`, isTombstone: random.chance(0.35) }])
     else this.write(log, Array(random.between(1, 3)).fill({ key: 'k' }))
   }
 
@@ -108,7 +109,12 @@ export class ArchiveClients {
     for (const log of logs) {
       await time.sleep(1, time.random.chance(0.04) ? 4000 : 40)
       if (log.hasEnded({ producerId, serial })) return
-      const offset = this.write(log, [{ key: 'k' }], { producerId, producerEpoch, baseSequence: 0, isTransactional: true })
+      const offset = this.write(log, [{ key: 'k' }], {
+        producerId,
+        producerEpoch,
+        baseSequence: 0,
+        isTransactional: true,
+      })
       transfer.parts.push({ log, offset })
     }
     const commit = commitOf(group, input, input.stable, String(transfer.id))
@@ -138,8 +144,10 @@ export class ArchiveClients {
     log!.deletedTo = Math.max(log!.deletedTo, offset)
     if (config.isTiered) this.moveArchiveStart(log!, offset)
     await cluster.time.sleep(1, 100)
-    const partition = cluster.shardOf(log).partitionOf(log!)
-    if (partition.config.access === 'open' && (!config.isTiered || offset <= partition.replica.archiveStart)) log!.trim(offset)
+    const shard = cluster.shardOf(log)
+    const partition = shard.partitionOf(log!)
+    if (partition.config.access !== 'open' || (config.isTiered && offset > partition.replica.archiveStart)) return
+    shard.moveLogStart(log!, offset)
   }
 
   private moveArchiveStart({ topicId, partition }: ModelLog, offset: number): void {
@@ -151,7 +159,7 @@ export class ArchiveClients {
     const { cluster } = this
     const { time } = cluster
     const [log] = cluster.logsOf('tiered')
-    const timeMs = cluster.timeMs - time.random.below(2500)
+    const timeMs = cluster.timeMs - time.random.below(1500)
     for (let attempt = 0; attempt < 4; attempt++, await time.sleep(10, 480)) {
       const shard = cluster.shardOf(log)
       const partition = shard.partitionOf(log!)

@@ -120,7 +120,7 @@ export class ArchiveCluster {
   }
 
   manage(request: object) {
-    return this.brokers[this.controller]!.serve('manage', request, 60_000)
+    return this.brokers[this.controller]!.serve('manage', request, 30_000)
   }
 
   /** The previous archivist goes on for `zombieMs`. */

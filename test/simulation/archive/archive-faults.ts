@@ -2,6 +2,7 @@
  * What goes wrong in a cluster while the faults last. Each fault ends by itself.
  * Runs on: the process that simulates.
  */
+import type { ArchiveClients } from './archive-clients.js'
 import { type ArchiveCluster, retentionMs } from './archive-cluster.js'
 
 const yearMs = 365 * 86_400_000
@@ -31,6 +32,12 @@ const faults: Readonly<Record<string, (cluster: ArchiveCluster, random, id: numb
   'a frozen worker'(cluster, random, id) {
     cluster.brokers[id]!.frozenUntilMs = cluster.time.nowMs + random.between(100, 6000)
   },
+  'a cut between the regions'(cluster, random) {
+    const { peerArchiveUrl } = cluster.settings
+    if (cluster.region.role !== 'standby' || cluster.unreachableUrl !== '') return
+    cluster.unreachableUrl = peerArchiveUrl
+    cluster.time.after(random.between(2000, 9000), () => (cluster.unreachableUrl = ''))
+  },
   'an outage of the store'({ store, time }, random) {
     if (store.isDown) return
     store.isDown = true
@@ -43,7 +50,7 @@ export function startFaults(cluster: ArchiveCluster): void {
   const { time } = cluster
   const { random } = time
   const kinds = Object.keys(faults).filter(() => random.chance(0.6))
-  cluster.store.faultRate = random.pick([0, 0.02, 0.05, 0.15])
+  cluster.store.faultRate = random.pick([0, 0.01, 0.03, 0.03, 0.15])
   time.repeat(200, random.pick([2500, 6000]), () => {
     if (!time.hasFaults || cluster.isGone || kinds.length === 0) return
     const [kind, id] = [random.pick(kinds), random.below(3)]
@@ -61,7 +68,7 @@ export async function jumpClock(cluster: ArchiveCluster): Promise<void> {
 }
 
 /** A set is recovered from a copy that lacks the last batches of one partition. */
-export function loseEnd(cluster: ArchiveCluster, name: string): void {
+export function loseEnd(cluster: ArchiveCluster, clients: ArchiveClients, name: string): void {
   const { random, nowMs } = cluster.time
   const log = random.pick(cluster.logsOf(name))
   if (log === undefined || cluster.image.topicById(log.topicId)!.archive?.state !== undefined) return
@@ -72,9 +79,12 @@ export function loseEnd(cluster: ArchiveCluster, name: string): void {
   cluster.note(`${log.label} loses the offsets ${ends[0]!.base} to ${log.end - 1}`)
   cluster.time.count('lost ends')
   log.lostHistories.push({ batches: log.history, endedMs: nowMs })
+  const { end } = log
   log.truncate(ends[0]!.base)
   // Copy the batches, because their transactions may end otherwise from here on.
   log.history = log.history.map((batch) => ({ ...batch }))
   log.batches = log.history.filter(({ base }) => log.batches.some((batch) => batch.base === base))
   for (const batch of log.history) if ((batch.ending?.offset ?? -1) >= log.end) batch.ending = undefined
+  // The loss is hardest to see if the log has grown again by the next round.
+  if (random.chance(0.7)) while (log.end < end) clients.produce(name, log)
 }

@@ -3,6 +3,7 @@
  * Runs on: the process that simulates.
  */
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { ArchiveClients } from './archive-clients.js'
 import { ArchiveCluster } from './archive-cluster.js'
 import { jumpClock, loseEnd } from './archive-faults.js'
 import { ArchiveOperator } from './archive-operator.js'
@@ -28,8 +29,11 @@ class Story {
   async backups(): Promise<void> {
     const { time } = this
     const cluster = await this.begin()
-    const lose = () => time.hasFaults && loseEnd(cluster, time.random.pick(['table', 'tiered', 'aging', 'brief', 'bank']))
-    if (time.random.chance(0.5)) time.repeat(2000, 10_000, lose)
+    const clients = new ArchiveClients(cluster, this.world.ledger)
+    const lose = () =>
+      time.hasFaults &&
+      loseEnd(cluster, clients, time.random.pick(['table', 'table', 'bank', 'tiered', 'aging', 'brief', 'bank']))
+    if (time.random.seed % 8 === 0) time.repeat(1000, 5000, lose)
     else time.after(time.random.below(faultsMs / 2), () => void jumpClock(cluster))
     this.operator.watchDivergence(cluster)
     await this.chores(cluster, faultsMs)
@@ -43,7 +47,7 @@ class Story {
     await operator.wholePoint(old)
     await operator.wholePoint(old)
     const copy = new ArchiveCluster(world, 'an old copy', old.settings, image)
-    await this.chores(old, time.random.between(2000, 12_000))
+    await this.chores(old, time.random.between(500, 6000))
     copy.destroy()
     const at = time.random.chance(0.5) ? operator.somePoint(old) : undefined
     if (time.random.chance(0.4)) old.destroy()
@@ -57,7 +61,7 @@ class Story {
     await operator.until('the takeover is refused', () => next.image.archive?.point, takeOver)
     time.count('takeovers')
     await operator.restored(next)
-    await this.chores(next, 6000)
+    await this.chores(next, 4000)
     old.destroy()
     await this.end(next)
   }
@@ -65,7 +69,7 @@ class Story {
   async switches(): Promise<void> {
     let [primary, standby] = await this.beginRegions()
     for (let count = 0; count < 2; count++) {
-      await this.chores(primary, this.time.random.between(1000, 8000))
+      await this.chores(primary, this.time.random.between(500, 5000))
       await this.switch(primary, standby)
       ;[primary, standby] = [standby, primary]
     }
@@ -76,7 +80,7 @@ class Story {
   async promotion(): Promise<void> {
     const { time, operator, world } = this
     const [old, next] = await this.beginRegions()
-    await this.chores(old, time.random.between(1000, 12_000))
+    await this.chores(old, time.random.between(500, 8000))
     await operator.until('the standby stages nothing', () => next.region.staged)
     // Neither region reaches the other's store, and the old primary goes on taking writes.
     old.unreachableUrl = 'west'
@@ -88,7 +92,11 @@ class Story {
     old.unreachableUrl = next.unreachableUrl = ''
     await operator.until('the old primary is not fenced', () => old.region.role === 'fenced')
     const unsent = world.copies.unsentOf(old, next)
-    await operator.until('rejoin is refused', () => old.region.role === 'standby', () => operator.command(old, 'rejoin'))
+    await operator.until(
+      'rejoin is refused',
+      () => old.region.role === 'standby',
+      () => operator.command(old, 'rejoin'),
+    )
     world.copies.checkUnsent(old, unsent)
     await operator.restoreAs(next, { topics: ['bank'], from: 'east', at: { name: 'unsent' } })
     if (time.random.chance(0.5)) return this.end(next, old)
@@ -107,20 +115,31 @@ class Story {
     const { operator } = this
     const primary = await this.begin('west')
     const standby = this.world.add('west', 'west', 'east')
-    await operator.until('follow is refused', () => standby.region.role === 'standby', () => operator.command(standby, 'follow'))
+    await operator.until(
+      'follow is refused',
+      () => standby.region.role === 'standby',
+      () => operator.command(standby, 'follow'),
+    )
     return [primary, standby]
   }
 
   private async switch(primary: ArchiveCluster, standby: ArchiveCluster): Promise<void> {
     const { operator } = this
-    await operator.until('switch is refused', () => primary.region.role !== 'primary', () => operator.command(primary, 'switch'))
-    await operator.until('the switch does not end', () => primary.region.role === 'standby' && standby.region.role === 'primary')
+    await operator.until(
+      'switch is refused',
+      () => primary.region.role !== 'primary',
+      () => operator.command(primary, 'switch'),
+    )
+    await operator.until(
+      'the switch does not end',
+      () => primary.region.role === 'standby' && standby.region.role === 'primary',
+    )
   }
 
   private async chores(cluster: ArchiveCluster, durationMs: number): Promise<void> {
     const { time } = this
     for (const untilMs = time.nowMs + durationMs; time.nowMs < untilMs; ) {
-      await time.sleep(500, 4000)
+      await time.sleep(200, 2500)
       await this.operator.chore(cluster)
     }
   }
@@ -133,7 +152,8 @@ class Story {
     await operator.wholePoint(primary)
     const difference = () => standby && world.copies.regionDifference(primary, standby)
     await operator.until(difference, () => difference() === undefined)
-    for (const cluster of standby ? [primary, standby] : [primary]) time.checks.push(() => world.points.readAgain(cluster))
+    for (const cluster of standby ? [primary, standby] : [primary])
+      time.checks.push(() => world.points.readAgain(cluster))
     await time.sleep(10)
   }
 }

@@ -7,7 +7,7 @@ import { topicTable } from './archive-clients.js'
 import type { ArchiveCluster } from './archive-cluster.js'
 import type { ArchiveWorld } from './archive-world.js'
 
-const patienceMs = 45_000
+const patienceMs = 25_000
 
 export class ArchiveOperator {
   private readonly world: ArchiveWorld
@@ -77,7 +77,8 @@ export class ArchiveOperator {
 
   forget(cluster: ArchiveCluster) {
     const { points, time } = this.world
-    points.forgottenMs = Infinity
+    if (cluster.clockErrorMs !== 0) return undefined
+    points.forgottenMs = time.nowMs
     return this.command(cluster, 'forget', { beforeMs: cluster.timeMs - time.random.below(3000) })
   }
 
@@ -98,6 +99,8 @@ export class ArchiveOperator {
       () => random.chance(0.5) && this.forget(cluster),
     ]
     await random.pick(chores)()
+    // A restore must keep its point, and the topic that it has restored must keep its chunks.
+    if (random.chance(0.15)) await this.forget(cluster)
     await this.restored(cluster)
     // A topic whose undelete was refused gets another try.
     for (const one of Object.keys(topicTable)) {

@@ -27,7 +27,8 @@ export class ArchiveWorld {
     for (const url of ['east', 'west']) {
       const store = new FaultyStore(time, url)
       const check = async () => {
-        for (const cluster of this.clusters) if (cluster.store === store && !cluster.isGone) this.points.checkKept(cluster)
+        for (const cluster of this.clusters)
+          if (cluster.store === store && !cluster.isGone) this.points.checkKept(cluster)
       }
       store.onDelete = () => time.checks.includes(check) || time.checks.push(check)
       this.stores.set(url, store)
@@ -50,7 +51,8 @@ export class ArchiveWorld {
   onChange(cluster: ArchiveCluster, command, before): void {
     const { type, point, plan, name, topicId, marks } = command
     if (point) this.noted(cluster, point)
-    if (plan !== undefined) cluster.note(`plans ${JSON.stringify(plan, (key, value) => (/Id$|^name$|Ms$/.test(key) ? undefined : value))}`)
+    if (plan !== undefined)
+      cluster.note(`plans ${JSON.stringify(plan, (key, value) => (/Id$|^name$|Ms$/.test(key) ? undefined : value))}`)
     if (['createTopic', 'deleteTopic', 'markTopic'].includes(type)) {
       const topic = cluster.allLogs.find((log) => log.topicId === topicId)?.name
       cluster.note(`${type} ${topic} ${JSON.stringify(marks ?? '')}`)
@@ -74,7 +76,8 @@ export class ArchiveWorld {
     cluster.note(`notes point ${point.number}${point.isWhole ? ', whole' : ''}`)
     this.time.require(this.clusters.includes(cluster), () => `${cluster.name} has noted point ${point.number}`)
     if (cluster.isRetired) return
-    for (const other of this.clusters.slice(0, this.clusters.indexOf(cluster))) other.isRetired ||= other.store === cluster.store
+    for (const other of this.clusters.slice(0, this.clusters.indexOf(cluster)))
+      other.isRetired ||= other.store === cluster.store
     this.time.checks.push(() => this.points.judge(cluster, point))
   }
 

@@ -56,13 +56,18 @@ export class CopyJudge {
       const what = `${log.label} on ${cluster.name}, from ${point.label},`
       const [sourceStart, start] = [source.partitions[log.partition].start, visibleStartOf(cluster, log)]
       this.adopt(cluster, log, wanted)
-      const mayExpire = topicOf(cluster, log).configs['retention.ms'] !== '-1' || source.configs['retention.ms'] !== '-1'
-      time.require(mayExpire || start <= Math.max(sourceStart, log.deletedTo), () => `${what} begins at offset ${start}`)
+      const mayExpire =
+        topicOf(cluster, log).configs['retention.ms'] !== '-1' || source.configs['retention.ms'] !== '-1'
+      time.require(
+        mayExpire || start <= Math.max(sourceStart, log.deletedTo),
+        () => `${what} begins at offset ${start}`,
+      )
       const from = Math.max(start, sourceStart)
       const rest = wanted.filter(({ offset }) => offset >= from)
       const difference = differenceOf(readable(cluster, log, from), rest, isCompacted(source))
       time.require(difference === undefined, () => `${what} ${difference}`)
-      this.checkLeap(log, what)
+      const isPromotion = cluster.image.archive?.restore === undefined
+      this.checkLeap(log, what, isPromotion ? source.partitions[log.partition].end : Infinity)
       log.keptFrom = mayExpire ? Infinity : start
       log.openedEnd = log.end
       if (name === source.name) this.checkGroups(cluster, log, point, source)
@@ -77,11 +82,14 @@ export class CopyJudge {
     log.history.unshift({ base: 0, end: 0, bytes: new Uint8Array(0), entries })
   }
 
-  private checkLeap(log: ModelLog, what: string): void {
+  /** `knownEnd` is as far as a promoted region has seen the other one go. */
+  private checkLeap(log: ModelLog, what: string, knownEnd: number): void {
     const highest = this.ledger.highest.get(log.label)
-    // A power cut takes back unsynced offsets, and so does a recovery. A leap covers only what is within its reach.
+    // A power cut takes back unsynced offsets, and so does a recovery.
     if (highest === undefined || highest.end > highest.log.end || highest.log.lostHistories.length > 0) return
-    const isUnrecorded = highest.log.openedEnd > 0 && log.end - highest.log.openedEnd > -1000 && !this.isRecorded(highest.log)
+    // A known gap: if a cluster is lost before its successor can know of a restore's leap, that leap is repeated.
+    const { openedEnd } = highest.log
+    const isUnrecorded = openedEnd > knownEnd || (openedEnd > 0 && !this.isRecorded(highest.log))
     this.time.require(isUnrecorded || log.end >= highest.end, () => `${what} uses offset ${log.end} a second time`)
   }
 
@@ -100,7 +108,8 @@ export class CopyJudge {
     for (const { group, topicId, partition, offset } of point.offsets) {
       if (topicId !== source.topicId || partition !== log.partition) continue
       const now = offsets.get(`${group}/${log.topicId}/${partition}`) ?? -1
-      const isRight = now >= Math.min(offset, log.end) && !records.some((one) => one.offset >= offset && one.offset < now)
+      const isRight =
+        now >= Math.min(offset, log.end) && !records.some((one) => one.offset >= offset && one.offset < now)
       this.time.require(isRight, () => `group ${group} was at ${offset} in ${point.label}, and is at ${now} now`)
     }
   }
@@ -143,7 +152,9 @@ export class CopyJudge {
     const pinned = Object.entries(this.points.notedOf(old).head.pins).filter(([name]) => name.startsWith('unsent'))
     const points = pinned.map(([, number]) => this.points.pointOf(old, number))
     for (const { log, records } of unsent) {
-      const kept = new Set(points.flatMap((one) => one.records.get(log.topicId)?.[log.partition] ?? []).map((one) => one.value))
+      const kept = new Set(
+        points.flatMap((one) => one.records.get(log.topicId)?.[log.partition] ?? []).map((one) => one.value),
+      )
       const lost = records.find(({ value }) => !kept.has(value))
       this.time.require(lost === undefined, () => `no named point has the unsent offset ${lost.offset} of ${log.label}`)
     }

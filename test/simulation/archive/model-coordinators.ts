@@ -54,7 +54,8 @@ export class ModelCoordinators {
     // A coordinator must load even if no client asks, to finish the transactions of its predecessor.
     for (const log of cluster.logsOf('__transaction_state')) void cluster.time.attempt(() => this.hostOf(log))
     for (const host of this.hosts.values()) {
-      if (host.machine.nextDeadlineMs <= cluster.time.nowMs) host.machine.tick(cluster.timeMs, cluster.time.nowMs, -Infinity)
+      if (host.machine.nextDeadlineMs <= cluster.time.nowMs)
+        host.machine.tick(cluster.timeMs, cluster.time.nowMs, -Infinity)
       this.flush(host)
       if (cluster.time.random.chance(0.03)) this.checkpoint(host)
     }
@@ -85,6 +86,7 @@ export class ModelCoordinators {
 
   private flush({ log, machine, calls }): void {
     const { records, replies } = machine.takeEffects()
+    if (records.length > 0) this.cluster.brokers[log.leader]!.logs.announceImage(log)
     if (records.length > 0) log.append(batchOf(records, this.cluster.timeMs))
     for (const { callId, code, message, body } of replies) {
       if (code === 0) calls.get(callId).resolve(body.slice())

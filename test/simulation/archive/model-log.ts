@@ -46,15 +46,23 @@ export function entriesOf(batch: RecordBatchView): Entry[] {
   const entries: Entry[] = []
   if (batch.isControl || batch.recordCount === 0) return entries
   for (const reader = new RecordReader().over(batch); reader.next(); ) {
-    entries.push({ offset: reader.offset, key: textOf(reader.key)!, value: textOf(reader.value), timeMs: reader.timestamp })
+    entries.push({
+      offset: reader.offset,
+      key: textOf(reader.key)!,
+      value: textOf(reader.value),
+      timeMs: reader.timestamp,
+    })
   }
   return entries
 }
 
 /** The records from `start` on that count for a reader of the log up to `end`. */
 export function committedIn(batches: readonly Batch[], start = 0, end = Infinity): Entry[] {
-  const counts = ({ producerId, ending }: Batch) => producerId === undefined || (ending?.isCommit && ending.offset < end)
-  return batches.flatMap((one) => (counts(one) ? one.entries : [])).filter(({ offset }) => offset >= start && offset < end)
+  const counts = ({ producerId, ending }: Batch) =>
+    producerId === undefined || (ending?.isCommit && ending.offset < end)
+  return batches
+    .flatMap((one) => (counts(one) ? one.entries : []))
+    .filter(({ offset }) => offset >= start && offset < end)
 }
 
 export class ModelLog {
@@ -79,7 +87,7 @@ export class ModelLog {
   deletedTo = 0
   leader = -1
   leaderEpoch = 0
-  /** A leader serves only once it has the metadata that its predecessors had. */
+  /** A leader serves only once it has the metadata that its predecessors have announced. */
   imageVersion = 0
   private readonly endedSerials = new Map<number, number>()
 

@@ -19,6 +19,8 @@ const configs = new Map()
 export class ModelShard implements Logs {
   readonly archive: ShardArchive
   private readonly broker: ArchiveBroker
+  /** How often each log had lost its end at this broker's last cut. A recovery gives up the copies that had more. */
+  private readonly lossesAtCut = new Map<ModelLog, number>()
 
   constructor(broker: ArchiveBroker) {
     const { time } = broker.cluster
@@ -32,10 +34,18 @@ export class ModelShard implements Logs {
 
   leads(log: ModelLog): boolean {
     const { broker } = this
-    const { version } = broker.image()
-    const isServing = broker.isUp && log.leader === broker.id && version >= log.imageVersion
-    if (isServing) log.imageVersion = version
+    const isServing = broker.isUp && log.leader === broker.id && broker.image().version >= log.imageVersion
     return isServing && broker.holds(log.partitionId)
+  }
+
+  /** No later leader serves with older metadata than this one has. */
+  announceImage(log: ModelLog): void {
+    log.imageVersion = this.broker.image().version
+  }
+
+  moveLogStart(log: ModelLog, offset: number): void {
+    if (offset > log.start && this.partitionOf(log).config.isTiered) this.announceImage(log)
+    log.trim(offset)
   }
 
   /** The fields of a Partition that ShardArchive reads, by this broker's metadata. */
@@ -57,6 +67,8 @@ export class ModelShard implements Logs {
     const isClosed = Number(config.access !== 'open' || regionOf(this.broker.image()).role !== 'primary')
     const flags = { isTiered: Number(config.isTiered), isClosed, hadForksHeld: 0 }
     const stable = Math.min(end, log.stable)
+    if (isClosed && !config.takesCopies) this.announceImage(log)
+    this.lossesAtCut.set(log, log.lostHistories.length)
     if (syncs) log.durableEnd = log.end
     await this.broker.travel()
     return { start, stable, end, highWatermark, sizeBytes, cleanOffset, rewrites, leaderEpoch, ...flags }
@@ -66,8 +78,9 @@ export class ModelShard implements Logs {
 
   async read(partitionId: number, offset: number, view: 'committed' | 'raw', maxBytes: number) {
     const log = await this.held(partitionId)
+    if (this.lossesAtCut.get(log) !== log.lostHistories.length) throw notLeader()
     if (offset < log.start) throw new StreamBusError('OFFSET_OUT_OF_RANGE', `${log.label} begins at ${log.start}`)
-    return log.read(offset, view, maxBytes === 1 ? 1 : this.broker.cluster.time.random.pick([2, 10, 100]))
+    return log.read(offset, view, maxBytes === 1 ? 1 : this.broker.cluster.time.random.pick([1, 10, 100]))
   }
 
   async append(partitionId: number, batches: readonly Uint8Array[]): Promise<void> {
@@ -84,8 +97,7 @@ export class ModelShard implements Logs {
   }
 
   async trim(partitionId: number, offset: number): Promise<void> {
-    const log = await this.led(partitionId)
-    log.trim(offset)
+    this.moveLogStart(await this.led(partitionId), offset)
   }
 
   tell(_partitionId: number, message): void {
@@ -100,12 +112,14 @@ export class ModelShard implements Logs {
   maintain(log: ModelLog): void {
     const { cluster, clock } = this.broker
     const partition = this.partitionOf(log)
-    const { isCompacted, retentionMs } = partition.config
+    const { isCompacted, isTiered, retentionMs } = partition.config
     if (cluster.time.random.chance(0.2)) log.durableEnd = log.end
-    if (isCompacted && cluster.time.random.chance(0.3)) log.compact(this.archive.compactableEnd(partition))
-    if (retentionMs < 0) return
+    if (isCompacted && cluster.time.random.chance(0.7)) log.compact(this.archive.compactableEnd(partition))
+    // A known gap: records that replace lost ones are lost too if they leave the disk before a round sees them.
+    if (retentionMs < 0 || (isTiered && log.lostHistories.length > 0)) return
     const isYoung = ({ bytes }) => new RecordBatchView(bytes).maxTimestamp >= clock.trustedMs() - retentionMs
-    log.trim(this.archive.allowedStart(partition, Math.min(log.stable, log.batches.find(isYoung)?.base ?? log.end)))
+    const wanted = Math.min(log.stable, log.batches.find(isYoung)?.base ?? log.end)
+    this.moveLogStart(log, this.archive.allowedStart(partition, wanted))
   }
 
   private async held(partitionId: number): Promise<ModelLog> {

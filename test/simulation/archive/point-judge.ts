@@ -20,7 +20,8 @@ export function differenceOf(found: readonly Entry[], wanted: readonly Entry[], 
   const live = (all: readonly Entry[]) =>
     isCompacted ? [...new Map(all.map((one) => [one.key, one])).values()].filter(({ value }) => value !== null) : all
   const [has, needs] = [new Set(live(found).map(textOf)), new Set(live(wanted).map(textOf))]
-  for (const one of has) if (!needs.has(one)) return `has ${one}, which ${isCompacted ? 'is not live' : 'is not committed'}`
+  for (const one of has)
+    if (!needs.has(one)) return `has ${one}, which ${isCompacted ? 'is not live' : 'is not committed'}`
   for (const one of needs) if (!has.has(one)) return `lacks ${one}`
   return has.size === live(found).length ? undefined : 'has a record twice'
 }
@@ -39,7 +40,7 @@ export class PointJudge {
   /** By the name of the point's object: its catalog, its records by topic id and partition, and its groups' offsets. */
   readonly points = new Map()
   /** An operator has given up the points before this time. */
-  forgottenMs = 0
+  forgottenMs = -1
   private readonly time: VirtualTime
   private readonly ledger: Ledger
   private readonly clusters: readonly ArchiveCluster[]
@@ -75,12 +76,25 @@ export class PointJudge {
     const catalog = await objects.catalog(name, parent?.catalog)
     const { head } = catalog
     const chain = head.base === number ? [name] : [...parent.chain, name]
-    const point = { label, catalog, head, parent, chain, keys, notedMs: this.time.nowMs, records: new Map(), offsets: [] }
+    const point = {
+      label,
+      catalog,
+      head,
+      parent,
+      chain,
+      keys,
+      notedMs: this.time.nowMs,
+      records: new Map(),
+      offsets: [],
+    }
     this.points.set(name, point)
     for (const topic of catalog.topics.values()) await this.readTopic(objects, point, topic)
     if (head.isWhole) this.checkWhole(point)
     this.checkHorizon(point)
     this.checkKept(cluster)
+    const job = cluster.image.archive?.restore
+    const isSourceKept = job === undefined || job.from !== undefined || isKept(head, job.point.number)
+    this.time.require(isSourceKept, () => `${label} gives up the point that is being restored`)
     this.time.count(head.isWhole ? 'whole points' : 'other points')
   }
 
@@ -99,9 +113,13 @@ export class PointJudge {
 
   private compare({ parent }, topic, log: ModelLog, records: readonly Entry[]): string | undefined {
     const { start, end, state } = topic.partitions[log.partition]
+    if (topic.configs.flush === 'os' && end > log.durableEnd) return `has the unsynced offset ${end - 1}`
     // An entry that isn't current may be left from before a loss.
     const sinceMs = state === 'current' ? (parent?.notedMs ?? 0) : 0
-    const histories = [log.history, ...log.lostHistories.flatMap((one) => (one.endedMs >= sinceMs ? [one.batches] : []))]
+    const histories = [
+      log.history,
+      ...log.lostHistories.flatMap((one) => (one.endedMs >= sinceMs ? [one.batches] : [])),
+    ]
     if (state !== 'current' && (isCompacted(topic) || log.lostHistories.length > 0)) return undefined
     if (topic.configs['retention.ms'] === '-1' && start > log.keptFrom) return `begins at offset ${start}`
     const differences = histories.map((one) => differenceOf(records, committedIn(one, start, end), isCompacted(topic)))
@@ -123,7 +141,10 @@ export class PointJudge {
       if (visible[0]?.log.name !== 'bank') continue
       const stored = offsets.find((one) => one.group === group && one.topicId === visible[0]!.log.topicId)
       const last = Number(stored?.metadata ?? -1)
-      this.time.require(count === 0 ? last !== id : last >= id, () => `${label} parts transaction ${id} from its offset`)
+      this.time.require(
+        count === 0 ? last !== id : last >= id,
+        () => `${label} parts transaction ${id} from its offset`,
+      )
     }
     for (const { group, topicId, partition, offset } of offsets) {
       const topic = catalog.topics.get(topicId)
@@ -142,8 +163,11 @@ export class PointJudge {
   private checkHorizon({ head, parent, label }): void {
     let expired = parent
     while (expired !== undefined && expired.head.number >= head.horizon) expired = expired.parent
-    if (expired === undefined || expired.notedMs <= this.forgottenMs || expired.head.number < parent.head.horizon) return
-    const ageMs = this.time.nowMs - (expired.parent?.notedMs ?? 0)
+    if (expired === undefined || expired.head.number < parent.head.horizon) return
+    // A point is cut after its parent was noted.
+    const cutMs = expired.parent?.notedMs ?? 0
+    if (cutMs <= this.forgottenMs) return
+    const ageMs = this.time.nowMs - cutMs
     this.time.require(ageMs >= retentionMs / 2, () => `${label} gives up ${expired.label} after ${ageMs} ms`)
   }
 
