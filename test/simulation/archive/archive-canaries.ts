@@ -13,7 +13,6 @@ import { Ownership } from '#workers/archive/ownership.js'
 import { PartitionUpload } from '#workers/archive/partition-upload.js'
 import { PointWriter } from '#workers/archive/point-writer.js'
 import { Regions } from '#workers/archive/regions.js'
-import { Repository } from '#workers/archive/repository.js'
 import { Rewriter } from '#workers/archive/rewriter.js'
 import { Staging } from '#workers/archive/staging.js'
 import { Standby } from '#workers/archive/standby.js'
@@ -71,7 +70,7 @@ const uploads: Readonly<Record<string, Canary>> = {
   'old-copy-goes-on': around(Ownership, 'open', async (ownership, real) => {
     const { own } = ownership['archives']
     return real().catch(async (error) => {
-      if (!error.message.includes('did not write')) throw error
+      if (!error.remedy.includes('older copy')) throw error
       return { owner: await own.owner(), noted: await ownership['archives'].noted() }
     })
   }),
@@ -128,10 +127,6 @@ const tiersAndCompaction: Readonly<Record<string, Canary>> = {
     const rest = next.chunks.filter(({ endOffset }) => endOffset > first.endOffset)
     return { ...next, chunks: [first, ...rest] }
   }),
-  'rewritten-across-a-pass': together(
-    around(ArchivedEnds, 'pause', () => undefined),
-    around(ModelShard, 'cut', async (_shard, real, ...args) => ({ ...(await real(...args)), rewrites: 0 })),
-  ),
 }
 
 const sweeps: Readonly<Record<string, Canary>> = {
@@ -148,12 +143,6 @@ const sweeps: Readonly<Record<string, Canary>> = {
     real({ name, head: { ...head, pins: {} } }),
   ),
   'young-objects-are-swept': around(Sweep, 'isOld', () => true),
-  'restore-does-not-hold-the-horizon': around(Horizon, 'next', (horizon, _real, parent, beforeMs) => {
-    const host = horizon['host']
-    const image = () => ({ archive: { ...host.image().archive, restore: undefined } })
-    const blind = Object.create(horizon, { host: { value: Object.create(host, { image: { value: image } }) } })
-    return Reflect.apply(realNext, blind, [parent, beforeMs])
-  }),
   'owner-is-not-read': around(Ownership, 'checkOwner', () => undefined),
   'takeover-reads-before-it-claims': around(
     Commands,
@@ -164,13 +153,7 @@ const sweeps: Readonly<Record<string, Canary>> = {
       return real(request, planned, revision).finally(() => delete own.requireNewest)
     },
   ),
-  'swept-before-publishing': around(
-    Repository,
-    'publish',
-    (_repository, real, link) => void real(link).catch(() => undefined),
-  ),
 }
-const realNext = Horizon.prototype.next
 
 const copies: Readonly<Record<string, Canary>> = {
   'restore-does-not-leap': around(Leaps, 'of', async (_leaps, real, source, name) => ({

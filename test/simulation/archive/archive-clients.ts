@@ -1,5 +1,5 @@
 /**
- * The clients of one cluster: tellers who move money in transactions, producers, a group, and readers of tiered records.
+ * The clients of one cluster: tellers who move money in transactions, producers, a group, and look-ups by time.
  * Runs on: the process that simulates.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

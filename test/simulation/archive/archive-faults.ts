@@ -88,3 +88,17 @@ export function loseEnd(cluster: ArchiveCluster, clients: ArchiveClients, name: 
   // The loss is hardest to see if the log has grown again by the next round.
   if (random.chance(0.7)) while (log.end < end) clients.produce(name, log)
 }
+
+/** One broker misses the beginning of a switch, and becomes the leader of all partitions right after the last point. */
+export async function leadWithOldMetadata(cluster: ArchiveCluster): Promise<void> {
+  const { time, controller } = cluster
+  const late = cluster.brokers[(controller + 1) % 3]!
+  const moveAll = (leader: number) => {
+    for (const log of cluster.logs.values()) cluster.moveLeader(log, leader)
+  }
+  cluster.note(`broker ${late.id} gets its metadata late`)
+  late.lagsUntilMs = time.nowMs + 3000
+  moveAll(controller)
+  while (cluster.region.role !== 'standby' && time.nowMs < late.lagsUntilMs) await time.sleep(20)
+  moveAll(late.id)
+}

@@ -5,7 +5,7 @@
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { ArchiveClients } from './archive-clients.js'
 import { ArchiveCluster } from './archive-cluster.js'
-import { jumpClock, loseEnd } from './archive-faults.js'
+import { jumpClock, leadWithOldMetadata, loseEnd } from './archive-faults.js'
 import { ArchiveOperator } from './archive-operator.js'
 import { ArchiveWorld } from './archive-world.js'
 
@@ -124,7 +124,8 @@ class Story {
   }
 
   private async switch(primary: ArchiveCluster, standby: ArchiveCluster): Promise<void> {
-    const { operator } = this
+    const { operator, time } = this
+    if (time.random.chance(0.5)) void leadWithOldMetadata(primary)
     await operator.until(
       'switch is refused',
       () => primary.region.role !== 'primary',

@@ -72,7 +72,12 @@ export class ArchiveOperator {
     const { horizon = 0, number = 0, pins = {} } = this.world.points.notedOf(cluster)?.head ?? {}
     const { random } = this.world.time
     const named = Object.keys(pins).map((name) => ({ name }))
-    return random.pick([undefined, { number: horizon }, { number: random.between(horizon, number) }, ...named])
+    return random.pick([
+      undefined,
+      { number: Math.min(number, horizon + 1) },
+      { number: random.between(horizon, number) },
+      ...named,
+    ])
   }
 
   forget(cluster: ArchiveCluster) {

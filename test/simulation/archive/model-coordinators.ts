@@ -1,5 +1,5 @@
 /**
- * Hosts the real coordinators of transactions and groups on the model's logs, and writes the markers that they hand out.
+ * Hosts the real coordinators of transactions and groups on the model logs, and writes their markers.
  * Runs on: the process that simulates.
  */
 import { brokerConfigOf } from '#core/base/config/broker-config.js'

@@ -15,7 +15,7 @@ import type { VirtualTime } from './virtual-time.js'
 
 const textOf = ({ offset, value }: Entry) => `${value ?? 'a tombstone'} at offset ${offset}`
 
-/** Returns the first difference, or undefined. Of a compacted partition, only the last value of each key must be there. */
+/** Returns the first difference, if any. A compacted partition needs only the last value of each key. */
 export function differenceOf(found: readonly Entry[], wanted: readonly Entry[], isCompacted: boolean) {
   const live = (all: readonly Entry[]) =>
     isCompacted ? [...new Map(all.map((one) => [one.key, one])).values()].filter(({ value }) => value !== null) : all
