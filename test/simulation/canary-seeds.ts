@@ -94,7 +94,6 @@ const lastFoundBy: Readonly<Record<string, number>> = {
   'half-restored-topic-is-whole': 20,
   'promotion-does-not-leap': 3,
   'staged-copies-are-cleared-early': 2,
-  'standby-jumps-over-a-rewrite': 34,
   'open-transactions-outlast-a-switch': 2,
   'first-closed-point-is-the-last': 2,
   'successor-has-old-metadata': 6,

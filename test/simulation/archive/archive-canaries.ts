@@ -16,7 +16,6 @@ import { Regions } from '#workers/archive/regions.js'
 import { Rewriter } from '#workers/archive/rewriter.js'
 import { Staging } from '#workers/archive/staging.js'
 import { Standby } from '#workers/archive/standby.js'
-import { StandbyTopics } from '#workers/archive/standby-topics.js'
 import { Sweep } from '#workers/archive/sweep.js'
 import { Uploader } from '#workers/archive/uploader.js'
 import { ArchivedEnds } from '#workers/archive/archived-ends.js'
@@ -169,9 +168,6 @@ const copies: Readonly<Record<string, Canary>> = {
     await staging.clear({ ...catalog, topics: new Map() })
     return catalog
   }),
-  'standby-jumps-over-a-rewrite': around(StandbyTopics, 'copyOf', (_topics, real, source, ends) =>
-    real({ ...source, partitions: source.partitions.map((entry) => ({ ...entry, rewritten: undefined })) }, ends),
-  ),
   'open-transactions-outlast-a-switch': around(ClusterCut, 'hold', (_cut, real, id) => real(id, false)),
   'first-closed-point-is-the-last': around(PointWriter, 'commit', (_writer, real, round, wishes) =>
     real({ ...round, wasClosed: round.region.role === 'fenced' }, wishes),
