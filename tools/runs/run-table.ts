@@ -29,6 +29,7 @@ const chaos: Family = {
       about: 'the same, while money moves in transactions',
     },
     'cluster-power': { program: 'test/chaos/cluster/power-cuts.js', about: 'three brokers lose power at once' },
+    archive: { program: 'test/chaos/archive/main.js', about: 'restores, tiering and regions, while money moves' },
     connections: { program: 'test/chaos/connections.js', about: 'idle, half-open, slow and flooding connections' },
     topics: { program: 'test/chaos/topics.js', about: 'topics that are created and deleted in loops' },
     streams: { program: 'test/streams/chaos.js', about: 'streams under kills, power cuts and failovers' },

@@ -3,27 +3,20 @@
  * must be booked exactly once, with both halves from the same attempt, so that the sum never changes.
  * Runs on: the process of a chaos run. Touches: three topics, teller processes.
  */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import type { Consumer } from '#src/client/index.js'
 import { Random } from '../../../bench/support/random.js'
 import { type Arena, until } from './arena.js'
-import type { Entry, Order } from './bank-rules.js'
-
-const tellerFile = fileURLToPath(new URL('./teller-main.js', import.meta.url))
-const names = ['ann', 'bob']
-const small = { 'segment.ms': 2000 }
+import { Audit } from './audit.js'
+import { bankTopics, type Entry, newOrder, tellerNames } from './bank-rules.js'
+import { Tellers } from './tellers.js'
 
 export class Bank {
   private readonly arena: Arena
   private readonly random: Random
-  private readonly tellers = new Map<string, ChildProcess>()
-  /** By order: the half that waits for the other. */
-  private readonly halves = new Map<number, Entry>()
-  private readonly booked = new Set<number>()
-  private readonly counts = { orders: 0, kills: 0, sums: 0 }
+  private readonly tellers: Tellers
+  private readonly counts = { orders: 0, kills: 0 }
+  private audit = new Audit()
   private isOpen = true
   private busy: Promise<unknown> = Promise.resolve()
   private auditor!: Consumer
@@ -31,60 +24,44 @@ export class Bank {
   constructor(arena: Arena) {
     this.arena = arena
     this.random = new Random(arena.random.word())
+    this.tellers = new Tellers(arena.cluster.servers, (name, said) => arena.fail(`teller ${name} has ended:\n${said}`))
   }
 
   async open(): Promise<void> {
     const { client } = this.arena.testbed
-    const compacted = {
-      ...small,
-      'cleanup.policy': 'compact',
-      'key.index': 'latest',
-      'max.compaction.lag.ms': 2000,
-      'delete.retention.ms': 2000,
-    }
-    for (const [name, configs] of Object.entries({ orders: {}, ledger: small, balances: compacted })) {
+    for (const [name, configs] of Object.entries(bankTopics)) {
       await client.admin().createTopic({ name, partitions: 4, replicationFactor: 3, configs })
     }
-    for (const name of names) this.hire(name)
+    for (const name of tellerNames) this.tellers.hire(name)
     this.auditor = client.consumer({ topic: 'ledger', from: 'earliest' })
     const fail = (error: Error) => this.arena.fail(`the bank: ${error.message}`)
-    this.auditor.run({ eachRecord: (record) => this.audit(record.json() as Entry) }).catch(fail)
+    this.auditor.run({ eachRecord: (record) => this.audit.add(record.json() as Entry) }).catch(fail)
     this.busy = this.placeOrders().catch(fail)
-    await until('no transfer is booked', () => this.booked.size > 0 && this.counts.sums > 0)
+    await until('no transfer is booked', () => this.audit.booked.size > 0 && this.tellers.sums > 0)
     this.busy = Promise.all([this.busy, this.killTellers()])
   }
 
   /** Returns what it has seen. */
   async close(): Promise<string> {
-    const { counts, booked } = this
+    const { counts, tellers } = this
     this.isOpen = false
     await this.busy
-    await until('some orders are not booked, or only half', () => booked.size === counts.orders)
-    await Promise.all(names.map((name) => this.kill(name)))
+    await until('some orders are not booked, or only half', () => this.audit.booked.size === counts.orders)
+    await tellers.killAll()
     await this.untilNothingIsOpen()
     await this.auditor.close()
     await this.auditAgain()
-    return `${counts.orders} transfers booked exactly once, ${counts.sums} equal sums, ${counts.kills} tellers killed`
-  }
-
-  private audit(entry: Entry): void {
-    const { order, attempt, amount } = entry
-    if (attempt === 'aborted') throw new Error('an aborted record was read')
-    if (this.booked.has(order)) throw new Error(`order ${order} is booked twice`)
-    const other = this.halves.get(order)
-    if (other === undefined) return void this.halves.set(order, entry)
-    if (other.attempt !== attempt || other.amount + amount !== 0) throw new Error(`order ${order} has changed the sum`)
-    this.halves.delete(order)
-    this.booked.add(order)
+    return `${counts.orders} transfers booked exactly once, ${tellers.sums} equal sums, ${counts.kills} tellers killed`
   }
 
   /** From the files of each broker, where the first audit read from memory. */
   private async auditAgain(): Promise<void> {
     for (const { client } of this.arena.testbed.brokerConnections) {
-      this.booked.clear()
+      this.audit = new Audit()
       const reader = client.consumer({ topic: 'ledger', from: 'earliest', untilEnd: true })
-      await reader.run({ eachRecord: (record) => this.audit(record.json() as Entry) })
-      if (this.booked.size !== this.counts.orders || this.halves.size > 0) throw new Error('the ledger has changed')
+      await reader.run({ eachRecord: (record) => this.audit.add(record.json() as Entry) })
+      const { booked, halves } = this.audit
+      if (booked.size !== this.counts.orders || halves.size > 0) throw new Error('the ledger has changed')
     }
   }
 
@@ -101,17 +78,11 @@ export class Bank {
     const { random, counts } = this
     const producer = this.arena.testbed.client.producer()
     for (; this.isOpen; await delay(50)) {
-      const order = (): Order => ({
-        number: counts.orders++,
-        from: random.below(100),
-        to: random.below(100),
-        amount: random.between(1, 500),
-      })
       await producer.sendBatch(
         Array.from({ length: 10 }, () => ({
           topic: 'orders',
           key: `${counts.orders}`,
-          value: JSON.stringify(order()),
+          value: JSON.stringify(newOrder(counts.orders++, random)),
         })),
       )
     }
@@ -120,25 +91,10 @@ export class Bank {
 
   private async killTellers(): Promise<void> {
     for (await delay(2000); this.isOpen; await delay(this.random.between(1000, 6000))) {
-      const name = this.random.pick(names)
-      await this.kill(name)
+      const name = this.random.pick(tellerNames)
+      await this.tellers.kill(name)
       this.counts.kills++
-      this.hire(name)
+      this.tellers.hire(name)
     }
-  }
-
-  private hire(name: string): void {
-    const teller = spawn(process.execPath, [tellerFile, name, this.arena.cluster.servers.join()])
-    let said = ''
-    teller.stdout.setEncoding('utf8').on('data', (text: string) => (this.counts.sums += text.split('\n').length - 1))
-    teller.stderr.setEncoding('utf8').on('data', (text: string) => (said += text))
-    teller.on('close', (_code, signal) => signal === 'SIGKILL' || this.arena.fail(`teller ${name} has ended:\n${said}`))
-    this.tellers.set(name, teller)
-  }
-
-  private async kill(name: string): Promise<void> {
-    const teller = this.tellers.get(name)!
-    teller.kill('SIGKILL')
-    await once(teller, 'close')
   }
 }

@@ -1,6 +1,7 @@
 /**
  * A teller of `chaos -- transactions`. It books the orders of its share into the ledger, and moves money between
  * accounts of its own in a compacted topic. It ends by a signal, or with code 1 if money has appeared or vanished.
+ * It prints `sum` for each sum that was right, and the version of each transfer that it has committed.
  * Runs on: a process of its own.
  *
  *   node teller-main.js NAME SERVERS
@@ -73,6 +74,7 @@ async function moveMoney(producer: Producer): Promise<void> {
       }
     })
     minVersion++
+    console.log(minVersion)
     for (const [account, amount] of changes) balances[account]! += amount
     if (randomInt(10) === 0) balances = await readBalances()
   }

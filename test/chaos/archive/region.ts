@@ -1,0 +1,124 @@
+/**
+ * One region of `chaos -- archive`: its broker processes, and the command line that an operator points at them.
+ * Runs on: the process of a chaos run. Touches: those processes, their folder.
+ */
+import { execFile } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import type { ArchiveStatus } from '#core/archive/archive-api.js'
+import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { withoutOwnVariables } from '#src/broker/process/own-program.js'
+import { type Client, connect } from '#src/client/index.js'
+import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
+import type { BrokerOverrides, LocalBroker } from '#src/tools/local-cluster/local-broker.js'
+import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
+import { until } from '../../support/until.js'
+
+export const patienceMs = 60_000
+const programFile = fileURLToPath(new URL('../../../../bin/streambus.js', import.meta.url))
+const config = {
+  shards: 2,
+  journalMemoryBytes: 32 << 20,
+  retentionCheckIntervalMs: 1000,
+  archiveIntervalMs: 1000,
+  kafkaPort: 0,
+}
+
+export interface RegionOptions {
+  readonly name: string
+  readonly folder: string
+  readonly size: number
+  readonly overrides: BrokerOverrides
+  fail(reason: string): void
+}
+
+interface Status {
+  readonly archive?: ArchiveStatus
+  readonly cluster?: ClusterDocument
+}
+
+export class Region {
+  readonly name: string
+  readonly cluster: LocalCluster
+
+  private constructor(name: string, cluster: LocalCluster) {
+    this.name = name
+    this.cluster = cluster
+  }
+
+  /** Starts nothing. */
+  static async create({ name, folder, size, overrides, fail }: RegionOptions): Promise<Region> {
+    const cluster = await LocalCluster.create({
+      program: [programFile],
+      folder,
+      size,
+      config: size === 1 ? { ...config, clusterPeers: [], clusterSecret: '' } : config,
+      overrides: () => overrides,
+      onEvent(event) {
+        if (event.kind !== 'died' || event.how === 'SIGKILL') return
+        fail(`broker ${event.broker.id} of ${name} ended with ${event.how}:\n${event.broker.logTail(20)}`)
+      },
+    })
+    return new Region(name, cluster)
+  }
+
+  /** Runs a command with --json, and returns its result. It throws unless the command succeeds. */
+  async run<Result>(...args: string[]): Promise<Result> {
+    const words = [programFile, ...args, '--json', '--server', this.cluster.servers.join()]
+    const options = { env: withoutOwnVariables(process.env), timeout: patienceMs }
+    const { stdout } = await promisify(execFile)(process.execPath, words, options).catch((error) => {
+      const how = error.killed ? `took more than ${patienceMs} ms` : `ended with ${error.code}`
+      throw new Error(`in ${this.name}, \`streambus ${args.join(' ')}\` ${how}:\n${error.stderr}${error.stdout}`)
+    })
+    return JSON.parse(stdout)
+  }
+
+  connect(): Promise<Client> {
+    return connect({ servers: this.cluster.servers, waitForBroker: true })
+  }
+
+  async withClient<Result>(use: (client: Client) => Promise<Result>): Promise<Result> {
+    const client = await this.connect()
+    try {
+      return await use(client)
+    } finally {
+      await client.close()
+    }
+  }
+
+  /** Resolves with the first status of which `holds` is true. */
+  untilStatus(what: string, holds: (status: Status) => boolean): Promise<Status> {
+    return this.withClient(async (client) => {
+      let status: Status = {}
+      const isMet = async () => holds((status = await client.admin().clusterStatus()))
+      await until(`${this.name}: ${what}`, isMet, patienceMs).catch(({ message }) => {
+        throw new Error(`${message}\n${JSON.stringify({ ...status.archive, cluster: status.cluster?.problems })}`)
+      })
+      return status
+    })
+  }
+
+  /** Starts the brokers that are down, and waits until all copies are in sync. */
+  async start(): Promise<void> {
+    await this.cluster.startAll(patienceMs)
+    if (this.cluster.brokers.length === 1) return
+    await this.untilStatus('all is in sync', ({ cluster }) => cluster !== undefined && !firstProblemIn(cluster))
+  }
+
+  /** The archivist runs on this broker. */
+  async metadataLeader(): Promise<LocalBroker> {
+    const { cluster } = await this.untilStatus('a leader', ({ cluster }) => (cluster?.metadataLeader ?? -1) >= 0)
+    return this.cluster.brokers[cluster!.metadataLeader]!
+  }
+
+  /** kill -9; they stay down. */
+  async kill(brokers: readonly LocalBroker[] = this.cluster.brokers): Promise<void> {
+    await Promise.all(brokers.flatMap((broker) => [broker.kill(), broker.stop()]))
+  }
+
+  async loseDisks(brokers: readonly LocalBroker[] = this.cluster.brokers): Promise<void> {
+    await this.kill(brokers)
+    for (const { dataFolder } of brokers) rmSync(dataFolder, { recursive: true })
+  }
+}
