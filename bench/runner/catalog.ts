@@ -28,6 +28,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
   console: ["how soon the console's pages show, and their idle cost", () => import('../console/open.js')],
   tail: ["a browser tab's memory under 20,000 records/s", () => import('../console/tail.js')],
   migrate: ["copying a topic from Kafka, beside the disk's rate", () => import('../migrate/benchmark.js')],
+  archive: ['backups, tiered reads, restores and a standby', () => import('../archive/benchmark.js')],
   planner: ['the planner and metadata of a modelled large cluster', () => import('../partitions/planner.js')],
   against: ['this broker beside those of other checkouts', () => import('../single/against.js')],
 }

@@ -21,8 +21,8 @@ export async function tiered(world: World): Promise<string> {
   await clicks.write(east, count, valueBytes)
   const isSmall = (broker: LocalBroker) => {
     const segments = segmentsOf(broker)
-    const sizeBytes = segments.reduce((sum, path) => sum + (statSync(path, { throwIfNoEntry: false })?.size ?? 0), 0)
-    return sizeBytes < (count * valueBytes) / 4 && !segments.some(isFirst)
+    const sizeBytes = segments.reduce((sum, path) => sum + sizeOf(path), 0)
+    return sizeBytes < (count * valueBytes) / 4 && !segments.some(hasFirstRecords)
   }
   await until('the first segments are gone', () => east.cluster.brokers.every(isSmall), patienceMs)
   await clicks.compareWithKcat(east)
@@ -45,8 +45,9 @@ export async function tiered(world: World): Promise<string> {
   return `kcat read ${count} records, also after broker ${victim.id} had copied only the local part to an empty disk`
 }
 
-const isFirst = (path: string): boolean =>
-  /\/0+\.log$/.test(path) && (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0
+const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
+/** A new copy has a first segment too, but only with a few bytes that stand for the gap. */
+const hasFirstRecords = (path: string): boolean => /\/0+\.log$/.test(path) && sizeOf(path) >= valueBytes
 
 function segmentsOf({ dataFolder }: LocalBroker): string[] {
   const folders = Array.from({ length: partitionCount }, (_, one) => join(dataFolder, 'topics', `clicks-${one}`))
