@@ -28,23 +28,32 @@ const stages = {
 }
 const shortStages = ['undelete', 'tiered', 'disks', 'switch'] as const
 /** No stage takes nearly as long, so it has hung. */
-const stageLimitMs = 180_000
+const stageLimitMs = 300_000
 
 checkOptions(`npm run chaos -- archive [options]: backups, tiering and regions on three brokers, while money moves
   --store KIND  folder, or s3 for SeaweedFS with encryption (folder)
-  --only NAME   one of ${Object.keys(stages).join(', ')}
+  --only NAMES  with commas: some of ${Object.keys(stages).join(', ')}
   --short       only ${shortStages.join(', ')}, with less data and a standby of one broker
   --seed N      of the run (by chance)`)
 
 const isShort = hasFlag('--short')
 const [store] = chosenOption('--store', ['folder', 's3'])
-const names = isShort && !hasFlag('--only') ? shortStages : chosenOption('--only', Object.keys(stages))
+const names = chosenStages()
 const seed = numberOption('--seed', seedOfRun())
 const folder = mkdtempSync(join(tmpdir(), 'streambus-chaos-archive-'))
 let fail: (reason: string) => void
 const failed = new Promise<never>((_, reject) => {
   fail = (reason) => reject(new Error(reason))
 })
+
+function chosenStages(): readonly string[] {
+  if (!hasFlag('--only')) return isShort ? shortStages : Object.keys(stages)
+  const chosen = process.argv[process.argv.indexOf('--only') + 1].split(',')
+  const unknown = chosen.find((name) => !Object.hasOwn(stages, name))
+  if (unknown !== undefined)
+    throw new Error(`--only has ${unknown}; expected some of ${Object.keys(stages).join(', ')}`)
+  return chosen
+}
 
 async function play(name: string, stage: () => Promise<string>): Promise<void> {
   const startMs = performance.now()

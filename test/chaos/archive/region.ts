@@ -2,20 +2,19 @@
  * One region of `chaos -- archive`: its broker processes, and the command line that an operator points at them.
  * Runs on: the process of a chaos run. Touches: those processes, their folder.
  */
-import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
 import type { ArchiveStatus } from '#core/archive/archive-api.js'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
-import { withoutOwnVariables } from '#src/broker/process/own-program.js'
 import { type Client, connect } from '#src/client/index.js'
 import { firstProblemIn } from '#src/tools/chaos/cluster-health.js'
 import type { BrokerOverrides, LocalBroker } from '#src/tools/local-cluster/local-broker.js'
 import { LocalCluster } from '#src/tools/local-cluster/local-cluster.js'
-import { until } from '../../support/until.js'
+import { runCli } from '../../support/run-cli.js'
+import { until } from '../../../bench/support/until.js'
 
 export const patienceMs = 60_000
+const statusPauseMs = 100
 const programFile = fileURLToPath(new URL('../../../../bin/streambus.js', import.meta.url))
 const config = {
   shards: 2,
@@ -65,12 +64,8 @@ export class Region {
 
   /** Runs a command with --json, and returns its result. It throws unless the command succeeds. */
   async run<Result>(...args: string[]): Promise<Result> {
-    const words = [programFile, ...args, '--json', '--server', this.cluster.servers.join()]
-    const options = { env: withoutOwnVariables(process.env), timeout: patienceMs }
-    const { stdout } = await promisify(execFile)(process.execPath, words, options).catch((error) => {
-      const how = error.killed ? `took more than ${patienceMs} ms` : `ended with ${error.code}`
-      throw new Error(`in ${this.name}, \`streambus ${args.join(' ')}\` ${how}:\n${error.stderr}${error.stdout}`)
-    })
+    const { exitCode, stdout, stderr } = await runCli([...args, '--json', '--server', this.cluster.servers.join()])
+    if (exitCode !== 0) throw new Error(`in ${this.name}, \`streambus ${args.join(' ')}\` failed:\n${stderr}${stdout}`)
     return JSON.parse(stdout)
   }
 
@@ -92,7 +87,7 @@ export class Region {
     return this.withClient(async (client) => {
       let status: Status = {}
       const isMet = async () => holds((status = await client.admin().clusterStatus()))
-      await until(`${this.name}: ${what}`, isMet, patienceMs).catch(({ message }) => {
+      await until(`${this.name}: ${what}`, isMet, statusPauseMs).catch(({ message }) => {
         throw new Error(`${message}\n${JSON.stringify({ ...status.archive, cluster: status.cluster?.problems })}`)
       })
       return status

@@ -12,6 +12,8 @@ import { Tellers } from '../cluster/tellers.js'
 import type { Books } from './books.js'
 import { patienceMs, type Region } from './region.js'
 
+/** Leaves processor time for six brokers and a store. */
+const pauseMs = 100
 /** No number is used twice, even if its order was lost. */
 let nextOrder = 0
 
@@ -41,7 +43,7 @@ export class Shift {
     }
     this.client = client
     this.tellers = new Tellers(region.cluster.servers, (name, said) => onEnd(`teller ${name}`, said))
-    for (const name of tellerNames) this.tellers.hire(name)
+    for (const name of tellerNames) this.tellers.hire(name, 2 * pauseMs)
     client
       .consumer({ topic: 'ledger', from: 'earliest' })
       .run({ eachRecord: (record) => this.audit.add(record.json() as Entry) })
@@ -86,7 +88,7 @@ export class Shift {
 
   private async placeOrders(random: Random): Promise<void> {
     const producer = this.client.producer()
-    for (; this.isPlacing; await delay(50)) {
+    for (; this.isPlacing; await delay(pauseMs)) {
       const orders = Array.from({ length: 10 }, () => newOrder(nextOrder++, random))
       await Promise.all(
         orders.map(async (order) => {

@@ -4,14 +4,14 @@
  * It prints `sum` for each sum that was right, and the version of each transfer that it has committed.
  * Runs on: a process of its own.
  *
- *   node teller-main.js NAME SERVERS
+ *   node teller-main.js NAME SERVERS MAX_PAUSE_MS
  */
 import { randomInt, randomUUID } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import { connect, type Producer, StreamBusError } from '#src/client/index.js'
 import { accountsPerTeller, type Balance, type Entry, openingBalance, type Order } from './bank-rules.js'
 
-const [name, servers] = process.argv.slice(2) as [string, string]
+const [name, servers, maxPauseMs] = process.argv.slice(2) as [string, string, string]
 process.stdin.on('close', () => process.exit(0)).resume()
 const client = await connect({ servers: servers.split(','), waitForBroker: true })
 const keys = Array.from({ length: accountsPerTeller }, (_, account) => `${name}/${account}`)
@@ -52,7 +52,7 @@ async function readBalances(): Promise<number[]> {
 async function moveMoney(producer: Producer): Promise<void> {
   // This ends what the teller before has left open.
   await producer.transaction(() => undefined)
-  for (let balances = await readBalances(); ; await delay(randomInt(20))) {
+  for (let balances = await readBalances(); ; await delay(randomInt(Number(maxPauseMs)))) {
     const from = randomInt(keys.length)
     const changes = [
       [from, -7],

@@ -24,8 +24,9 @@ export class Tellers {
     this.onEnd = onEnd
   }
 
-  hire(name: string): void {
-    const teller = spawn(process.execPath, [tellerFile, name, this.servers.join()])
+  /** The teller rests for up to `maxPauseMs` between its transfers. */
+  hire(name: string, maxPauseMs = 20): void {
+    const teller = spawn(process.execPath, [tellerFile, name, this.servers.join(), `${maxPauseMs}`])
     let said = ''
     createInterface({ input: teller.stdout }).on('line', (line) => {
       if (line === 'sum') this.sums++
