@@ -24,11 +24,11 @@ describe('a restore', () => {
 
   const offsetOf = async (group: string) => (await one.admin.describeGroup(group)).partitions[0].committedOffset
 
-  it('replaces a topic by an earlier point, uses no offset twice, and moves a group at the end across the gap', async () => {
+  it('replaces a topic by an earlier point, uses no offset twice, and moves a group across the gap', async () => {
     await one.admin.createTopic({ name: 'orders' })
     await one.write('orders', 0, 10)
     await one.admin.resetOffsets('done', 'latest', { topic: 'orders' })
-    await one.admin.resetOffsets('slow', { offset: 4 }, { topic: 'orders' })
+    await one.admin.resetOffsets('slow', 4, { topic: 'orders' })
     const { timeMs } = await one.point()
     await until(() => Date.now() > timeMs)
     await one.write('orders', 10, 5)
@@ -36,7 +36,7 @@ describe('a restore', () => {
     await one.restore({ topics: ['orders'], at: { timeMs }, replace: true })
     await one.write('orders', 15, 1)
     expect(await one.read('orders')).to.deep.equal([...numbered(0, 10), [15, '15']])
-    expect(await one.read('orders', { from: { offset: 12 } })).to.deep.equal([[15, '15']])
+    expect(await one.read('orders', { from: 12 })).to.deep.equal([[15, '15']])
     expect([await offsetOf('done'), await offsetOf('slow')]).to.deep.equal([15, 4])
   })
 
@@ -168,6 +168,21 @@ describe('a restore', () => {
     expect(await failureOf(one.manage('keep', { name: 'more', at }))).to.contain('100 points have names')
   })
 
+  it('takes its settings while it runs, and spreads a first backup over time', async () => {
+    await one.admin.createTopic({ name: 'late', configs: { 'backup.enable': 'false' } })
+    await one.write('late', 0, 9, 1_000_000)
+    await one.admin.alterBrokerConfig({
+      archiveIntervalMs: '2s',
+      backupRetentionMs: '1d',
+      archiveBytesPerSecond: '8MiB',
+    })
+    const startMs = performance.now()
+    await one.admin.alterTopicConfig('late', { 'backup.enable': 'true' })
+    await one.point()
+    expect(performance.now() - startMs).to.be.above(800)
+    expect(one.status()).to.include({ intervalMs: 2000, retentionMs: 86_400_000 })
+  })
+
   it('keeps clients out while an object is damaged, continues after a restart, and can be cancelled', async () => {
     await one.admin.createTopic({ name: 'frail' })
     await one.write('frail', 0, 1, 0, () => ({ value: 'a frail record' }))
@@ -250,7 +265,7 @@ describe('an archive and its owner', () => {
     old = await stage.start('old')
     await old.point()
     const copy = await stage.start('copy', { archiveUrl })
-    await copy.problem(/which this cluster did not write.*older copy/)
+    await copy.problem(/but this cluster's last one is.*older copy/)
     await copy.close()
     rmSync(archiveUrl, { recursive: true })
     await old.problem(/is empty, but this cluster has written .* start-over/)
