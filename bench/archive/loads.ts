@@ -47,12 +47,12 @@ export async function steadyP99Ms(client: Client, topic: string, end: Promise<un
   const [producer, value] = [client.producer({ lingerMs: 0 }), new Uint8Array(100)]
   const times: number[] = []
   let isOver = false
-  let failure: unknown
-  const ended = end.catch((error: unknown) => (failure ??= error)).then(() => (isOver = true))
+  let failure: Error | undefined
+  const ended = end.catch((error: Error) => (failure ??= error)).then(() => (isOver = true))
   const send = (dueMs: number): void => {
     producer.send({ topic, value }).then(
       () => times.push(performance.now() - dueMs),
-      (error: unknown) => (failure ??= error),
+      (error: Error) => (failure ??= error),
     )
   }
   for (let dueMs = performance.now(); !isOver; await pause(1)) while (dueMs <= performance.now()) send(dueMs++)
