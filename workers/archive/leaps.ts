@@ -61,8 +61,10 @@ export class Leaps {
     const present = own && named(own, name)
     if (own === undefined || present !== undefined || deleted === undefined) return present
     const repository = this.archives.at('own')
-    const { topics } = await repository.catalog((await repository.link(own.head, deleted.point)).name)
-    return topics.get(deleted.topicId)
+    const { head, topics } = await repository.catalog((await repository.link(own.head, deleted.point)).name)
+    const topic = topics.get(deleted.topicId)
+    // A standby has closed only its copy. The primary's topic may have gone further.
+    return topic && head.region.role !== 'primary' ? { ...topic, state: 'open' } : topic
   }
 }
 
