@@ -4,11 +4,12 @@
  * Runs on: the archive worker. Touches: the port to main.
  */
 import { type Catalog, storedTopicOf } from '#core/archive/catalog.js'
+import type { ArchivedEnd } from '#core/threads/mailbox/archive-messages.js'
 import type { ArchiveHost } from './host.js'
 
 export class ArchivedEnds {
   private readonly host: ArchiveHost
-  private sent = new Map<number, number>()
+  private sent = new Map<number, ArchivedEnd>()
   private catalog: Catalog | undefined
   private pausedId: number | undefined
 
@@ -20,7 +21,7 @@ export class ArchivedEnds {
   follow(catalog: Catalog | undefined): void {
     const { host } = this
     const image = host.image()
-    const ends = new Map<number, number>()
+    const ends = new Map<number, ArchivedEnd>()
     this.catalog = catalog
     for (const topic of image.topics) {
       const stored = storedTopicOf(catalog, image, topic)
@@ -28,12 +29,16 @@ export class ArchivedEnds {
         const entry = stored?.partitions[partition]
         // The chunks of a diverged partition hold other records than its log.
         if (entry === undefined || entry.state === 'diverged' || entry.state === 'reset') continue
-        if (partitionId !== this.pausedId && host.holds(partitionId)) ends.set(partitionId, entry.chunkedEnd)
+        if (entry.chunkedEnd === 0 || partitionId === this.pausedId || !host.holds(partitionId)) continue
+        ends.set(partitionId, [partitionId, entry.chunkedEnd, entry.leaderEpoch])
       }
     }
-    const ids = [...new Set([...this.sent.keys(), ...ends.keys()])]
-    const changed = ids.filter((partitionId) => (ends.get(partitionId) ?? 0) !== (this.sent.get(partitionId) ?? 0))
-    if (changed.length > 0) host.logs.tellEnds(changed.map((partitionId) => [partitionId, ends.get(partitionId) ?? 0]))
+    const changed = [...ends.values()].filter(([partitionId, end, leaderEpoch]) => {
+      const sent = this.sent.get(partitionId)
+      return sent?.[1] !== end || sent[2] !== leaderEpoch
+    })
+    for (const partitionId of this.sent.keys()) if (!ends.has(partitionId)) changed.push([partitionId, 0, -1])
+    if (changed.length > 0) host.logs.tellEnds(changed)
     this.sent = ends
   }
 

@@ -8,7 +8,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
-import type { Cut, FromArchive } from '#core/threads/mailbox/archive-messages.js'
+import type { ArchivedEnd, Cut, FromArchive } from '#core/threads/mailbox/archive-messages.js'
 
 /** This broker's copies of the logs. A call that needs the leader rejects on any other copy. */
 export interface Logs {
@@ -22,7 +22,7 @@ export interface Logs {
   trim(partitionId: number, offset: number): Promise<void>
   /** Sends a message to the partition's shard. */
   tell(partitionId: number, message: FromArchive): void
-  tellEnds(ends: readonly (readonly [number, number])[]): void
+  tellEnds(ends: readonly ArchivedEnd[]): void
 }
 
 export interface ArchiveClock {

@@ -60,6 +60,9 @@ export class RestorePlanner {
     const latest = await repository.catalog(newest.name)
     const catalog = await this.choosePoint(latest)
     const sources = this.select(catalog, latest)
+    for (const { name, state } of topics === undefined ? catalog.topics.values() : []) {
+      if (state === 'restoring') this.notes.push(`${name} was being restored at that point. Restore it again by name.`)
+    }
     const own = from === undefined ? latest : await archives.noted()
     const leaps = new Leaps(host, archives, own, from === undefined ? undefined : latest)
     const planned: PlannedTopic[] = []

@@ -10,7 +10,13 @@ import { Router } from '#core/frontend/shards/router.js'
 import { ShardQueries } from '#core/frontend/shards/shard-queries.js'
 import type { FrontEndSettings } from '#core/frontend/workers/front-end-messages.js'
 import { errorCodeIn, problemIn } from '#core/storage/log/batch-refusal.js'
-import { ArchiveStep, type Cut, cutFields, type FromArchive } from '#core/threads/mailbox/archive-messages.js'
+import {
+  type ArchivedEnd,
+  ArchiveStep,
+  type Cut,
+  cutFields,
+  type FromArchive,
+} from '#core/threads/mailbox/archive-messages.js'
 import { ArchiveRequest, RequestType, UnreadReply } from '#core/threads/mailbox/shard-frames.js'
 import { eventLoop } from '../shared/event-loop.js'
 import type { Logs } from './host.js'
@@ -118,7 +124,7 @@ export class ShardLogs implements Logs {
     this.post({ kind: 'toShard', shard: this.router.shardNumberOf(partitionId), message })
   }
 
-  tellEnds(all: readonly (readonly [number, number])[]): void {
+  tellEnds(all: readonly ArchivedEnd[]): void {
     for (const shard of this.router.proxies.keys()) {
       const ends = all.filter(([partitionId]) => this.router.shardNumberOf(partitionId) === shard)
       if (ends.length > 0) this.post({ kind: 'toShard', shard, message: { kind: 'archivedEnds', ends } })

@@ -4,6 +4,7 @@
  * Runs on: shard worker. Touches: the port to main.
  */
 import type {
+  ArchivedEnd,
   ArchiveFinding,
   ArchiveQuestion,
   CachedChunk,
@@ -25,7 +26,7 @@ export class ShardArchive {
   /** Undefined without `archiveUrl`. */
   send: ((question: ArchiveQuestion) => void) | undefined
   private readonly clock: Pick<OpenCommit, 'steadyMs'>
-  private readonly ends = new Map<number, number>()
+  private readonly ends = new Map<number, ArchivedEnd>()
   private readonly chunks = new Map<number, readonly CachedChunk[]>()
   /** Oldest first. */
   private readonly asked = new Map<string, Asked>()
@@ -36,9 +37,10 @@ export class ShardArchive {
 
   receive(message: FromArchive): void {
     if (message.kind === 'archivedEnds') {
-      for (const [partitionId, end] of message.ends) {
+      for (const told of message.ends) {
+        const [partitionId, end] = told
         if (end === 0) this.ends.delete(partitionId)
-        else this.ends.set(partitionId, end)
+        else this.ends.set(partitionId, told)
       }
     } else if (message.kind === 'archiveEnded') {
       this.ends.clear()
@@ -55,8 +57,10 @@ export class ShardArchive {
   }
 
   /** The offset below which the archive has all records. It is 0 while that is unknown. */
-  archivedEnd({ identity }: Partition): number {
-    return this.ends.get(identity.partitionId) ?? 0
+  archivedEnd({ identity, log }: Partition): number {
+    const [, end = 0, leaderEpoch = -1] = this.ends.get(identity.partitionId) ?? []
+    // If the log has lost its end, a later leader has written other records at archived offsets.
+    return leaderEpoch < 0 ? end : Math.min(end, log.endOfEpoch(leaderEpoch))
   }
 
   /** The archive must get every value and every tombstone before a copy drops it. */

@@ -31,6 +31,11 @@ export class LeaderEpochs {
     return this.entries.length === 0 ? -1 : this.entries[this.entries.length - 1]!.epoch
   }
 
+  /** Returns where the first later epoch begins, or Infinity. */
+  endOf(epoch: number): number {
+    return this.entries.find((entry) => entry.epoch > epoch)?.startOffset ?? Infinity
+  }
+
   /** Notes that records from `startOffset` on have `epoch`; returns whether that is new. */
   assign(epoch: number, startOffset: number): boolean {
     if (epoch <= this.latestEpoch) return false

@@ -70,9 +70,11 @@ export interface ArchiveFinding {
   readonly endOffset: number
 }
 
+/** The noted point's chunks have all records below `end`, as leaders up to `leaderEpoch` wrote them (-1: any). */
+export type ArchivedEnd = readonly [partitionId: number, end: number, leaderEpoch: number]
+
 export type FromArchive =
-  /** Pairs of a partition id and the offset below which the chunks of the noted point have all records. */
-  | { readonly kind: 'archivedEnds'; readonly ends: readonly (readonly [number, number])[] }
+  | { readonly kind: 'archivedEnds'; readonly ends: readonly ArchivedEnd[] }
   | { readonly kind: 'chunkCached' | 'chunkEvicted'; readonly chunk: CachedChunk }
   /** The worker has ended, and its cache with it. */
   | { readonly kind: 'archiveEnded' }

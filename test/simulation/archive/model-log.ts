@@ -121,6 +121,10 @@ export class ModelLog {
     return batch
   }
 
+  endOfEpoch(epoch: number): number {
+    return this.batches.find(({ bytes }) => new RecordBatchView(bytes).partitionLeaderEpoch > epoch)?.base ?? Infinity
+  }
+
   hasEnded({ producerId, serial }): boolean {
     return serial <= (this.endedSerials.get(producerId) ?? -1)
   }

@@ -56,7 +56,7 @@ export class ModelShard implements Logs {
     const key = access + JSON.stringify(topic.configs)
     if (!configs.has(key)) configs.set(key, topicConfigOf(topic.configs, access))
     const replica = { archiveStart: topic.archive?.starts?.[log.partition] ?? -1, highWatermark: log.end }
-    return { identity: log, config: configs.get(key), replica, logStartOffset: log.start }
+    return { identity: log, log, config: configs.get(key), replica, logStartOffset: log.start }
   }
 
   async cut(partitionId: number, syncs = false) {
@@ -112,11 +112,10 @@ export class ModelShard implements Logs {
   maintain(log: ModelLog): void {
     const { cluster, clock } = this.broker
     const partition = this.partitionOf(log)
-    const { isCompacted, isTiered, retentionMs } = partition.config
+    const { isCompacted, retentionMs } = partition.config
     if (cluster.time.random.chance(0.2)) log.durableEnd = log.end
     if (isCompacted && cluster.time.random.chance(0.7)) log.compact(this.archive.compactableEnd(partition))
-    // A known gap: records that replace lost ones are lost too if they leave the disk before a round sees them.
-    if (retentionMs < 0 || (isTiered && log.lostHistories.length > 0)) return
+    if (retentionMs < 0) return
     const isYoung = ({ bytes }) => new RecordBatchView(bytes).maxTimestamp >= clock.trustedMs() - retentionMs
     const wanted = Math.min(log.stable, log.batches.find(isYoung)?.base ?? log.end)
     this.moveLogStart(log, this.archive.allowedStart(partition, wanted))

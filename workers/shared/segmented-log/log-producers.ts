@@ -52,6 +52,10 @@ export class LogProducers {
     )
   }
 
+  endOfEpoch(epoch: number): number {
+    return this.epochs.endOf(epoch)
+  }
+
   /** Initializes the state for a log without records. */
   beginEmpty(): void {
     this.known = new ProducerState()

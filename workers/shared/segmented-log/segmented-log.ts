@@ -260,6 +260,11 @@ export class SegmentedLog {
     return this.logProducers.state
   }
 
+  /** Where the records of later leader epochs begin, or Infinity. */
+  endOfEpoch(epoch: number): number {
+    return this.logProducers.endOfEpoch(epoch)
+  }
+
   /** The aborted transactions whose markers lie at or after `offset`. Throws SEGMENT_DAMAGED. */
   abortedFrom(offset: number): Iterable<AbortedTransaction> {
     return this.logProducers.abortedFrom(offset)
