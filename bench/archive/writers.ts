@@ -61,7 +61,9 @@ export async function measureHold(stage: Stage, partitions: number, seconds: num
     await broker.client.admin().createTopic({ name: target.topic, partitions: target.partitions })
     await flatOut(broker.client, target, recordBytes, (count) => count < target.partitions)
   }
-  await commitFor(broker, 0.1)
+  // A point isn't whole if a topic is created during its round.
+  const topic = await commitTopic(broker)
+  await commitFor(broker, 0.1, topic)
   await broker.backUp()
   const first = (await broker.status()).newest!.number
   const points = new Map<number, { holdMs: number; isWhole: boolean }>()
@@ -75,7 +77,10 @@ export async function measureHold(stage: Stage, partitions: number, seconds: num
     },
     250,
   )
-  const [{ p99Ms }] = await Promise.all([followedBy(commitFor(broker, seconds), () => (isOver = true)), watching])
+  const [{ p99Ms }] = await Promise.all([
+    followedBy(commitFor(broker, seconds, topic), () => (isOver = true)),
+    watching,
+  ])
   const holds = [...points.values()].map(({ holdMs }) => holdMs)
   const wholeCount = [...points.values()].filter(({ isWhole }) => isWhole).length
   return { holdMs: median(holds)!, longestMs: Math.max(...holds), wholeShare: wholeCount / points.size, p99Ms }
@@ -83,8 +88,14 @@ export async function measureHold(stage: Stage, partitions: number, seconds: num
 
 let topicCount = 0
 
-async function commitFor({ server }: Broker, seconds: number): Promise<{ rate: number; p99Ms: number }> {
+async function commitTopic({ server }: Broker): Promise<string> {
   const [subject, topic] = [await withOurClient(server.address), `commits-${topicCount++}`]
-  await subject.create(topic)
+  await followedBy(subject.create(topic), () => subject.close())
+  return topic
+}
+
+async function commitFor(broker: Broker, seconds: number, known?: string): Promise<{ rate: number; p99Ms: number }> {
+  const topic = known ?? (await commitTopic(broker))
+  const subject = await withOurClient(broker.server.address)
   return followedBy(subject.commit(topic, 4, seconds), () => subject.close())
 }

@@ -132,7 +132,12 @@ describe('a restore', () => {
       [{ action: 'restore', topics: ['ordres'] }, /has no topic ordres. Did you mean orders/],
       [{ action: 'restore', topics: ['orders'], as: 'a b' }, /INVALID_TOPIC_EXCEPTION/],
       [{ action: 'restore', topics: ['orders'], at: { timeMs: 1000 } }, /the oldest point is from/],
-      [{ action: 'restore', topics: ['orders'], at: { name: 'constructor' } }, /no point is named constructor/],
+      [
+        { action: 'restore', topics: ['orders'], at: { name: 'constructor' } },
+        /named constructor; the archive has no names/,
+      ],
+      [{ action: 'restore', topics: ['orders'], at: { timeMs: Date.now() + 3_600_000 } }, /is in the future/],
+      [{ action: 'restore', topics: ['orders'] }, /exists.*restore --topics orders --at \d+` with --as NAME/],
       [{ action: 'restore', topics: ['orders'], from: `${stage.folder}/nothing` }, /nothing holds no points/],
       [{ action: 'restore', takeOver: true }, /already owns an archive/],
       [{ action: 'startOver' }, /holds an archive/],

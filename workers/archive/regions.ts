@@ -94,8 +94,8 @@ export class Regions {
     const names = topics.flatMap(({ name, isInternal }) => (isInternal ? [] : name))
     if (names.length > 0)
       throw refusal(`this cluster has topics: ${listText(names)}`, 'Run it on the new, empty cluster')
-    const { archiveId, region } = await this.archives.at('peer').requireNewest()
-    if (region.role !== 'primary') throw refusal(`the other region is ${roleText(region.role)}`, 'Follow a primary')
+    const { archiveId, region } = await this.archives.at('peer').requireNewest('peerArchiveUrl')
+    if (region.role !== 'primary') throw refusal(`the other region is ${roleText(region)}`, 'Follow a primary')
     if (archiveId === (await this.rounds.request({})).catalog.head.archiveId) {
       throw refusal('peerArchiveUrl is the archive of this cluster', "Set it to the other region's archiveUrl")
     }
@@ -108,10 +108,10 @@ export class Regions {
     const { term } = regionOf(host.image())
     if (host.image().archive?.restore !== undefined) throw refusal('a restore is running', 'Wait until it is done')
     const { head } = await this.wholePoint()
-    const peer = await this.archives.at('peer').requireNewest()
+    const peer = await this.archives.at('peer').requireNewest('peerArchiveUrl')
     const { role, peerId, isReady } = peer.region
     if (role !== 'standby' || peerId !== head.archiveId) {
-      throw refusal('the other region does not follow this one', 'Run `streambus region status` there')
+      throw refusal('the other region does not follow this one', 'Run `region follow` there, or `region status`')
     }
     if (isReady !== true)
       throw refusal('the standby has not finished its first copy', 'Try again when it has caught up')
@@ -140,9 +140,9 @@ export class Regions {
 
   async planRejoin(): Promise<{ plan: RejoinPlan; catalog: Catalog; peer: PointLink }> {
     this.require('fenced', 'Rejoin is for a former primary, after the other region was promoted')
-    const peer = await this.archives.at('peer').requireNewest()
+    const peer = await this.archives.at('peer').requireNewest('peerArchiveUrl')
     if (!isSuperseded(this.host, peer))
-      throw refusal('the other region is not the primary', 'Run `streambus region status` there')
+      throw refusal('the other region is not the primary', 'Run `region status` there')
     const catalog = await this.wholePoint()
     const { own } = this.archives
     const { head } = catalog
@@ -186,8 +186,8 @@ export class Regions {
   }
 
   private require(wanted: RegionImage['role'], remedy: string): number {
-    const { role } = regionOf(this.host.image())
-    if (role !== wanted) throw refusal(`this cluster is ${roleText(role)}`, remedy)
+    const region = regionOf(this.host.image())
+    if (region.role !== wanted) throw refusal(`this cluster is ${roleText(region)}`, remedy)
     return revisionOf(this.host)
   }
 

@@ -9,7 +9,7 @@ import type { Uuid } from '#core/base/bytes/uuid.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { sealJson, unseal } from './blob-format.js'
 import { Objects } from './objects.js'
-import { refusal, timeText } from './refusal.js'
+import { listText, refusal, timeText } from './refusal.js'
 
 export interface Owner {
   readonly archiveId: Uuid
@@ -73,12 +73,12 @@ export class Repository {
     return undefined
   }
 
-  async requireNewest(): Promise<PointLink> {
+  async requireNewest(setting = 'the URL'): Promise<PointLink> {
     const newest = await this.newest()
     if (newest !== undefined) return newest
     throw refusal(
-      `${this.url} holds no points`,
-      'Check the URL: it must be the archiveUrl of the cluster that wrote them',
+      `${this.url} holds no points, or does not exist`,
+      `Check ${setting}: it must be the archiveUrl of the cluster that wrote them`,
     )
   }
 
@@ -125,6 +125,8 @@ function keptNumberOf(newest: PointHead, choice: { readonly number: number } | {
   const isNamed = 'name' in choice
   const number = isNamed ? (Object.hasOwn(newest.pins, choice.name) ? newest.pins[choice.name]! : -1) : choice.number
   if (isKept(newest, number)) return number
-  const what = isNamed ? `no point is named ${choice.name}` : `point ${number} is not kept`
-  throw refusal(`${what}; the archive has ${newest.horizon} to ${newest.number}`, 'See `streambus backup list`')
+  const what = isNamed
+    ? `no point is named ${choice.name}; the archive has ${listText(Object.keys(newest.pins)) || 'no names'}`
+    : `point ${number} is not kept; the archive has ${newest.horizon} to ${newest.number}`
+  throw refusal(what, 'See `streambus backup list`')
 }

@@ -31,6 +31,8 @@ export interface PlannedRestore {
 
 /** A cluster that runs writes to its archive in each interval. */
 const silentIntervals = 3
+/** How far the operator's clock may be ahead. */
+const maxSkewMs = 60_000
 
 export function sourcesOf(catalog: StoredCatalog, { topics }: Pick<RestoreJob, 'topics'>): CatalogTopic[] {
   const all = catalogs.userTopicsOf(catalog)
@@ -76,8 +78,8 @@ export class RestorePlanner {
   private checkState(): void {
     const { topics, as, from, replace, takeOver } = this.request
     const image = this.host.image()
-    const { role } = regionOf(image)
-    if (role !== 'primary') throw refusal(`this cluster is ${roleText(role)}`, 'Restore in the primary region')
+    const region = regionOf(image)
+    if (region.role !== 'primary') throw refusal(`this cluster is ${roleText(region)}`, 'Restore in the primary region')
     if (image.archive?.restore !== undefined) {
       throw refusal('another restore is running', 'Follow it with `streambus restore --wait`, or end it with --cancel')
     }
@@ -106,6 +108,8 @@ export class RestorePlanner {
   private async choosePoint(latest: StoredCatalog): Promise<StoredCatalog> {
     const { repository } = this
     const { at, rough = false, topics = [] } = this.request
+    if (at !== undefined && 'timeMs' in at && at.timeMs > this.host.clock.timeMs() + maxSkewMs)
+      throw refusal(`${timeText(at.timeMs)} is in the future`, 'Check the date and the time zone, or leave out --at')
     const present = new Set(catalogs.userTopicsOf(latest).map(({ name }) => name))
     const deleted = topics.flatMap((name) =>
       present.has(name) ? [] : (latest.deleted.findLast((one) => one.name === name) ?? []),
@@ -158,7 +162,7 @@ export class RestorePlanner {
     if (live !== undefined && live.archive?.state !== 'deleting' && !(replace && live.name === as)) {
       throw refusal(
         `topic ${live.name} exists`,
-        'Restore under another name with --as, or delete it first with --replace',
+        `Use \`streambus restore --topics ${source.name} --at ${catalog.head.number}\` with --as NAME or --replace`,
       )
     }
     if (replicationFactor < source.replicationFactor) {

@@ -57,13 +57,14 @@ const topicChanges = new Set([
 
 /** Throws if the command comes from a replaced archivist, or if a client would change a topic outside the primary. */
 export function checkRegion(image: MetadataImage, { type, archiveRevision }: OfArchivist & { type: string }): void {
-  const { role } = regionOf(image)
+  const region = regionOf(image)
   if (archiveRevision !== undefined && archiveRevision !== (image.archive?.revision ?? 0)) throw overtaken()
-  if (archiveRevision !== undefined || role === 'primary' || !topicChanges.has(type)) return
-  throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(role)}; change topics in the primary region`)
+  if (archiveRevision !== undefined || region.role === 'primary' || !topicChanges.has(type)) return
+  throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(region)}; change topics in the primary region`)
 }
 
-export function roleText(role: string): string {
+export function roleText({ role, change }: { readonly role: string; readonly change?: string | undefined }): string {
+  if (change === 'switch') return 'switching to the other region'
   return role === 'fenced' ? role : `a ${role}`
 }
 

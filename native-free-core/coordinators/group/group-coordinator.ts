@@ -230,9 +230,9 @@ export class GroupCoordinator implements Machine {
   private answer(request: MachineRequest): Uint8Array | undefined {
     const { members, offsets, transactions } = this
     const body = new ByteReader(request.body)
-    const { role } = regionOf(this.topics)
-    if (role !== 'primary' && !outsidePrimary.has(request.api)) {
-      throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(role)}; groups run in the primary region`)
+    const region = regionOf(this.topics)
+    if (region.role !== 'primary' && !outsidePrimary.has(request.api)) {
+      throw new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(region)}; groups run in the primary region`)
     }
     switch (request.api) {
       case restoreOffsets.api:

@@ -78,7 +78,7 @@ export const writeRules: readonly WriteRule[] = [
     name: 'region',
     refuses: (_write, _authorize, image) => regionOf(image).role !== 'primary',
     error: (_write, image) =>
-      new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(regionOf(image).role)}, and takes no writes`),
+      new StreamBusError('NOT_PRIMARY', `this cluster is ${roleText(regionOf(image))}, and takes no writes`),
     example: { name: 'followed', access: 'standby' },
   },
   {

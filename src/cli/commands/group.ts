@@ -12,7 +12,7 @@ import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
 import type { Invocation } from '../environment.js'
 import { behindText, groupLines, toTheRight } from '../groups/group-lines.js'
-import { explained, groupNamed, groupRows, requireGroup } from '../groups/group-requests.js'
+import { explained, groupNamed, groupRows, requireGroup, standbyAdvice } from '../groups/group-requests.js'
 import { type GroupView, sampleGroup, groupSamples, showGroup } from '../groups/group-watch.js'
 import { countOf, notice, onInterrupt, printJson, printLine, printOutcome, printTable, printStderr } from '../output.js'
 import { coloursFor } from '#src/terminal/colours.js'
@@ -24,8 +24,12 @@ import { requireTopic, withClient, withSuggestion } from '../with-client.js'
 const maxRows = 200
 
 export async function listGroups(invocation: Invocation, prefix: string): Promise<void> {
-  const rows = await withClient(invocation, (client) => groupRows(client, prefix))
+  const [rows, advice] = await withClient(invocation, (client) =>
+    Promise.all([groupRows(client, prefix), standbyAdvice(client)]),
+  )
   if (invocation.isJson) return printJson(rows)
+  if (advice !== undefined) printStderr(advice)
+  if (advice !== undefined && rows.length === 0) return
   if (rows.length === 0) {
     const start = `${invocation.typed} consume TOPIC --group ${quoted(prefix === '' ? 'my-group' : prefix)}`
     return printStderr(

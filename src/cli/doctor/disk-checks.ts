@@ -2,7 +2,8 @@
  * Checks the data folder: write access, file system, speed of a synced write, and free space.
  * Runs on: main. Touches: the probes.
  */
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
+import { parseArchiveUrl } from '#core/archive/archive-url.js'
 import { journalShapeOf } from '#core/base/config/batch-limits.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { diskReserveBytesOf } from '#core/base/bytes/disk-space.js'
@@ -85,7 +86,17 @@ export function diskChecks(probes: Probes, config: BrokerConfig, dataFolder: str
     fileSystemCheck(probes, folder),
     syncCheck(probes, folder),
     spaceCheck(probes, config, dataFolder, shards),
+    ...archiveFolderChecks(probes, config, folder),
   ]
+}
+
+function archiveFolderChecks(probes: Probes, { archiveUrl }: BrokerConfig, dataFolder: string): Finding[] {
+  const location = archiveUrl === '' ? undefined : parseArchiveUrl(archiveUrl, 'archiveUrl')
+  if (location === undefined || location.kind === 's3') return []
+  const path = resolve(location.path)
+  if (probes.fileSystem(probes.existingFolder(path)).device !== probes.fileSystem(dataFolder).device) return []
+  const found = `${path} is on the data folder's disk, and would be lost with it`
+  return [warn('archive', found, 'Mount another disk there, or set archiveUrl to a bucket.')]
 }
 
 type Shards = number | { readonly stopBytes: number }

@@ -12,6 +12,7 @@ import {
   readFileSync,
   rmSync,
   statfsSync,
+  statSync,
   writeSync,
 } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -26,6 +27,7 @@ import { uwsBinaryPath } from '#src/broker/gateway/uws-transport.js'
 export interface FileSystem {
   /** The magic number of statfs(2). */
   readonly type: number
+  readonly device: number
   readonly freeBytes: number
   readonly totalBytes: number
 }
@@ -94,7 +96,7 @@ export const machine: Probes = {
     const figures = statfsSync(folder)
     const askFrsize = () =>
       Number.parseInt(spawnSync('stat', [...frsizeArguments, folder], { encoding: 'utf8' }).stdout, 10)
-    return { type: figures.type, ...diskSpaceOf(figures, askFrsize) }
+    return { type: figures.type, device: statSync(folder).dev, ...diskSpaceOf(figures, askFrsize) }
   },
 
   syncedWrites(folder, count) {

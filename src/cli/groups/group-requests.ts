@@ -15,6 +15,7 @@ import {
 } from '#core/wire/protocol/codecs.generated.js'
 import { readingOf } from '#core/client/lag-track.js'
 import { aliasOf, resolveAlias } from '#core/base/text/name-alias.js'
+import { archiveIn } from '../archive/archive-session.js'
 import type { CallOptions, Client } from '#src/client/index.js'
 
 /** The groups that are furthest behind, as the broker saw them some seconds ago. */
@@ -107,16 +108,27 @@ export async function explained<Result>(client: Client, group: string, body: Pro
   }
 }
 
+/** Returns what a user should know about groups if this cluster is a standby. */
+export async function standbyAdvice(client: Client): Promise<string | undefined> {
+  const status = await client
+    .admin()
+    .clusterStatus()
+    .catch(() => ({}))
+  if (archiveIn(status)?.archive.region.role !== 'standby') return undefined
+  return "This cluster is a standby. It gets the primary's groups when it takes over."
+}
+
 async function noGroup(client: Client, group: string): Promise<StreamBusError> {
   const names = (await client.admin().listGroups()).map((one) => aliasOf(one.group))
   const nearest = nearestOf(aliasOf(group), names)
   return new StreamBusError('GROUP_ID_NOT_FOUND', `there is no group "${group && aliasOf(group)}"`, {
     remedy:
-      nearest !== undefined
+      (await standbyAdvice(client)) ??
+      (nearest !== undefined
         ? `Did you mean "${nearest}"?`
         : names.length === 0
           ? 'There are no groups yet. Start one with `streambus consume TOPIC --group NAME`.'
-          : 'See `streambus group list`.',
+          : 'See `streambus group list`.'),
   })
 }
 
