@@ -101,7 +101,6 @@ export function archiveSamples(
   }
   if (region.role === 'primary')
     samples.push({ name: 'streambus_archive_whole_point_age_seconds', value: ageOf(wholeMs) })
-  if (region.role === 'standby')
-    samples.push({ name: 'streambus_archive_standby_lag_seconds', value: ageOf(region.followedMs) })
+  else samples.push({ name: 'streambus_archive_standby_lag_seconds', value: ageOf(region.followedMs) })
   return samples
 }

@@ -28,9 +28,30 @@ export function archiveStateText(archive: ArchiveStatus): string {
   return [...parts, ...(change === undefined ? [] : [`${change} in progress`])].join(', ')
 }
 
+/** Whether this region has handed over to one that has neither taken over nor written anything for a while. */
+export function isSwitchStuck({ region: { role, peer, change }, nowMs, intervalMs }: ArchiveStatus): boolean {
+  return role === 'standby' && change === undefined && peer?.role === 'standby' && nowMs - peer.seenMs > 3 * intervalMs
+}
+
+function roleProblemsOf(archive: ArchiveStatus): ArchiveProblem[] {
+  const { role, peer, change } = archive.region
+  if (isSwitchStuck(archive)) {
+    const what = 'Neither region takes writes: the other one is silent, and has not taken over.'
+    return [{ severity: 'error', what, remedy: 'Start its brokers, or run `streambus region promote --force` here.' }]
+  }
+  if (role === 'fenced' && change === undefined) {
+    const what = 'The other region was promoted, and this one does not follow it.'
+    return [{ severity: 'warning', what, remedy: 'Run `streambus region rejoin`.' }]
+  }
+  if (role !== 'primary' || peer === undefined || peer.role === 'standby' || peer.term >= archive.region.term) return []
+  const what = 'The other region does not follow this one, so there is no standby.'
+  return [{ severity: 'warning', what, remedy: 'Run `region rejoin` in that region once its brokers run.' }]
+}
+
 /** The broker's problems, errors first, and a warning if the archive is late. */
 export function archiveProblemsOf(archive: ArchiveStatus, uptimeMs: number): ArchiveProblem[] {
-  const problems = [...archive.problems].sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'))
+  const problems = [...archive.problems, ...roleProblemsOf(archive)]
+  problems.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'))
   const { role } = archive.region
   const ageMs = archiveAgeMs(archive)
   // A first backup counts from the broker's start. A standby's first copy shows its progress instead.

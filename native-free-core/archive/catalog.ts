@@ -63,6 +63,8 @@ export interface CatalogTopic {
   readonly losses: number
   readonly configs: Readonly<Record<string, string>>
   readonly replicationFactor: number
+  /** Its cluster was too small for the usual three copies. */
+  readonly isInSmallCluster: boolean
   readonly isInternal: boolean
   /** `closed`: it is about to be deleted, and gets no more records. */
   readonly state: 'open' | 'restoring' | 'closed'

@@ -4,6 +4,7 @@
  */
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import type { MetadataImage, TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
 import { factorOf, homeOf as placeOf } from '#core/cluster/placement/partition-load.js'
 import {
   type Catalog,
@@ -74,6 +75,7 @@ function factsOf(image: MetadataImage, topic: TopicImage, results: Results): Omi
     losses: archive?.losses ?? 0,
     configs,
     replicationFactor: wantedFactor ?? factorOf(image.cluster, placeOf(partitions[0]!)),
+    isInSmallCluster: defaultFactor(image) === 1,
     isInternal: topic.isInternal === true,
     state: archive?.state === 'restoring' ? 'restoring' : archive?.state === 'deleting' && isClosed ? 'closed' : 'open',
   }

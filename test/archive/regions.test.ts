@@ -122,4 +122,12 @@ describe('two regions', () => {
     await becomes(us, 'primary')
     expect(await us.read('unsent')).to.deep.equal(await eu.read('unsent'))
   })
+
+  it('does not hand over to a standby that has just stopped', async () => {
+    await catchUp(us, eu)
+    await until(() => us.status().region.peer.role === 'standby')
+    await eu.close()
+    expect(await failureOf(us.manage('switch'))).to.contain('the standby has been silent')
+    await us.write('orders', 17, 1)
+  })
 })

@@ -255,7 +255,7 @@ describe('an archive and its owner', () => {
 
   it('is only read by a restore from another cluster', async () => {
     await old.close()
-    const listing = () => readdirSync(archiveUrl, { recursive: true }).sort()
+    const listing = () => readdirSync(archiveUrl, { recursive: true }).map(String).sort()
     const before = listing()
     const other = await stage.start('other')
     await other.point()

@@ -98,9 +98,11 @@ describe('a tiered topic', () => {
     expect(await until(async () => (await fetched('clicks', 0)).errorCode)).to.equal(56)
     expect((await one.stream('GET', 'clicks/records?from=earliest')).text).to.contain('ARCHIVE_UNAVAILABLE')
     expect(one.logs.join()).to.contain(`lacks ${key.replace('prod/', '')}`)
+    await one.problem(/A reader of clicks has to wait: .* lacks objects/)
     const reading = one.read('clicks')
     s3.objects.set(key, bytes)
     expect(await reading).to.deep.equal(numbered(0, 300))
+    await until(() => one.status().problems.length === 0)
   })
 
   for (const [fault, words] of [

@@ -3,7 +3,7 @@
  * broker leads the metadata.
  * Runs on: the archive worker. Touches: the stores, the shards' rings.
  */
-import type { ArchiveAction } from '#core/archive/archive-api.js'
+import type { ArchiveAction, ArchiveProblem } from '#core/archive/archive-api.js'
 import type { Catalog } from '#core/archive/catalog.js'
 import type { ArchiveReport } from '#core/archive/worker-messages.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -33,6 +33,8 @@ export class ArchiveNode {
   readonly archives: Archives
   /** Called with each noted point that this broker has read. */
   onCatalog: (catalog: Catalog | undefined) => void = () => undefined
+  /** What this broker's readers have run into. Each round takes it to the archivist. */
+  readProblems: () => readonly ArchiveProblem[] = () => []
   private readonly host: ArchiveHost
   private readonly ends: ArchivedEnds
   private readonly calls: BrokerCalls
@@ -48,7 +50,10 @@ export class ArchiveNode {
     const [uploader, filler] = [new Uploader(host, archives, this.ends), new Filler(host, archives)]
     this.calls = {
       cut: (call) => uploader.cut(call),
-      upload: (call) => uploader.upload(call),
+      upload: async (call) => {
+        const { partitions, problems } = await uploader.upload(call)
+        return { partitions, problems: [...problems, ...this.readProblems()] }
+      },
       fill: (call) => filler.fill(call),
       ends: () => filler.ends(),
       copy: (names) => copyObjects(archives, names),

@@ -72,6 +72,7 @@ export class ArchiveThread implements ArchiveHost {
     this.cache = new ChunkCache(this, this.node.archives.own.objects, `${dataFolder}/cache`, this.counters.cacheReads)
     this.tiers = new TieredReads(this, this.node.archives, this.cache)
     this.node.onCatalog = (catalog) => (this.tiers.catalog = catalog)
+    this.node.readProblems = () => this.tiers.problems()
   }
 
   start(): void {

@@ -53,7 +53,15 @@ export class Objects {
 
   async putAs(name: string, sealed: readonly Uint8Array[], check: 'all' | 'end'): Promise<void> {
     await this.store.put(name, sealed)
-    const parts = check === 'all' ? sealed : [sealed.findLast(({ length }) => length > 0)!.subarray(-16)]
+    const parts =
+      check === 'all'
+        ? sealed
+        : [
+            sealed
+              .filter(({ length }) => length > 0)
+              .at(-1)!
+              .subarray(-16),
+          ]
     const range = { position: sizeOf(sealed) - sizeOf(parts), sizeBytes: sizeOf(parts) }
     const stored = await this.store.get(name, check === 'all' ? undefined : range)
     if (stored !== undefined && consistsOf(stored, parts)) return

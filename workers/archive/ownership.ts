@@ -82,7 +82,8 @@ export class Ownership {
     if (known?.clusterId === clusterId && (await own.newest()) === undefined) return known
     if (known !== undefined) {
       const what = `${own.url} holds the archive of cluster ${known.clusterId}`
-      throw refusal(what, `${takeOver}. Otherwise give this cluster an archiveUrl of its own`)
+      const swap = this.host.config.peerArchiveUrl === '' ? '' : 'For a standby, swap archiveUrl and peerArchiveUrl. '
+      throw refusal(what, `${swap}${takeOver}. Otherwise give this cluster an archiveUrl of its own`)
     }
     const owner = { archiveId: this.host.newId(), era: 0, clusterId }
     await own.claim(owner)

@@ -43,6 +43,8 @@ export async function fenceIfSuperseded(host: ArchiveHost, peer: PointLink): Pro
 }
 
 const silentIntervals = 6
+/** A switch waits for the standby's next round, as long as that fits into the time of a request. */
+const [longestAwaitedMs, longestRoundMs] = [15_000, 5000]
 
 export class Regions {
   /** The other region's newest point, as last read. */
@@ -87,11 +89,8 @@ export class Regions {
   // ---- commands
 
   async follow(): Promise<void> {
-    const [revision, { topics }] = [
-      this.require('primary', 'Only an empty cluster can begin to follow'),
-      this.host.image(),
-    ]
-    const names = topics.flatMap(({ name, isInternal }) => (isInternal ? [] : name))
+    const revision = this.require('primary', 'It follows already, or else needs `streambus region rejoin`')
+    const names = this.host.image().topics.flatMap(({ name, isInternal }) => (isInternal ? [] : name))
     if (names.length > 0)
       throw refusal(`this cluster has topics: ${listText(names)}`, 'Run it on the new, empty cluster')
     const { archiveId, region } = await this.archives.at('peer').requireNewest('peerArchiveUrl')
@@ -111,14 +110,27 @@ export class Regions {
     const peer = await this.archives.at('peer').requireNewest('peerArchiveUrl')
     const { role, peerId, isReady } = peer.region
     if (role !== 'standby' || peerId !== head.archiveId) {
-      throw refusal('the other region does not follow this one', 'Run `region follow` there, or `region status`')
+      const remedy = `Run \`region ${role === 'fenced' ? 'rejoin' : 'follow'}\` in that region`
+      throw refusal('the other region does not follow this one', remedy)
     }
     if (isReady !== true)
       throw refusal('the standby has not finished its first copy', 'Try again when it has caught up')
-    if (host.clock.timeMs() - peer.currentMs > silentIntervals * peer.intervalMs) {
+    if (await this.isSilent(peer)) {
       throw refusal(`the standby has been silent since ${timeText(peer.currentMs)}`, 'Start it, and let it catch up')
     }
     await this.become(revision, { role: 'fenced', term, peerId: peer.archiveId, change: 'switch' })
+  }
+
+  /** A standby that runs writes to its archive in each interval. */
+  private async isSilent({ currentMs, intervalMs }: PointLink): Promise<boolean> {
+    const { clock } = this.host
+    if (clock.timeMs() - currentMs > silentIntervals * intervalMs) return true
+    if (intervalMs > longestAwaitedMs) return false
+    for (const untilMs = clock.steadyMs() + intervalMs + longestRoundMs; clock.steadyMs() < untilMs; ) {
+      if ((await this.archives.at('peer').newest())?.currentMs !== currentMs) return false
+      await clock.sleep(intervalMs / 20)
+    }
+    return true
   }
 
   /** Returns the time from which records may be missing. */

@@ -165,8 +165,10 @@ export class RestorePlanner {
         `Use \`streambus restore --topics ${source.name} --at ${catalog.head.number}\` with --as NAME or --replace`,
       )
     }
-    if (replicationFactor < source.replicationFactor) {
-      this.notes.push(`${as} had ${source.replicationFactor} copies, and gets ${replicationFactor} in this cluster.`)
+    if (replicationFactor !== source.replicationFactor) {
+      this.notes.push(
+        `The copies of ${as} go from ${source.replicationFactor} to ${replicationFactor} in this cluster.`,
+      )
     }
     if (changes?.['retention.ms'] === undefined) this.checkRetention(source, as, catalog.head.timeMs)
     const leap = await leaps.of(source, as)
@@ -174,6 +176,8 @@ export class RestorePlanner {
       this.notes.push(`Readers of the streams in ${as} get STREAM_GONE for earlier offsets, and have to start again.`)
     }
     const skipsChunks = from === undefined && isTiered(configs)
+    if (skipsChunks && source.partitions.some(({ start, chunkedEnd }) => start < chunkedEnd))
+      this.notes.push(`The older records of ${as} stay in the archive, unread. \`backup verify\` checks them.`)
     const sizeBytes = source.partitions.reduce(
       (sum, entry) => sum + bytesFrom(entry, skipsChunks ? entry.chunkedEnd : entry.start),
       0,

@@ -2,6 +2,7 @@
  * Answers the shards' questions about records that are only in the archive: it caches chunks, and searches by time.
  * Runs on: the archive worker. Touches: the store (reads), the cache.
  */
+import type { ArchiveProblem } from '#core/archive/archive-api.js'
 import { type Catalog, type PartitionEntry, type Row, storedTopicOf } from '#core/archive/catalog.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { largestTime } from '#core/storage/log/time-in-batch.js'
@@ -15,6 +16,10 @@ const steadyReadAhead = 4
 /** Each holds a chunk in memory. A shard repeats the questions that get no answer. */
 const maxSearches = 4
 const warningIntervalMs = 10_000
+/** Damage stays in the status this long after a reader has met it, unless a reader gets past it. */
+const damageShownMs = 3_600_000
+const damageRemedy =
+  'Put the object back from a copy, or let readers begin after it. `streambus backup verify` names its offsets.'
 
 export class TieredReads {
   /** The newest noted point that this broker has read. It serves readers while the store is down. */
@@ -24,6 +29,7 @@ export class TieredReads {
   private readonly cache: ChunkCache
   private readonly searches = new Set<string>()
   private nextWarningMs = 0
+  private damage: { readonly key: string; readonly untilMs: number; readonly problem: ArchiveProblem } | undefined
 
   constructor(host: ArchiveHost, archives: Archives, cache: ChunkCache) {
     this.host = host
@@ -31,24 +37,39 @@ export class TieredReads {
     this.cache = cache
   }
 
+  problems(): ArchiveProblem[] {
+    const { damage } = this
+    return damage !== undefined && this.host.clock.steadyMs() < damage.untilMs ? [damage.problem] : []
+  }
+
   async answer({ key, partitionId, offset, timestamp }: ArchiveQuestion): Promise<void> {
-    const { logs, clock } = this.host
+    const { logs } = this.host
     if (timestamp !== undefined && (this.searches.has(key) || this.searches.size === maxSearches)) return
     if (timestamp !== undefined) this.searches.add(key)
     try {
       const entry = await this.entryFor(partitionId, offset, timestamp !== undefined)
       if (timestamp === undefined) await this.load(partitionId, entry, offset)
       else logs.tell(partitionId, { kind: 'archiveAnswer', key, finding: await this.search(entry, offset, timestamp) })
+      if (this.damage?.key === key) this.damage = undefined
     } catch (error) {
       logs.tell(partitionId, { kind: 'archiveAnswer', key })
-      if (clock.steadyMs() < this.nextWarningMs) return
-      this.nextWarningMs = clock.steadyMs() + warningIntervalMs
-      const { message, remedy } = StreamBusError.from(error)
-      const topic = this.host.image().partitionById(partitionId)?.topic.name
-      this.host.log('warn', `archive: a reader of ${topic} has to wait: ${message}. ${remedy}`)
+      this.report(key, partitionId, StreamBusError.from(error))
     } finally {
       this.searches.delete(key)
     }
+  }
+
+  private report(key: string, partitionId: number, error: StreamBusError): void {
+    const nowMs = this.host.clock.steadyMs()
+    const topic = this.host.image().partitionById(partitionId)?.topic.name
+    const what = `reader of ${topic} has to wait: ${error.message}.`
+    const remedy = error.name === 'ARCHIVE_DAMAGED' ? damageRemedy : error.remedy
+    if (error.name === 'ARCHIVE_DAMAGED') {
+      this.damage = { key, untilMs: nowMs + damageShownMs, problem: { severity: 'error', what: `A ${what}`, remedy } }
+    }
+    if (nowMs < this.nextWarningMs) return
+    this.nextWarningMs = nowMs + warningIntervalMs
+    this.host.log('warn', `archive: a ${what} ${remedy}`)
   }
 
   private async entryFor(partitionId: number, offset: number, needsNewest: boolean): Promise<PartitionEntry> {

@@ -8,6 +8,7 @@ import { isTiered } from '#core/base/config/topic-config.js'
 import type { TopicArchive } from '#core/cluster/metadata/archive-image.js'
 import type { CreateTopic } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
+import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
 import { askAll } from './cluster-calls.js'
 import { type FillCall, fillBudgetMs } from './filler.js'
 import type { ArchiveHost } from './host.js'
@@ -18,11 +19,14 @@ type Configs = Readonly<Record<string, string>>
 /** A leap that no reader is likely to have crossed between the last point and the loss. */
 export const longLeap = 1_000_000_000
 
-/** A smaller cluster keeps fewer copies, and lowers what depends on their number. */
+/**
+ * A smaller cluster keeps fewer copies, and lowers what depends on their number. A topic from a small cluster gets the
+ * usual number, so that none returns from a small standby with only one.
+ */
 export function shapeOf(image: MetadataImage, source: CatalogTopic, changes: Configs = {}) {
   const brokerCount = image.cluster === undefined ? 1 : image.brokers.filter(({ isDraining }) => !isDraining).length
-  const replicationFactor =
-    source.replicationFactor <= brokerCount ? source.replicationFactor : brokerCount < 3 ? 1 : brokerCount
+  const wanted = Math.max(source.replicationFactor, source.isInSmallCluster ? defaultFactor(image) : 1)
+  const replicationFactor = wanted <= brokerCount ? wanted : brokerCount < 3 ? 1 : brokerCount
   const majority = Math.floor(replicationFactor / 2) + 1
   const fewer = Number(source.configs['min.insync.replicas']) > majority && { 'min.insync.replicas': String(majority) }
   const entries = Object.entries({ ...source.configs, ...fewer, ...changes }).filter(([, text]) => text !== '')

@@ -293,7 +293,7 @@ export const metricTable = {
     'How much a restore would lose: the age of the last whole point. Only a primary with archiveUrl has it. All '
     + 'brokers report the same gauges of streambus_archive_*, so use max, not sum.'),
   streambus_archive_standby_lag_seconds: row('gauge', 'seconds', ['scrape'],
-    'How far a standby is behind its primary.'),
+    'How far a standby is behind its primary. On a fenced cluster, it counts from the broker\'s start.'),
   streambus_archive_backlog_bytes: row('gauge', 'bytes', ['scrape'],
     'Roughly what the last round left for the next one.'),
   streambus_archive_stored_bytes: row('gauge', 'bytes', ['scrape'],

@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AnswerOf, ArchiveAction, ArchiveStatus, RequestOf } from '#core/archive/archive-api.js'
+import { archiveProblemsOf, isSwitchStuck } from '#core/archive/archive-summary.js'
 import { errorTable } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { Api, readManageArchiveResponse, writeManageArchiveRequest } from '#core/wire/protocol/codecs.generated.js'
@@ -129,14 +130,23 @@ export class ArchiveSession {
     }
   }
 
-  private reportProblems({ problems }: ArchiveStatus): void {
+  /** Keeps `watch` from printing the present problems, because the next request solves them. */
+  async ignoreProblems(): Promise<void> {
+    for (const { what } of (await this.status()).problems) this.reported.add(kindOf(what))
+  }
+
+  private reportProblems(archive: ArchiveStatus): void {
+    const problems = isSwitchStuck(archive) ? archiveProblemsOf(archive, 0) : archive.problems
     for (const { severity, what, remedy } of problems) {
-      // A problem stays the same while its counts and ages change.
-      const kind = what.replace(/\d[\d.,]*( (ms|[smhd]|min|\w*B)\b)? ?/g, '')
-      if (!this.reported.has(kind)) notice(this.invocation, `${severity}: ${what} ${remedy}`)
-      this.reported.add(kind)
+      if (!this.reported.has(kindOf(what))) notice(this.invocation, `${severity}: ${what} ${remedy}`)
+      this.reported.add(kindOf(what))
     }
   }
+}
+
+/** A problem stays the same while its counts and ages change. */
+function kindOf(what: string): string {
+  return what.replace(/\d[\d.,]*( (ms|[smhd]|min|\w*B)\b)? ?/g, '')
 }
 
 /** The broker's own remedy follows the first sentence of its message. */

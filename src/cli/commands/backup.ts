@@ -123,7 +123,8 @@ export function verifyBackup(invocation: Invocation, { at }: { at?: PointChoice 
       faults.length === 0
         ? `is intact: ${countOf(records, 'record')}, ${bytesText(totalBytes)}`
         : `is damaged: ${countOf(faults.length, 'fault')}`
-    printSentences(invocation, faults)
+    const remedy = 'Put those objects back from a copy. Otherwise, verify earlier points with --at.'
+    printSentences(invocation, faults.length === 0 ? [] : [...faults, remedy])
     printOutcome(invocation, `${pointText(point)} ${verdict}`, { ...check })
     return faults.length === 0
   })

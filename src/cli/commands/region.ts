@@ -18,7 +18,7 @@ import {
 import { type ArchiveSession, clock, unlessInterrupted, withArchive } from '../archive/archive-session.js'
 import { quoted } from '../command-line.js'
 import type { Invocation } from '../environment.js'
-import { printFacts, printJson, printLine, printOutcome, printTable } from '../output.js'
+import { notice, printFacts, printJson, printLine, printOutcome, printTable } from '../output.js'
 
 /** Returns false if the archive has an error. */
 export async function regionStatus(invocation: Invocation): Promise<boolean> {
@@ -82,8 +82,10 @@ export function hasSwitched({ role, term, peer }: RegionStatus): boolean {
 
 export function switchRegion(invocation: Invocation): Promise<void> {
   return withArchive(invocation, async (session) => {
-    const startMs = clock.nowMs()
+    if (!invocation.isJson) notice(invocation, 'checking that the standby runs')
     await session.ask('switch', {})
+    // The broker answers as soon as it has fenced itself.
+    const startMs = clock.nowMs()
     const { region } = await waitFor(session, 'switching', hasSwitched)
     // This region learns of the new primary a little after that one takes writes.
     const pauseMs = Math.round(clock.nowMs() - startMs)
@@ -100,23 +102,29 @@ export async function promote(invocation: Invocation, options: Approval & { forc
   }
   await withArchive(invocation, async (session) => {
     const archive = await session.status()
-    const { role, followedMs } = archive.region
-    if (role !== 'standby') {
+    const { role, followedMs, peer, change } = archive.region
+    if (role !== 'standby' && change !== 'switch') {
       throw new StreamBusError('ARCHIVE_REFUSED', `this cluster is ${role === 'primary' ? 'the primary' : role}`, {
         remedy: 'Run the command on the standby.',
       })
     }
+    const isHandingOver = change === 'switch' || (followedMs === undefined && peer?.role === 'standby')
     printSentences(invocation, [
-      followedMs === undefined
-        ? 'This standby has not caught up yet.'
-        : `This standby has everything up to ${timeText(followedMs)}. Newer records may be lost.`,
+      isHandingOver
+        ? 'This region has all its records, and calls its switch off.'
+        : followedMs === undefined
+          ? 'This standby has not caught up yet.'
+          : `This standby has everything up to ${timeText(followedMs)}. Newer records may be lost.`,
       `The other region: ${peerText(archive)}.`,
-      'Stop it if you can: it takes writes until it sees the promotion.',
+      isHandingOver
+        ? 'Offsets may leap, in case it has taken writes meanwhile.'
+        : 'Stop it if you can: it takes writes until it sees the promotion.',
     ])
     await approve(invocation, options, 'make this region the primary', archive.region)
     const answer = await session.ask('promote', {})
     const { region } = await waitFor(session, 'taking over', ({ role }) => role === 'primary')
-    const line = `this region is the primary now; records written after ${timeText(answer.followedMs)} may be missing`
+    const loss = isHandingOver ? '' : `; records written after ${timeText(answer.followedMs)} may be missing`
+    const line = `this region is the primary now${loss}`
     printOutcome(invocation, line, { ...region, ...answer, done: true })
   })
 }
@@ -130,10 +138,22 @@ export function rejoin(invocation: Invocation, options: Approval): Promise<void>
     const answer = await session.ask('rejoin', {})
     const { pointName, unsent } = answer
     const commands = [...new Set(unsent.map(({ topic }) => topic))].map((topic) => {
-      const words = ['restore', '--from', url, '--at', pointName, '--topics', topic, '--as', `${topic}-unsent`]
+      const words = [
+        '--server',
+        'PRIMARY',
+        'restore',
+        '--from',
+        url,
+        '--at',
+        pointName,
+        '--topics',
+        topic,
+        '--as',
+        `${topic}-unsent`,
+      ]
       return `  ${invocation.environment.typed} ${words.map(quoted).join(' ')}`
     })
-    const advice = `The unsent records are kept in the point "${pointName}". To read them, run this on the primary:`
+    const advice = `The unsent records are kept in the point "${pointName}". This restores their whole topics:`
     if (commands.length > 0) printSentences(invocation, [advice, ...commands, ''])
     await waitFor(session, 'rejoining', ({ role }) => role === 'standby')
     printOutcome(invocation, 'this region is a standby now', { ...answer, url, done: true })

@@ -49,8 +49,10 @@ async function start(session: ArchiveSession, request: RestoreRequest, options: 
   if (!invocation.isJson) printPlan(plan)
   if (request.replace || request.takeOver) await approve(invocation, options, questionOf(request, plan), plan)
   if (plan.waitMs > 0 && !request.force) plan = await planAfterSilence(session, request, plan.waitMs)
-  // A time could select a newer point by now than the one that was shown.
-  const at: PointChoice | undefined = request.at && 'timeMs' in request.at ? { number: plan.point.number } : request.at
+  // There may be a newer point by now than the one that was shown. Only a takeover should use it.
+  const isSettled = request.at === undefined ? request.takeOver === true : !('timeMs' in request.at)
+  const at: PointChoice | undefined = isSettled ? request.at : { number: plan.point.number }
+  if (request.takeOver) await session.ignoreProblems()
   const started = await session.ask('restore', { ...request, at })
   if (options.wait === false) {
     const line = `the restore has begun; watch it with: ${invocation.typed} restore --wait`

@@ -138,7 +138,7 @@ export async function describeTopic(invocation: Invocation, name: string): Promi
     ['id', uuidToBase64(topic.topicId)],
     ['partitions', topic.partitions.length],
     ['records', `${mayHaveGaps(topic) ? 'up to ' : ''}${countText(recordCountOf(topic))}`],
-    ['size', isTiered ? `${size} on local disks; older records are in the archive` : size],
+    ['size', isTiered ? `${size} on local disks; the archive has any older records` : size],
   ])
   printLine('')
   const heads = [
@@ -184,8 +184,10 @@ function entryText(entry: string, value: string): string {
   return row?.type === 'integer' ? valueText(Number(value), row) : value
 }
 
-function mayHaveGaps({ configs }: TopicDescription): boolean {
-  return isCompacted(configs) || configs['kind'] === 'streams'
+function mayHaveGaps({ configs, partitions }: TopicDescription): boolean {
+  // More offsets than bytes: those have leapt after a restore, or are in the archive.
+  const isSparse = partitions.some((one) => one.highWatermark - one.logStartOffset > Math.max(1e9 - 1, one.sizeBytes))
+  return isCompacted(configs) || configs['kind'] === 'streams' || isSparse
 }
 
 function recordCountOf({ partitions }: TopicDescription): number {

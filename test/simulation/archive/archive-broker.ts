@@ -10,6 +10,7 @@ import { ArchiveNode } from '#workers/archive/archive-node.js'
 import type { ArchiveHost } from '#workers/archive/host.js'
 import { TieredReads } from '#workers/archive/tiered-reads.js'
 import type { ArchiveCluster } from './archive-cluster.js'
+import { followedBy } from '../../../bench/support/followed-by.js'
 import { ModelShard } from './model-shard.js'
 
 const overWire = (value: unknown) => (value === undefined ? undefined : JSON.parse(JSON.stringify(value)))
@@ -123,12 +124,12 @@ export class ArchiveBroker implements ArchiveHost {
   ask(brokerId: number, call: string, args: unknown, timeoutMs: number): Promise<unknown> {
     // Only the status depends on reports.
     if (call === 'report') return Promise.resolve()
-    return this.cluster.brokers[brokerId]!.serve(call, args, timeoutMs).finally(() => this.travel())
+    return followedBy(this.cluster.brokers[brokerId]!.serve(call, args, timeoutMs), () => this.travel())
   }
 
   async coordinate(partitionId: number, api: number, body: Uint8Array): Promise<Uint8Array> {
     await this.travel()
-    return this.cluster.coordinators.send(partitionId, api, body).finally(() => this.travel())
+    return followedBy(this.cluster.coordinators.send(partitionId, api, body), () => this.travel())
   }
 
   async createGroupsTopic(): Promise<void> {

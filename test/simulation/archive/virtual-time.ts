@@ -98,6 +98,6 @@ export class VirtualTime {
       await settled()
       while (this.checks.length > 0 && this.failure === undefined) await this.checks.shift()!()
     }
-    if (this.failure !== undefined) throw this.failure
+    if (this.failure !== undefined) throw this.failure as Error
   }
 }

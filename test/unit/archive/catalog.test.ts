@@ -3,12 +3,14 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
+import { archiveProblemsOf } from '#core/archive/archive-summary.js'
 import { emptyEntry, trimmed } from '#core/archive/catalog.js'
 import { maxDeletedTopics, nextDeleted } from '#core/archive/next-catalog.js'
 import { catalogOf, pointDocumentOf } from '#core/archive/point-format.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { EndingTransactions } from '#core/coordinators/transaction/ending-transactions.js'
 import { sealBatches, unseal } from '#workers/archive/blob-format.js'
+import { shapeOf } from '#workers/archive/topic-copies.js'
 
 const row = (index) => ({
   name: `objects/${index}-a`,
@@ -110,5 +112,28 @@ describe("a coordinator's hold", () => {
     finish()
     take(1000)
     expect([seen.at(-1), endings.release(7)]).to.deep.equal(['later', false])
+  })
+})
+
+describe('another region', () => {
+  it('gets as many copies as it can hold, and three of a topic from a cluster that had no room for them', () => {
+    const copiesOf = (brokers, replicationFactor, isInSmallCluster) => {
+      const image = { cluster: {}, brokers: Array(brokers).fill({}) }
+      return shapeOf(image, { replicationFactor, isInSmallCluster, configs: {}, partitions: [] }).replicationFactor
+    }
+    const copies = [copiesOf(1, 3, false), copiesOf(3, 1, true), copiesOf(3, 1, false), copiesOf(3, 5, false)]
+    expect(copies).to.deep.equal([1, 3, 1, 3])
+  })
+
+  it('is a problem if it is silent after a switch, or does not follow', () => {
+    const problemOf = (role, peer) => {
+      const status = { problems: [], nowMs: 40_000, intervalMs: 10_000, region: { role, term: 2, peer } }
+      return archiveProblemsOf(status, 0)[0]?.remedy
+    }
+    expect(problemOf('standby', { role: 'standby', term: 1, seenMs: 0 })).to.contain('promote --force')
+    expect(problemOf('standby', { role: 'standby', term: 1, seenMs: 35_000 })).to.equal(undefined)
+    expect(problemOf('fenced', { role: 'primary', term: 3, seenMs: 0 })).to.contain('region rejoin')
+    expect(problemOf('primary', { role: 'fenced', term: 1, seenMs: 0 })).to.contain('region rejoin')
+    expect(problemOf('primary', { role: 'standby', term: 2, seenMs: 0 })).to.equal(undefined)
   })
 })

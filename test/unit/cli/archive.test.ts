@@ -151,7 +151,7 @@ describe('the commands of the archive', () => {
     fake.statuses = [fenced, fenced, standby].map((region) => ({ region }))
     expect((await fake.run('region rejoin --yes')).stdout)
       .to.match(/orders +1 +40 +42/)
-      .and.contain('streambus restore --from file:///mnt/backup --at unsent --topics orders --as orders-unsent')
+      .and.contain('--server PRIMARY restore --from file:///mnt/backup --at unsent --topics orders --as orders-unsent')
   })
 
   describe('region drill', () => {

@@ -62,6 +62,13 @@ const fileSystem = (type: number, freeBytes = 50 * GiB) => ({
 const found = (findings: readonly Finding[], check: string) => findings.find((finding) => finding.check === check)!
 
 describe('doctor', function () {
+  it('warns of an archive on the disk of the data folder', () => {
+    const probes = { fileSystem: (path) => ({ ...healthy.fileSystem(path), device: Number(path.startsWith('/mnt')) }) }
+    const statusOf = (archiveUrl) => found(disk(probes, { ...config, archiveUrl }), 'archive')?.status
+    const urls = ['/backup', '/mnt/backup', 's3://bucket/prod?region=eu-west-1']
+    expect(urls.map(statusOf)).to.deep.equal(['warn', undefined, undefined])
+  })
+
   it('has nothing to say against a healthy machine', async () => {
     const findings = await examine(healthy, undefined, { servers: ['127.0.0.1:9400'] }, { STREAMBUS_PORT: '1' })
     expect(findings.filter(({ status }) => status !== 'ok')).to.deep.equal([])
