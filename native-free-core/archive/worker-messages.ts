@@ -30,6 +30,7 @@ export interface ArchiveSettings {
   /** Absolute. */
   readonly dataFolder: string
   readonly holder: Holder
+  readonly key: Uint8Array | undefined
   readonly image: SharedArrayBuffer
   readonly clock?: SharedArrayBuffer
 }

@@ -1,6 +1,6 @@
 /**
  * Every rule that a configuration and its files must meet. The start, `config check` and `doctor` run this one list.
- * Runs on: main, the command line. Touches: the files of certificates and tokens.
+ * Runs on: main, the command line. Touches: the files of certificates, tokens and keys.
  */
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -10,6 +10,7 @@ import { checkFrontEnd } from './gateway/front-end-rule.js'
 import { ConfigError } from './config/config-problems.js'
 import { checkListener } from './config/listener-rule.js'
 import { type Log, silentLog } from './process/log-sink.js'
+import { archiveKeyOf } from './security/archive-key.js'
 import { loopbackWarningOf } from './security/loopback-warning.js'
 import { Security } from './security/security.js'
 
@@ -34,6 +35,7 @@ const rules: readonly (readonly [check: string, rule: (config: BrokerConfig) => 
   ['configuration', (config) => (config.clusterPeers.length > 0 ? checkClusterConfig(config) : undefined)],
   ['configuration', checkKafkaAddresses],
   ['configuration', checkPortsDiffer],
+  ['configuration', (config) => void archiveKeyOf(config)],
   ['front end', checkFrontEnd],
 ]
 

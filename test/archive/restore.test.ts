@@ -201,6 +201,10 @@ describe('a restore', () => {
     expect(faults).to.deep.equal([
       `frail-0: objects/${name} in ${stage.folder}/one-archive is damaged: its hash does not match`,
     ])
+    await one.manage('restore', { topics: ['frail'], replace: true, at: { number } })
+    await one.problem(/is damaged.*keep frail as it is/)
+    await one.manage('cancelRestore')
+    expect(await one.read('frail')).to.deep.equal([[0, 'a frail record']])
     await one.manage('restore', { topics: ['frail'], as: 'dropped', at: { number } })
     await one.problem(/dropped-0 can't be filled: .* is damaged/)
     await one.manage('cancelRestore')

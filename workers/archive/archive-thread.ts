@@ -18,7 +18,6 @@ import { openBrokerClock } from '../shared/broker-clock.js'
 import { ArchiveNode } from './archive-node.js'
 import { ChunkCache } from './chunk-cache.js'
 import type { ArchiveClock, ArchiveHost } from './host.js'
-import { readArchiveKey } from './key-file.js'
 import { type Rings, ShardLogs } from './shard-logs.js'
 import { openStore } from './stores/open-store.js'
 import { TieredReads } from './tiered-reads.js'
@@ -44,7 +43,6 @@ export class ArchiveThread implements ArchiveHost {
   private leads = false
   private isReviewDue = false
 
-  /** Throws INVALID_CONFIG for a bad key file. */
   constructor(settings: messages.ArchiveSettings & Rings, port: MessagePort) {
     const { config, dataFolder } = settings
     const clock = openBrokerClock(settings.clock)
@@ -52,7 +50,7 @@ export class ArchiveThread implements ArchiveHost {
     this.port = port
     this.holder = settings.holder
     this.current = MetadataImage.parse(new Uint8Array(settings.image))
-    this.key = config.archiveKeyFile === '' ? undefined : readArchiveKey(config.archiveKeyFile)
+    this.key = settings.key
     this.clock = {
       timeMs: () => clock.timeMs(),
       trustedMs: () => clock.forExpiry(clock.timeMs()),

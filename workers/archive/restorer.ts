@@ -1,12 +1,14 @@
 /**
  * Carries out the restore that the metadata holds. Every step can be repeated, so any archivist continues it:
  *
- *   delete what is replaced -> create -> a point adopts the chunks -> fill and leap -> groups' offsets -> open
+ *   check, delete what is replaced -> create -> a point adopts the chunks -> fill, leap -> groups' offsets -> open
  *
  * Runs on: the archivist. Touches: the metadata, the stores (reads), the archive workers of all brokers.
  */
-import { type CatalogTopic, type StoredCatalog, storedTopicOf } from '#core/archive/catalog.js'
+import { type CatalogTopic, type Row, type StoredCatalog, storedTopicOf } from '#core/archive/catalog.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
+import { isTiered } from '#core/base/config/topic-config.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { RestoreJob } from '#core/cluster/metadata/archive-image.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { Archives, Place } from './archives.js'
@@ -20,12 +22,15 @@ import type { Rounds } from './rounds.js'
 import { eachOf } from './tasks.js'
 import { creationOf, type FillOutcome, fillOnce, followStarts } from './topic-copies.js'
 
+const placeOf = ({ from }: RestoreJob): Place => (from === undefined ? 'own' : { url: from })
+
 export class Restorer {
   /** Of the running restore. */
   outcome: FillOutcome | undefined
   private readonly host: ArchiveHost
   private readonly archives: Archives
   private readonly rounds: Rounds
+  private checked = { revision: -1, entries: new WeakSet<object>() }
   private leaps = { revision: -1, byTopic: new Map<Uuid, Leap>() }
 
   constructor(host: ArchiveHost, archives: Archives, rounds: Rounds) {
@@ -40,7 +45,7 @@ export class Restorer {
     const [job, archiveRevision] = [host.image().archive?.restore, revisionOf(host)]
     if (job?.isCreated !== true) this.outcome = undefined
     if (job === undefined) return false
-    const place: Place = job.from === undefined ? 'own' : { url: job.from }
+    const place = placeOf(job)
     const repository = this.archives.at(place)
     const catalog = await repository.catalog(job.point.name)
     if (job.isCreated !== true) return this.create(job, catalog, archiveRevision)
@@ -73,6 +78,8 @@ export class Restorer {
     const { host } = this
     const liveOf = (source: CatalogTopic): TopicImage | undefined => host.image().topicByName(job.as ?? source.name)
     const sources = sourcesOf(catalog, job).filter((source) => liveOf(source)?.archive?.state !== 'restoring')
+    const replacing = sources.filter((source) => job.replace && liveOf(source) !== undefined)
+    if (!(await this.areReadable(job, replacing, archiveRevision))) return true
     await eachOf(sources, 32, async (source) => {
       const live = liveOf(source)
       if (live !== undefined && !job.replace && live.archive?.state !== 'deleting') {
@@ -94,6 +101,37 @@ export class Restorer {
     })
     await changePlan(host, archiveRevision, { restore: { ...job, isCreated: true } })
     return true
+  }
+
+  /**
+   * A topic's last point shares its objects with earlier ones, so the topic may be the only good copy. Throws unless
+   * they can be read. Returns false if the restore has been cancelled meanwhile.
+   */
+  private async areReadable(job: RestoreJob, sources: readonly CatalogTopic[], revision: number): Promise<boolean> {
+    const { objects } = this.archives.at(placeOf(job))
+    if (this.checked.revision !== revision) this.checked = { revision, entries: new WeakSet() }
+    const { entries } = this.checked
+    const check = async (row: Row, isAdopted: boolean): Promise<void> => {
+      if (revisionOf(this.host) !== revision) return
+      // A tiered chunk was read back after its upload, and there may be terabytes of them.
+      const isThere = isAdopted && (await objects.store.get(row.name, { position: 0, sizeBytes: 1 })) !== undefined
+      if (!isThere) await objects.sealed(row)
+    }
+    for (const { name, configs, partitions } of sources) {
+      const adopts = job.from === undefined && isTiered(configs)
+      try {
+        for (const entry of partitions.filter((one) => !entries.has(one))) {
+          await eachOf(objects.chunks(entry, entry.start), 4, (row) => check(row, adopts))
+          await eachOf(entry.tail, 4, (row) => check(row, false))
+          entries.add(entry)
+        }
+      } catch (error) {
+        if (!StreamBusError.is(error) || error.name !== 'ARCHIVE_DAMAGED') throw error
+        const remedy = `Put that object back, or keep ${job.as ?? name} as it is with \`streambus restore --cancel\`.`
+        throw new StreamBusError(error.name, error.message, { remedy })
+      }
+    }
+    return revisionOf(this.host) === revision
   }
 
   /** Until a noted point has a new topic, its chunks could be swept, and the topic it replaces is not on record. */

@@ -21,6 +21,7 @@ import type { BaseServices } from '#core/frontend/requests/front-end-services.js
 import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { ClusterMember } from '../cluster/cluster-member.js'
 import type { Log } from '../process/log-sink.js'
+import { archiveKeyOf } from '../security/archive-key.js'
 import type { FrontEndWorker, WorkerFleet } from './worker-fleet.js'
 
 export interface ArchiveProxyOptions {
@@ -47,6 +48,7 @@ export class ArchiveProxy {
   private readonly options: ArchiveProxyOptions
   private readonly startedMs = Date.now()
   private worker: FrontEndWorker | undefined
+  private readonly key: Uint8Array | undefined
   private calls: PortCalls<messages.WorkerCall, messages.MainTask> | undefined
   /** Set once the broker serves. */
   private services: BaseServices | undefined
@@ -58,6 +60,7 @@ export class ArchiveProxy {
 
   constructor(options: ArchiveProxyOptions) {
     this.options = options
+    this.key = archiveKeyOf(options.config)
     options.member?.peers.handle(subject, (call) => this.callWorker(call as messages.WorkerCall))
   }
 
@@ -151,7 +154,13 @@ export class ArchiveProxy {
   private spawn(): Promise<void> {
     const { fleet, member, config, dataFolder } = this.options
     const holder = { brokerId: config.brokerId, storageId: member?.forFleet.storageId ?? '' }
-    const settings: messages.ArchiveSettings = { config, dataFolder, holder, image: this.options.image().share() }
+    const settings: messages.ArchiveSettings = {
+      config,
+      dataFolder,
+      holder,
+      key: this.key,
+      image: this.options.image().share(),
+    }
     return new Promise((resolve, reject) => {
       const calls = new PortCalls<messages.WorkerCall, messages.MainTask>(
         (message) => worker.post(message),

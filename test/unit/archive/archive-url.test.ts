@@ -10,7 +10,7 @@ import { type BucketLocation, bucketUrlOf, parseArchiveUrl } from '#core/archive
 import { readOptions } from '#src/broker/config/config-layers.js'
 import type { ConfigError } from '#src/broker/config/config-problems.js'
 import { loadConfig } from '#src/broker/config/load-config.js'
-import { readArchiveKey } from '#workers/archive/key-file.js'
+import { readArchiveKey } from '#src/broker/security/archive-key.js'
 import { addressOf } from '#workers/archive/stores/s3-address.js'
 import { savedForms } from '../../support/saved-text.js'
 import { failureOf } from '../../support/store-contract.js'

@@ -1,8 +1,9 @@
 /**
  * Reads the key that encrypts the archive from archiveKeyFile. No message shows the file's content.
- * Runs on: the archive worker, at its start. Touches: that file.
+ * Runs on: main, the command line. Touches: that file.
  */
 import { closeSync, openSync, readSync } from 'node:fs'
+import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { settingsText } from '#core/base/text/text-reader.js'
 
@@ -62,4 +63,8 @@ function readStart(path: string): Uint8Array {
   } finally {
     closeSync(file)
   }
+}
+
+export function archiveKeyOf({ archiveKeyFile }: BrokerConfig): Uint8Array | undefined {
+  return archiveKeyFile === '' ? undefined : readArchiveKey(archiveKeyFile)
 }
