@@ -216,6 +216,7 @@ describe('a restore', () => {
         'TOPIC_RESTORING',
       )
     }
+    expect(await failureOf(one.read('mended', { signal: AbortSignal.timeout(300) }))).to.match(/abort|timeout/i)
     await one.close()
     writeFileSync(`${folder}/${name}`, sound)
     one = await stage.start('one')

@@ -66,7 +66,7 @@ export class Standby {
     }
     if (isNewer)
       return staged === undefined && this.first?.isDone !== true
-        ? this.copyFirst(whole, revision)
+        ? this.copyFirst(whole, region, revision)
         : this.stage(whole, region, revision)
     if (isPending || staged === undefined || staged.isOwn === true) return false
     if (peer?.number === staged.number) this.followedMs = peer.currentMs
@@ -76,16 +76,22 @@ export class Standby {
   }
 
   /** The newest whole point, unless it is from before this region last was the primary. */
-  private async followedPoint(peer: PointLink, { term }: RegionImage): Promise<PointLink | undefined> {
-    if (peer.lastWhole < peer.horizon) return undefined
+  private async followedPoint(peer: PointLink, { term, firstPoint = 0 }: RegionImage): Promise<PointLink | undefined> {
+    if (peer.lastWhole < Math.max(peer.horizon, firstPoint)) return undefined
     const whole = peer.isWhole ? peer : await this.archives.at('peer').link(peer, peer.lastWhole)
     // The other region has called its switch off.
     const isRevoked = whole.region.isLast === true && peer.region.role === 'primary'
     return whole.region.term >= term && !isRevoked ? whole : undefined
   }
 
-  private async copyFirst(whole: PointLink, revision: number): Promise<boolean> {
-    const first = (this.first ??= { catalog: await this.archives.at('peer').catalog(whole.name), isDone: false })
+  private async copyFirst(whole: PointLink, region: RegionImage, revision: number): Promise<boolean> {
+    if (this.first === undefined) {
+      const catalog = await this.archives.at('peer').catalog(whole.name)
+      await changePlan(this.host, revision, { region: { ...region, firstPoint: whole.number } })
+      this.first = { catalog, isDone: false }
+      return true
+    }
+    const { first } = this
     const isMoving = await this.apply('peer', first.catalog, revision)
     first.isDone = this.outcome === undefined
     // The primary may have given up the point meanwhile.

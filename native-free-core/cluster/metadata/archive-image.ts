@@ -42,6 +42,8 @@ export interface RegionImage {
    * point of the other region, or the last one of this region after a switch.
    */
   readonly staged?: (PointRef & { readonly isOwn?: boolean }) | undefined
+  /** On a standby: its first copy may have reached this point, so no earlier one may be staged. */
+  readonly firstPoint?: number | undefined
   /** On a promoted cluster: the point of the other region at which the two histories part. */
   readonly fork?: { readonly number: number; readonly isLossy: boolean } | undefined
 }

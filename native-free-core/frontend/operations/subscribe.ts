@@ -108,6 +108,9 @@ export async function addSubscription(
 ): Promise<Subscribed> {
   const { subscriptionId: id, partitionId, creditBytes, isAutomatic = false, label } = request
   const place = services.admission.admitToPartition(caller, 'Subscribe', partitionId)
+  // Its present end would pass for the topic's end.
+  if (place.topic.archive?.state === 'restoring')
+    throw new StreamBusError('TOPIC_RESTORING', `topic ${place.topic.name} is being restored`)
   checkCredit(services, creditBytes, 0)
   refuseSubscription(services, caller, id)
   const state = await (place.partition.setId === undefined

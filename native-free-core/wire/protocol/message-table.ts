@@ -527,7 +527,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       logStartOffset,
     ],
     errors: ['UNKNOWN_TOPIC_ID', 'OFFSET_OUT_OF_RANGE', 'SUBSCRIPTION_EXISTS', 'INVALID_CREDIT',
-      'THROTTLING_QUOTA_EXCEEDED', ...noLeader],
+      'TOPIC_RESTORING', 'THROTTLING_QUOTA_EXCEEDED', ...noLeader],
   },
   Unsubscribe: {
     api: 13, kind: 'request', since: 1, operation: 'none', resource: 'none',
@@ -990,7 +990,7 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
       logStartOffset,
     ],
     errors: ['INVALID_FILTER', 'UNKNOWN_TOPIC_ID', 'OFFSET_OUT_OF_RANGE', 'SUBSCRIPTION_EXISTS', 'INVALID_CREDIT',
-      'THROTTLING_QUOTA_EXCEEDED', ...noLeader],
+      'TOPIC_RESTORING', 'THROTTLING_QUOTA_EXCEEDED', ...noLeader],
   },
   GetKey: {
     api: 110, kind: 'request', since: 3, operation: 'read', resource: 'topic',

@@ -90,6 +90,7 @@ export class CopyJudge {
     // A known gap: if a cluster is lost before its successor can know of a restore's leap, that leap is repeated.
     const { openedEnd } = highest.log
     const isUnrecorded = openedEnd > knownEnd || (openedEnd > 0 && !this.isRecorded(highest.log))
+    if (isUnrecorded) this.ledger.highest.delete(log.label)
     this.time.require(isUnrecorded || log.end >= highest.end, () => `${what} uses offset ${log.end} a second time`)
   }
 
