@@ -17,9 +17,10 @@ export async function measureStandby(stage: Stage, seconds: number): Promise<Fig
     stage.startBroker({ name, url: stage.url(name), environment: { STREAMBUS_PEER_ARCHIVE_URL: stage.url(peer) } })
   const [primary, standby] = await Promise.all([start('east', 'west'), start('west', 'east')])
   await primary.client.admin().createTopic({ name: topic })
+  const createdMs = Date.now()
   await primary.backUp()
   await standby.ask('follow', {})
-  await until('the first copy', async () => (await standby.status()).region.followedMs !== undefined)
+  await until('the first copy', async () => ((await standby.status()).region.followedMs ?? 0) >= createdMs)
   const { p50Ms, p99Ms } = latencyOf(await lagsMs(primary, standby, seconds))
   return { lagP50: p50Ms / intervalMs, lagP99: p99Ms / intervalMs, pauseMs: await switchPauseMs(primary, standby) }
 }

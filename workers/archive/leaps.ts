@@ -3,7 +3,8 @@
  * skip new records. So it ends beyond the last topic of that name: just beyond it if that topic's true end is known.
  * Runs on: the archivist. Touches: the stores (reads).
  */
-import { type Catalog, type CatalogTopic, isKept } from '#core/archive/catalog.js'
+import { type Catalog, type CatalogTopic, isKept, type PointHead } from '#core/archive/catalog.js'
+import { regionOf } from '#core/cluster/metadata/archive-image.js'
 import type { Archives } from './archives.js'
 import type { ArchiveHost } from './host.js'
 import { longLeap } from './topic-copies.js'
@@ -59,12 +60,18 @@ export class Leaps {
     const { own } = this
     const deleted = own?.deleted.findLast((one) => one.name === name && isKept(own.head, one.point))
     const present = own && named(own, name)
-    if (own === undefined || present !== undefined || deleted === undefined) return present
+    if (own === undefined) return undefined
+    if (present !== undefined || deleted === undefined) return this.asKnown(own.head, present)
     const repository = this.archives.at('own')
     const { head, topics } = await repository.catalog((await repository.link(own.head, deleted.point)).name)
-    const topic = topics.get(deleted.topicId)
-    // A standby has closed only its copy. The primary's topic may have gone further.
-    return topic && head.region.role !== 'primary' ? { ...topic, state: 'open' } : topic
+    return this.asKnown(head, topics.get(deleted.topicId))
+  }
+
+  /** Closing a topic fixes its end only while this cluster stays the primary. Another one may have gone further. */
+  private asKnown({ clusterId, region }: PointHead, topic: CatalogTopic | undefined): CatalogTopic | undefined {
+    const image = this.host.image()
+    const isOurs = clusterId === image.clusterId && region.role === 'primary' && region.term === regionOf(image).term
+    return topic && !isOurs ? { ...topic, state: 'open' } : topic
   }
 }
 

@@ -39,6 +39,7 @@ export class CopyJudge {
   private readonly time: VirtualTime
   private readonly ledger: Ledger
   private readonly points: PointJudge
+  private readonly unrecorded = new Set<ModelLog>()
 
   constructor(time: VirtualTime, ledger: Ledger, points: PointJudge) {
     this.time = time
@@ -90,8 +91,9 @@ export class CopyJudge {
     // A known gap: if a cluster is lost before its successor can know of a restore's leap, that leap is repeated.
     const { openedEnd } = highest.log
     const isUnrecorded = openedEnd > knownEnd || (openedEnd > 0 && !this.isRecorded(highest.log))
-    if (isUnrecorded) this.ledger.highest.delete(log.label)
-    this.time.require(isUnrecorded || log.end >= highest.end, () => `${what} uses offset ${log.end} a second time`)
+    if (isUnrecorded) this.unrecorded.add(highest.log)
+    if (this.unrecorded.has(highest.log)) return
+    this.time.require(log.end >= highest.end, () => `${what} uses offset ${log.end} a second time`)
   }
 
   /** Whether a point that a successor could find has the log's leap. */
