@@ -235,7 +235,7 @@ describe('bad input', function () {
       ],
       [
         ['topic', 'create', 't', '--config', '__proto__=1'],
-        ['"__proto__"', 'The entries are cleanup.policy'],
+        ['"__proto__"', 'The entries are backup.enable, cleanup.policy'],
       ],
       [
         ['topic', 'alter', 'orders'],
