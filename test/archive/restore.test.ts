@@ -209,19 +209,19 @@ describe('a restore', () => {
     await one.problem(/dropped-0 can't be filled: .* is damaged/)
     await one.manage('cancelRestore')
     expect(one.broker.image().topicByName('dropped')).to.equal(undefined)
-    await one.manage('restore', { topics: ['frail'], as: 'mended', at: { number } })
-    await one.problem(/mended-0 can't be filled/)
+    await one.manage('restore', { topics: ['frail'], as: 'repaired', at: { number } })
+    await one.problem(/repaired-0 can't be filled/)
     for (const method of ['GET', 'POST']) {
-      expect((await one.stream(method, 'mended/records', method === 'POST' ? 'x' : undefined)).text).to.contain(
+      expect((await one.stream(method, 'repaired/records', method === 'POST' ? 'x' : undefined)).text).to.contain(
         'TOPIC_RESTORING',
       )
     }
-    expect(await failureOf(one.read('mended', { signal: AbortSignal.timeout(300) }))).to.match(/abort|timeout/i)
+    expect(await failureOf(one.read('repaired', { signal: AbortSignal.timeout(300) }))).to.match(/abort|timeout/i)
     await one.close()
     writeFileSync(`${folder}/${name}`, sound)
     one = await stage.start('one')
     await until(() => one.status().restore === undefined)
-    expect(await one.read('mended')).to.deep.equal([[0, 'a frail record']])
+    expect(await one.read('repaired')).to.deep.equal([[0, 'a frail record']])
   })
 })
 
