@@ -51,11 +51,6 @@ const uploads: Readonly<Record<string, Canary>> = {
   }),
   'lost-ends-are-not-noticed': around(PartitionUpload, 'hasDiverged', async () => false),
   'only-the-last-checksum-is-compared': around(PartitionUpload, 'isEndReplaced', async () => false),
-  'new-records-at-archived-offsets-are-trimmed': around(
-    ShardArchive,
-    'archivedEnd',
-    (_archive, real, partition: object) => real({ ...partition, log: { endOfEpoch: () => Infinity } }),
-  ),
   'uploads-are-not-read-back': around(Objects, 'putAs', (objects, _real, name, sealed) =>
     objects.store.put(name, sealed),
   ),

@@ -9,8 +9,10 @@ import { maxDeletedTopics, nextDeleted } from '#core/archive/next-catalog.js'
 import { catalogOf, pointDocumentOf } from '#core/archive/point-format.js'
 import { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { EndingTransactions } from '#core/coordinators/transaction/ending-transactions.js'
+import { LeaderEpochs } from '#core/storage/log/leader-epoch-checkpoint.js'
 import { sealBatches, unseal } from '#workers/archive/blob-format.js'
 import { shapeOf } from '#workers/archive/topic-copies.js'
+import { ShardArchive } from '#workers/shard/shard-archive.js'
 
 const row = (index) => ({
   name: `objects/${index}-a`,
@@ -135,5 +137,19 @@ describe('another region', () => {
     expect(problemOf('fenced', { role: 'primary', term: 3, seenMs: 0 })).to.contain('region rejoin')
     expect(problemOf('primary', { role: 'fenced', term: 1, seenMs: 0 })).to.contain('region rejoin')
     expect(problemOf('primary', { role: 'standby', term: 2, seenMs: 0 })).to.equal(undefined)
+  })
+})
+
+describe('a tiered log that has lost its end', () => {
+  it('keeps the records that a later leader wrote at archived offsets', () => {
+    const archive = new ShardArchive({ steadyMs: 0 })
+    const epochs = new LeaderEpochs([{ epoch: 3, startOffset: 0 }])
+    const log = { endOfEpoch: (epoch) => epochs.endOf(epoch) }
+    const replica = { archiveStart: 0, highWatermark: 120 }
+    const partition = { identity: { partitionId: 7 }, config: { isTiered: true }, replica, log }
+    archive.receive({ kind: 'archivedEnds', ends: [[7, 100, 3]] })
+    expect(archive.allowedStart(partition, 120)).to.equal(100)
+    epochs.assign(4, 60)
+    expect(archive.allowedStart(partition, 120)).to.equal(60)
   })
 })
