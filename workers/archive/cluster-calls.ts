@@ -22,6 +22,8 @@ export type ResultOf<Name extends CallName> = Awaited<ReturnType<BrokerCalls[Nam
 
 export interface Answers<Result> {
   readonly results: readonly Result[]
+  /** Who gave each result. */
+  readonly brokerIds: readonly number[]
   /** Of the brokers that refused. One that is down has none: other brokers lead its partitions soon. */
   readonly problems: readonly ArchiveProblem[]
 }
@@ -33,10 +35,12 @@ export async function askAll<Name extends CallName>(
   timeoutMs: number,
 ): Promise<Answers<ResultOf<Name>>> {
   const results: ResultOf<Name>[] = []
+  const brokerIds: number[] = []
   const problems: ArchiveProblem[] = []
   const askOne = async ({ brokerId }: { readonly brokerId: number }): Promise<void> => {
     try {
       results.push((await host.ask(brokerId, name, args, timeoutMs)) as ResultOf<Name>)
+      brokerIds.push(brokerId)
     } catch (error) {
       const isAway = ['NETWORK_EXCEPTION', 'SHUTTING_DOWN', 'STARTING'].includes(StreamBusError.from(error).name)
       if (!isAway) problems.push(problemOf(`Broker ${brokerId} can't use the archive`, error))
@@ -44,7 +48,7 @@ export async function askAll<Name extends CallName>(
   }
   const { brokers, cluster } = host.image()
   await Promise.all((cluster === undefined ? [host.config] : brokers).map(askOne))
-  return { results, problems }
+  return { results, brokerIds, problems }
 }
 
 export async function askCoordinator<Name extends MessageName>(

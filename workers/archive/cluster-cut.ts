@@ -10,6 +10,7 @@ import { isArchived } from '#core/archive/catalog.js'
 import { maxHoldMs } from '#core/threads/mailbox/archive-messages.js'
 import { askAll, askCoordinator } from './cluster-calls.js'
 import type { ArchiveHost } from './host.js'
+import type { CutCall } from './uploader.js'
 
 export interface CutOptions {
   readonly roundId: string
@@ -22,6 +23,8 @@ export interface CutOutcome {
   /** The hold has lasted, and no partition was added or removed meanwhile. */
   readonly isConsistent: boolean
   readonly holdMs: number
+  /** The brokers that had cut their groups before any records were cut. Another one may have done so afterwards. */
+  readonly punctualIds: readonly number[]
 }
 
 const cutTimeoutMs = 5000
@@ -40,18 +43,25 @@ export class ClusterCut {
     const isHeld = await this.hold(id, endsAll)
     // Without the hold, the point still advances tiering.
     if (!isHeld) void this.release(id)
-    await this.cut({ roundId, syncs, endsAll }, ['groups', 'records'])
+    const punctualIds = await this.cut({ roundId, syncs, endsAll }, 'groups', 'records')
     const hasLasted = isHeld && (await this.release(id))
     const holdMs = this.coordinators().length === 0 ? 0 : Math.min(maxHoldMs, host.clock.steadyMs() - startMs)
-    return { isConsistent: hasLasted && before === this.partitionsText(), holdMs }
+    return { isConsistent: hasLasted && before === this.partitionsText(), holdMs, punctualIds }
   }
 
   hold(id: number, endsAll: boolean): Promise<boolean> {
     return this.allConfirm((one) => askCoordinator(this.host, one, 'hold', { id, forMs: maxHoldMs, endsAll }))
   }
 
-  async cut({ roundId, syncs }: CutOptions, phases: readonly ('groups' | 'records')[]): Promise<void> {
-    for (const phase of phases) await askAll(this.host, 'cut', { roundId, phase, syncs }, cutTimeoutMs)
+  /** Returns the brokers that have finished the first phase in time. */
+  async cut(
+    { roundId, syncs }: CutOptions,
+    first: CutCall['phase'],
+    second: CutCall['phase'],
+  ): Promise<readonly number[]> {
+    const { brokerIds } = await askAll(this.host, 'cut', { roundId, phase: first, syncs }, cutTimeoutMs)
+    await askAll(this.host, 'cut', { roundId, phase: second, syncs }, cutTimeoutMs)
+    return brokerIds
   }
 
   release(id: number): Promise<boolean> {

@@ -87,11 +87,14 @@ export class PointWriter {
       .topics.flatMap(({ topicId, archive }) => (archive?.state === 'restoring' ? topicId : []))
     const timeMs = host.clock.timeMs()
     const syncs = wishes.isForced === true || isFenced || isDeleting
-    const { isConsistent, holdMs } = await this.cut.run({ roundId, syncs, endsAll: isFenced })
+    const { isConsistent, holdMs, punctualIds } = await this.cut.run({ roundId, syncs, endsAll: isFenced })
     const call = { roundId, parent: opened.noted?.name ?? '', number: (opened.noted?.head.number ?? -1) + 1, timeMs }
     const uploads = await askAll(host, 'upload', call, uploadTimeoutMs)
     const all = uploads.results.flatMap(({ partitions }) => partitions)
     const results = new Map(all.map((result): [number, PartitionResult] => [result.partitionId, result]))
+    const isOrdered = uploads.results.every(
+      ({ partitions }, index) => partitions.length === 0 || punctualIds.includes(uploads.brokerIds[index]!),
+    )
     const isShort = all.some((result) => result.isShort)
     const isClosed = isFenced && all.every((result) => result.isClosed)
     // Transactions are aborted before the cut, so a partition that was still open then may have got another one.
@@ -103,7 +106,7 @@ export class PointWriter {
       results,
       wasClosed,
       restoring,
-      isConsistent: isConsistent && !all.some((one) => one.isUnheld),
+      isConsistent: isConsistent && isOrdered && !all.some((one) => one.isUnheld),
     }
     const catalog = await this.commit(round, wishes)
     this.closedRevision = isClosed && catalog.head.isWhole ? revision : -1

@@ -11,6 +11,7 @@ import type { ArchiveHost } from '#workers/archive/host.js'
 import { TieredReads } from '#workers/archive/tiered-reads.js'
 import type { ArchiveCluster } from './archive-cluster.js'
 import { followedBy } from '../../../bench/support/followed-by.js'
+import { ModelCache } from './model-cache.js'
 import { ModelShard } from './model-shard.js'
 
 const overWire = (value: unknown) => (value === undefined ? undefined : JSON.parse(JSON.stringify(value)))
@@ -24,12 +25,15 @@ export class ArchiveBroker implements ArchiveHost {
   readonly key = undefined
   readonly logs: ModelShard
   readonly node: ArchiveNode
+  readonly cache = new ModelCache(this)
   isUp = true
   /** Whether it takes itself for the leader of the metadata. */
   leads = false
   lagsUntilMs = 0
   /** Its archive worker gets no answers until then. */
   frozenUntilMs = 0
+  /** It freezes when the next call of this name arrives. */
+  freezesAt = ''
   private readonly current: MetadataImage
   /** Calls of other brokers, which fail if this one crashes. */
   private readonly serving = new Set<(error: unknown) => void>()
@@ -48,7 +52,7 @@ export class ArchiveBroker implements ArchiveHost {
     }
     this.logs = new ModelShard(this)
     this.node = new ArchiveNode(this)
-    const tiers = new TieredReads(this, this.node.archives, undefined as never)
+    const tiers = new TieredReads(this, this.node.archives, this.cache as never)
     this.node.onCatalog = (catalog) => (tiers.catalog = catalog)
     this.logs.archive.send = (question) => void tiers.answer(question)
   }
@@ -78,10 +82,15 @@ export class ArchiveBroker implements ArchiveHost {
   }
 
   serve(call: string, args: unknown, timeoutMs: number): Promise<unknown> {
+    const { time } = this.cluster
     if (!this.isUp) return Promise.reject(unreachable())
+    if (call === this.freezesAt && time.hasFaults) {
+      this.freezesAt = ''
+      this.frozenUntilMs = time.nowMs + time.random.between(5000, 6000)
+    }
     return new Promise((resolve, reject) => {
       this.serving.add(reject)
-      this.cluster.time.after(timeoutMs, () => this.serving.delete(reject) && reject(unreachable()))
+      time.after(timeoutMs, () => this.serving.delete(reject) && reject(unreachable()))
       this.travel()
         .then(() => this.node.serve(call, overWire(args)))
         .then((result) => resolve(overWire(result)), reject)
@@ -138,8 +147,9 @@ export class ArchiveBroker implements ArchiveHost {
   }
 
   openStore(url: string) {
-    return this.cluster.stores.get(url)!.client(async () => {
+    return this.cluster.stores.get(url)!.client(async (request) => {
       await this.travel()
+      if (request.startsWith(this.cluster.slowRequests)) await this.pause(this.cluster.time.random.between(500, 3000))
       if (url === this.cluster.unreachableUrl) throw new StreamBusError('ARCHIVE_UNAVAILABLE', `${url} is out of reach`)
     })
   }

@@ -4,6 +4,9 @@
  */
 import { EndingTransactions } from '#core/coordinators/transaction/ending-transactions.js'
 import { MetadataState } from '#core/cluster/metadata/metadata-state.js'
+import { errorTable } from '#core/base/errors/error-table.js'
+import { BatchLayout, correctMaxTimestamp, RecordBatchView } from '#core/storage/log/record-batch.js'
+import { Replica } from '#core/storage/replica/replica.js'
 import { ClusterCut } from '#workers/archive/cluster-cut.js'
 import { Commands } from '#workers/archive/commands.js'
 import { Horizon } from '#workers/archive/horizon.js'
@@ -16,11 +19,16 @@ import { Regions } from '#workers/archive/regions.js'
 import { Rewriter } from '#workers/archive/rewriter.js'
 import { Staging } from '#workers/archive/staging.js'
 import { Standby } from '#workers/archive/standby.js'
+import { StandbyTopics } from '#workers/archive/standby-topics.js'
 import { Sweep } from '#workers/archive/sweep.js'
 import { Uploader } from '#workers/archive/uploader.js'
 import { ArchivedEnds } from '#workers/archive/archived-ends.js'
+import { ForkHolds } from '#workers/shard/fork-holds.js'
+import { PartitionReads } from '#workers/shard/partition-reads.js'
 import { ShardArchive } from '#workers/shard/shard-archive.js'
+import { patchGetter } from '../canaries.js'
 import { around } from '../sets/set-canaries.js'
+import { ArchiveClients } from './archive-clients.js'
 import { ModelShard } from './model-shard.js'
 import { isCompacted } from './point-judge.js'
 
@@ -86,7 +94,8 @@ const cuts: Readonly<Record<string, Canary>> = {
     return real(steadyMs)
   }),
   'hold-is-not-confirmed': around(ClusterCut, 'release', (_cut, real, id) => real(id).then(() => true)),
-  'groups-are-cut-last': around(ClusterCut, 'cut', (_cut, real, options) => real(options, ['records', 'groups'])),
+  'groups-are-cut-last': around(ClusterCut, 'cut', (_cut, real, options) => real(options, 'records', 'groups')),
+  'forks-are-not-held': around(ForkHolds, 'queueFor', () => undefined),
   'cut-at-the-stable-offset': around(PartitionUpload, 'run', (upload, real, isOverdue) => {
     const { cut } = upload['partition']
     cut.end = cut.highWatermark = Math.max(cut.stable, upload.entry.end)
@@ -100,6 +109,21 @@ const tiersAndCompaction: Readonly<Record<string, Canary>> = {
     'allowedStart',
     (_archive, _real, _partition, wanted) => wanted,
   ),
+  'local-start-is-reported': () =>
+    patchGetter(Replica.prototype, 'visibleStart', function (this: Replica) {
+      return this.logStartOffset
+    }),
+  'failed-read-is-out-of-range': around(PartitionReads, 'answerFromArchive', (_reads, real, port, ...rest) => {
+    const { ARCHIVE_UNAVAILABLE, OFFSET_OUT_OF_RANGE } = errorTable
+    const fetchNothing = (id, code, ...offsets) =>
+      port.fetchNothing(id, code === ARCHIVE_UNAVAILABLE.code ? OFFSET_OUT_OF_RANGE.code : code, ...offsets)
+    return real({ ...port, fetchNothing }, ...rest)
+  }),
+  'local-start-moves-first': around(ArchiveClients, 'moveArchiveStart', (clients, real, log, offset) => {
+    const { time } = clients['cluster']
+    log.trim(offset)
+    time.after(time.random.between(1, 300), () => void time.attempt(() => real(log, offset)))
+  }),
   'look-up-ignores-a-trim': around(ShardArchive, 'search', (_archive, real, partition: object, ...rest) =>
     real({ ...partition, logStartOffset: 0 }, ...rest),
   ),
@@ -128,6 +152,10 @@ const tiersAndCompaction: Readonly<Record<string, Canary>> = {
     const rest = next.chunks.filter(({ endOffset }) => endOffset > first.endOffset)
     return { ...next, chunks: [first, ...rest] }
   }),
+  'rewrite-spans-a-pass': together(
+    around(ArchivedEnds, 'pause', () => undefined),
+    around(ModelShard, 'cut', async (_shard, real, ...args) => ({ ...(await real(...args)), rewrites: 0 })),
+  ),
 }
 
 const sweeps: Readonly<Record<string, Canary>> = {
@@ -144,6 +172,20 @@ const sweeps: Readonly<Record<string, Canary>> = {
     real({ name, head: { ...head, pins: {} } }),
   ),
   'young-objects-are-swept': around(Sweep, 'isOld', () => true),
+  'restore-does-not-hold-the-horizon': around(Horizon, 'next', (horizon, real, ...args) => {
+    const host = horizon['host']
+    const archive = { ...host.image().archive, restore: undefined }
+    horizon['host'] = Object.create(host, { image: { value: () => ({ archive }) } })
+    const next = real(...args)
+    horizon['host'] = host
+    return next
+  }),
+  // The next round still publishes the point.
+  'swept-before-publishing': around(PointWriter, 'note', (writer, real, ...args) => {
+    const { own } = writer['archives']
+    own.publish = async () => undefined
+    return real(...args).finally(() => delete own.publish)
+  }),
   'owner-is-not-read': around(Ownership, 'checkOwner', () => undefined),
   'takeover-reads-before-it-claims': around(
     Commands,
@@ -161,6 +203,20 @@ const copies: Readonly<Record<string, Canary>> = {
     ...(await real(source, name)),
     ends: source.partitions.map(({ end }) => end),
   })),
+  'streams-keep-their-generation': around(Leaps, 'of', async (_leaps, real, ...args) => ({
+    ...(await real(...args)),
+    isLossy: false,
+  })),
+  'producer-ids-are-kept': around(ModelShard, 'append', (_shard, real, partitionId, batches) => {
+    for (const { bytes, view, position, recordCount, maxTimestamp } of batches.map((one) => new RecordBatchView(one))) {
+      if (recordCount > 0) view.setBigInt64(position + BatchLayout.producerIdAt, 7n)
+      correctMaxTimestamp(bytes, view, position, maxTimestamp)
+    }
+    return real(partitionId, batches)
+  }),
+  'standby-jumps-over-a-rewrite': around(StandbyTopics, 'copyOf', (_topics, real, source, ends) =>
+    real({ ...source, partitions: source.partitions.map((entry) => ({ ...entry, rewritten: undefined })) }, ends),
+  ),
   'half-restored-topic-is-whole': around(PointWriter, 'commit', (_writer, real, round, wishes) =>
     real({ ...round, restoring: [] }, wishes),
   ),

@@ -1,5 +1,5 @@
 /**
- * The clients of one cluster: tellers who move money in transactions, producers, a group, and look-ups by time.
+ * The clients of one cluster: tellers who move money in transactions, producers, a group, forks and readers.
  * Runs on: the process that simulates.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
@@ -8,7 +8,8 @@ import { transactionMessages } from '#core/coordinators/transaction/messages.js'
 import { encode } from '#core/coordinators/common/shapes.js'
 import { Api } from '#core/wire/protocol/codecs.generated.js'
 import type { ArchiveCluster } from './archive-cluster.js'
-import { batchOf, committedIn, type ModelLog, type Transfer } from './model-log.js'
+import { batchOf, generationOf, type ModelLog, type Place, type Transfer } from './model-log.js'
+import { lookUp, readOld } from './tiered-reader.js'
 
 const forEver = { 'retention.ms': '-1' }
 const tiered = { 'remote.storage.enable': 'true', 'local.retention.ms': '600', 'segment.bytes': '1048576' }
@@ -20,6 +21,7 @@ export const topicTable = {
   aging: { partitions: 1, configs: { ...tiered, 'retention.ms': '6000' } },
   brief: { partitions: 1, configs: { 'retention.ms': '2000' } },
   loose: { partitions: 1, configs: { ...forEver, flush: 'os' } },
+  chats: { partitions: 2, configs: { ...forEver, kind: 'streams' } },
 }
 
 /** What the clients of all clusters have done. */
@@ -27,6 +29,8 @@ export class Ledger {
   readonly transfers: Transfer[] = []
   /** By partition's label: the log that has given out the highest offset, and the offset after that. */
   readonly highest = new Map<string, { log: ModelLog; end: number }>()
+  /** The steps that each fork has taken: its source counts it, it is created, deleted, and no longer counted. */
+  readonly forks: Place[][] = []
   nextValue = 0
   isQuiet = false
 }
@@ -45,15 +49,21 @@ export class ArchiveClients {
     const { time } = cluster
     const repeat = (leastMs: number, mostMs: number, step: () => unknown) =>
       time.repeat(leastMs, mostMs, () => ledger.isQuiet || cluster.isGone || step())
-    for (const group of ['teller-0', 'teller-1']) {
+    // A slow cut isn't whole if a hold lapses or records expire meanwhile. That would hide its other faults.
+    const isPlain = time.random.seed % 5 === 0
+    const topics = ['tiered', ...Object.keys(topicTable)].filter((name) => !isPlain || name !== 'brief')
+    for (const group of isPlain ? [] : ['teller-0', 'teller-1']) {
       const teller = { group, producer: undefined }
       repeat(20, 900, () => this.transfer(teller))
     }
-    repeat(20, 400, () => this.produce(time.random.pick(['tiered', ...Object.keys(topicTable)])))
+    repeat(20, 400, () => this.produce(time.random.pick(topics)))
     repeat(20, 300, () => this.produce('table'))
     repeat(20, 600, () => this.consume())
     repeat(3000, 12_000, () => this.deleteRecords(time.random.pick(['tiered', 'loose', 'bank'])))
-    repeat(50, 300, () => this.lookUp())
+    repeat(100, 600, () => this.useKeyOnce())
+    repeat(20, 300, () => this.fork())
+    repeat(50, 300, () => lookUp(cluster))
+    repeat(200, 900, () => readOld(cluster))
   }
 
   private write(log: ModelLog, records: { key: string; isTombstone?: boolean }[], options = {}): number {
@@ -64,6 +74,7 @@ export class ArchiveClients {
       value: isTombstone ? null : Buffer.from(`v${ledger.nextValue++}`),
     }))
     const { base, end } = log.append(batchOf(encoded, cluster.timeMs, options))
+    log.generation = generationOf(cluster.image.topicById(log.topicId))
     if (end > (ledger.highest.get(log.label)?.end ?? 0)) ledger.highest.set(log.label, { log, end })
     return base
   }
@@ -73,6 +84,32 @@ export class ArchiveClients {
     if (name === 'table')
       this.write(log, [{ key: `k${random.below(random.pick([2, 2, 2, 10]))}`, isTombstone: random.chance(0.35) }])
     else this.write(log, Array(random.between(1, 3)).fill({ key: 'k' }))
+  }
+
+  /** No later value hides it if this key comes back. */
+  private useKeyOnce(): void {
+    const { time } = this.cluster
+    const [[log], key] = [this.cluster.logsOf('table'), `once-${this.ledger.nextValue}`]
+    this.write(log!, [{ key }])
+    const remove = () => this.ledger.isQuiet || this.write(log!, [{ key, isTombstone: true }])
+    time.after(time.random.between(100, 3000), () => void time.attempt(remove))
+  }
+
+  private async fork(): Promise<void> {
+    const { cluster } = this
+    const logs = cluster.logsOf('chats')
+    const [source, target] = cluster.time.random.chance(0.5) ? logs : logs.toReversed()
+    const steps: Place[] = []
+    this.ledger.forks.push(steps)
+    const take = async (log: ModelLog, kind: string) => {
+      await cluster.time.sleep(1, 8)
+      await cluster.shardOf(log).admit(log, { kind, grant: {} })
+      steps.push({ log, offset: this.write(log, [{ key: kind }]) })
+    }
+    await take(source!, 'countFork')
+    await take(target!, 'create')
+    await take(target!, 'delete')
+    await take(source!, 'uncountFork')
   }
 
   /** The coordinator of a group or a transactional id, and the partition whose offsets the groups commit. */
@@ -152,27 +189,6 @@ export class ArchiveClients {
 
   private moveArchiveStart({ topicId, partition }: ModelLog, offset: number): void {
     this.cluster.apply({ type: 'moveArchiveStarts', topicId, starts: [[partition, offset]] })
-  }
-
-  /** Looks a recent time up: in the archive first, and then in the log. */
-  private async lookUp(): Promise<void> {
-    const { cluster } = this
-    const { time } = cluster
-    const [log] = cluster.logsOf('tiered')
-    const timeMs = cluster.timeMs - time.random.below(1500)
-    for (let attempt = 0; attempt < 4; attempt++, await time.sleep(10, 480)) {
-      const shard = cluster.shardOf(log)
-      const partition = shard.partitionOf(log!)
-      const from = partition.replica.archiveStart
-      const isSound = partition.config.access === 'open' && log!.lostHistories.length === 0
-      if (!isSound || from < log!.keptFrom || from >= log!.start) return
-      const finding = shard.archive.search(partition, timeMs, from)
-      if (typeof finding === 'string') continue
-      const found = finding.offset < 0 ? log!.start : finding.offset
-      const skipped = committedIn(log!.history, from).find((one) => one.offset < found && one.timeMs >= timeMs)
-      time.require(skipped === undefined, () => `a look-up by time in ${log!.label} skips offset ${skipped!.offset}`)
-      return time.count('look-ups')
-    }
   }
 }
 

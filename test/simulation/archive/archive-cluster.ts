@@ -43,6 +43,8 @@ export class ArchiveCluster {
   clockErrorMs = 0
   /** The store that its brokers can't reach. */
   unreachableUrl = ''
+  /** Requests to a store that begin with this text take seconds. */
+  slowRequests = 'none'
   isGone = false
   /** Another cluster has taken over its archive. */
   isRetired = false

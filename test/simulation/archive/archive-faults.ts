@@ -38,6 +38,13 @@ const faults: Readonly<Record<string, (cluster: ArchiveCluster, random, id: numb
     cluster.unreachableUrl = peerArchiveUrl
     cluster.time.after(random.between(2000, 9000), () => (cluster.unreachableUrl = ''))
   },
+  'a call that arrives after its deadline'(cluster, random, id) {
+    cluster.brokers[id]!.freezesAt = random.pick(['cut', 'cut', 'upload', 'fill'])
+  },
+  'slow requests'(cluster, random) {
+    cluster.slowRequests = random.pick(['PUT points', 'PUT objects', 'GET owner', 'LIST', 'DELETE'])
+    cluster.time.after(random.between(100, 3000), () => (cluster.slowRequests = 'none'))
+  },
   'an outage of the store'({ store, time }, random) {
     if (store.isDown) return
     store.isDown = true
@@ -83,7 +90,7 @@ export function loseEnd(cluster: ArchiveCluster, clients: ArchiveClients, name: 
   log.truncate(ends[0]!.base)
   // Copy the batches, because their transactions may end otherwise from here on.
   log.history = log.history.map((batch) => ({ ...batch }))
-  log.batches = log.history.filter(({ base }) => log.batches.some((batch) => batch.base === base))
+  log.batches = log.history.filter(({ bytes }) => log.batches.some((batch) => batch.bytes === bytes))
   for (const batch of log.history) if ((batch.ending?.offset ?? -1) >= log.end) batch.ending = undefined
   // The loss is hardest to see if the log has grown again by the next round.
   if (random.chance(0.7)) while (log.end < end) clients.produce(name, log)

@@ -55,7 +55,9 @@ class Story {
     const next = world.add('the successor', 'east')
     const request = { takeOver: true, force: true, at, configs: { 'retention.ms': '-1' } }
     const takeOver = async () => {
+      if (time.isFaulty(0.5)) next.slowRequests = 'PUT owner'
       await operator.command(next, 'restore', request)
+      next.slowRequests = 'none'
       request.at = undefined
     }
     await operator.until('the takeover is refused', () => next.image.archive?.point, takeOver)
@@ -97,7 +99,7 @@ class Story {
       () => old.region.role === 'standby',
       () => operator.command(old, 'rejoin'),
     )
-    world.copies.checkUnsent(old, unsent)
+    time.checks.push(async () => world.copies.checkUnsent(old, unsent))
     await operator.restoreAs(next, { topics: ['bank'], from: 'east', at: { name: 'unsent' } })
     if (time.random.chance(0.5)) return this.end(next, old)
     await this.switch(next, old)

@@ -74,7 +74,7 @@ export class ArchiveOperator {
     const named = Object.keys(pins).map((name) => ({ name }))
     return random.pick([
       undefined,
-      { number: Math.min(number, horizon + 1) },
+      { number: Math.min(number, horizon + random.below(2)) },
       { number: random.between(horizon, number) },
       ...named,
     ])
@@ -90,7 +90,7 @@ export class ArchiveOperator {
   /** Runs one of the commands that a primary sees from day to day. */
   async chore(cluster: ArchiveCluster): Promise<void> {
     const { random } = this.world.time
-    const name = random.pick(['bank', 'table', 'tiered', ...Object.keys(topicTable)])
+    const name = random.pick(['bank', 'table', 'tiered', 'chats', ...Object.keys(topicTable)])
     const at = this.somePoint(cluster)
     const restore = (request: object) => this.command(cluster, 'restore', { topics: [name], ...request })
     const pins = Object.keys(this.world.points.notedOf(cluster)?.head.pins ?? {})

@@ -7,7 +7,7 @@ import { isTiered } from '#core/base/config/topic-config.js'
 import { decodeRecord, recordKinds } from '#core/coordinators/group/group-records.js'
 import type { Ledger } from './archive-clients.js'
 import type { ArchiveCluster } from './archive-cluster.js'
-import { committedIn, type ModelLog } from './model-log.js'
+import { committedIn, generationOf, type ModelLog } from './model-log.js'
 import { differenceOf, isCompacted, type PointJudge } from './point-judge.js'
 import type { VirtualTime } from './virtual-time.js'
 
@@ -68,7 +68,13 @@ export class CopyJudge {
       const difference = differenceOf(readable(cluster, log, from), rest, isCompacted(source))
       time.require(difference === undefined, () => `${what} ${difference}`)
       const isPromotion = cluster.image.archive?.restore === undefined
-      this.checkLeap(log, what, isPromotion ? source.partitions[log.partition].end : Infinity)
+      const earlier = this.earlierOf(log, isPromotion ? source.partitions[log.partition].end : Infinity)
+      time.require(log.end >= (earlier?.end ?? 0), () => `${what} uses offset ${log.end} a second time`)
+      const last =
+        name === 'chats' ? earlier?.log.history.findLast((one) => one.entries.length > 0)?.entries[0] : undefined
+      const isLossy = last !== undefined && !wanted.some(({ value }) => value === last.value)
+      const isSameGeneration = generationOf(topicOf(cluster, log)) === earlier?.log.generation
+      time.require(!isLossy || !isSameGeneration, () => `${what} lacks records, but its streams keep their generation`)
       log.keptFrom = mayExpire ? Infinity : start
       log.openedEnd = log.end
       if (name === source.name) this.checkGroups(cluster, log, point, source)
@@ -83,22 +89,22 @@ export class CopyJudge {
     log.history.unshift({ base: 0, end: 0, bytes: new Uint8Array(0), entries })
   }
 
-  /** `knownEnd` is as far as a promoted region has seen the other one go. */
-  private checkLeap(log: ModelLog, what: string, knownEnd: number): void {
+  /** Returns how far readers of this name can have got. `knownEnd` is as far as a promoted region has seen them go. */
+  private earlierOf(log: ModelLog, knownEnd: number) {
     const highest = this.ledger.highest.get(log.label)
     // A power cut takes back unsynced offsets, and so does a recovery.
-    if (highest === undefined || highest.end > highest.log.end || highest.log.lostHistories.length > 0) return
+    if (highest === undefined || highest.end > highest.log.end || highest.log.lostHistories.length > 0) return undefined
     // A known gap: if a cluster is lost before its successor can know of a restore's leap, that leap is repeated.
     const { openedEnd } = highest.log
     const isUnrecorded = openedEnd > knownEnd || (openedEnd > 0 && !this.isRecorded(highest.log))
     if (isUnrecorded) this.unrecorded.add(highest.log)
-    if (this.unrecorded.has(highest.log)) return
-    this.time.require(log.end >= highest.end, () => `${what} uses offset ${log.end} a second time`)
+    return this.unrecorded.has(highest.log) ? undefined : highest
   }
 
   /** Whether a point that a successor could find has the log's leap. */
   private isRecorded(log: ModelLog): boolean {
-    return [...this.points.points.values()].some(({ catalog, head }) => {
+    return [...this.points.points.values()].some(({ catalog, head, store }) => {
+      if (!store.everStored.has(`points/${head.era}/${head.number}`)) return false
       const topic = catalog.topics.get(log.topicId)
       const isOfLog = topic !== undefined && topic.state !== 'restoring' && this.points.logsOf(topic).includes(log)
       return head.isWhole && isOfLog && topic.partitions[log.partition].end >= log.openedEnd

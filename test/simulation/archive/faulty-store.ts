@@ -10,6 +10,7 @@ import type { VirtualTime } from './virtual-time.js'
 export class FaultyStore {
   readonly url: string
   readonly objects = new Map<string, Buffer>()
+  readonly everStored = new Set<string>()
   isDown = false
   /** The share of requests that go wrong while there are faults. */
   faultRate = 0
@@ -22,19 +23,19 @@ export class FaultyStore {
   }
 
   /** The store as a broker sees it. `travel` never resolves once that broker has crashed. */
-  client(travel: () => Promise<void>): ObjectStore {
-    const { time, objects } = this
-    const write = async (act: () => void) => {
-      await travel()
+  client(travel: (request: string) => Promise<void>): ObjectStore {
+    const { time, objects, everStored } = this
+    const write = async (request: string, act: () => void) => {
+      await travel(request)
       if (this.isDown) throw this.error()
       const fault = time.isFaulty(this.faultRate) ? time.random.pick(['fails', 'unanswered', 'late', 'lies']) : ''
       if (fault === 'late') time.after(time.random.between(10, 6000), act)
       if (fault === '' || fault === 'unanswered') act()
-      await travel()
+      await travel('answer')
       if (fault !== '' && fault !== 'lies') throw this.error()
     }
-    const read = async <Result>(act: () => Result) => {
-      await travel()
+    const read = async <Result>(request: string, act: () => Result) => {
+      await travel(request)
       if (this.isDown || time.isFaulty(this.faultRate / 2)) throw this.error()
       return act()
     }
@@ -42,12 +43,14 @@ export class FaultyStore {
       url: this.url,
       put(key, parts) {
         const bytes = Buffer.concat(parts)
-        return write(() => objects.set(key, bytes))
+        return write(`PUT ${key}`, () => everStored.add(key) && objects.set(key, bytes))
       },
-      get: (key, range) => read(() => this.bytesOf(key, range)),
-      delete: (key) => write(() => this.delete(key)),
+      get: (key, range) => read(`GET ${key}`, () => this.bytesOf(key, range)),
+      delete: (key) => write(`DELETE ${key}`, () => this.delete(key)),
       async *list(prefix) {
-        yield* await read(() => [...objects.keys()].filter((key) => key.startsWith(prefix) && !time.isFaulty(0.1)))
+        yield* await read(`LIST ${prefix}`, () =>
+          [...objects.keys()].filter((key) => key.startsWith(prefix) && !time.isFaulty(0.1)),
+        )
       },
     }
   }

@@ -3,6 +3,7 @@
  * Runs on: the process that simulates.
  */
 import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
+import { shownState } from '#core/frontend/streams/stream-offset.js'
 import { assignBatch, RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { encodeMarker, type Marker } from '#core/storage/transactions/marker.js'
@@ -15,10 +16,15 @@ export interface Entry {
   readonly timeMs: number
 }
 
+export interface Place {
+  readonly log: ModelLog
+  readonly offset: number
+}
+
 export interface Transfer {
   readonly id: number
   readonly group: string
-  readonly parts: { readonly log: ModelLog; readonly offset: number }[]
+  readonly parts: Place[]
   /** Whether it has sent the offset of its group. */
   hasOffset: boolean
 }
@@ -35,6 +41,8 @@ export interface Batch {
 
 const builder = new RecordBatchBuilder()
 const textOf = (bytes: Uint8Array | null) => bytes && String.fromCharCode.apply(null, bytes)
+
+export const generationOf = (topic): number => shownState({ generation: 0 }, topic).generation
 
 export function batchOf(records, timeMs: number, options = {}): Uint8Array {
   builder.reset()
@@ -85,6 +93,8 @@ export class ModelLog {
   openedEnd = 0
   /** The highest offset that `deleteRecords` has named in this log. */
   deletedTo = 0
+  /** The generation that readers of its streams have seen. */
+  generation = 0
   leader = -1
   leaderEpoch = 0
   /** A leader serves only once it has the metadata that its predecessors have announced. */
@@ -100,6 +110,10 @@ export class ModelLog {
 
   get label(): string {
     return `${this.name}-${this.partition}`
+  }
+
+  get servingEpoch(): number {
+    return this.leaderEpoch
   }
 
   get stable(): number {

@@ -8,7 +8,11 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { accessOf, regionOf } from '#core/cluster/metadata/archive-image.js'
 import { checkCopiedBatch, isCopied } from '#core/storage/log/copied-batch.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
+import { Replica } from '#core/storage/replica/replica.js'
+import { maxHoldMs } from '#core/threads/mailbox/archive-messages.js'
 import type { Logs } from '#workers/archive/host.js'
+import { ForkHolds } from '#workers/shard/fork-holds.js'
+import { PartitionReads } from '#workers/shard/partition-reads.js'
 import { ShardArchive } from '#workers/shard/shard-archive.js'
 import type { ArchiveBroker } from './archive-broker.js'
 import type { ModelLog } from './model-log.js'
@@ -18,6 +22,7 @@ const configs = new Map()
 
 export class ModelShard implements Logs {
   readonly archive: ShardArchive
+  private readonly forkHolds: ForkHolds
   private readonly broker: ArchiveBroker
   /** How often each log had lost its end at this broker's last cut. A recovery gives up the copies that had more. */
   private readonly lossesAtCut = new Map<ModelLog, number>()
@@ -25,11 +30,13 @@ export class ModelShard implements Logs {
   constructor(broker: ArchiveBroker) {
     const { time } = broker.cluster
     this.broker = broker
-    this.archive = new ShardArchive({
+    const commit = {
       get steadyMs() {
         return time.nowMs
       },
-    })
+    }
+    this.archive = new ShardArchive(commit)
+    this.forkHolds = new ForkHolds({ commit })
   }
 
   leads(log: ModelLog): boolean {
@@ -65,7 +72,8 @@ export class ModelShard implements Logs {
     const { start, sizeBytes, cleanOffset, rewrites, leaderEpoch, end: highWatermark } = log
     const end = config.flush === 'commit' ? highWatermark : log.durableEnd
     const isClosed = Number(config.access !== 'open' || regionOf(this.broker.image()).role !== 'primary')
-    const flags = { isTiered: Number(config.isTiered), isClosed, hadForksHeld: 0 }
+    const flags = { isTiered: Number(config.isTiered), isClosed, hadForksHeld: Number(this.forkHolds.end(log)) }
+    this.forkHolds.step()
     const stable = Math.min(end, log.stable)
     if (isClosed && !config.takesCopies) this.announceImage(log)
     this.lossesAtCut.set(log, log.lostHistories.length)
@@ -74,11 +82,43 @@ export class ModelShard implements Logs {
     return { start, stable, end, highWatermark, sizeBytes, cleanOffset, rewrites, leaderEpoch, ...flags }
   }
 
-  async holdForks(): Promise<void> {}
+  async holdForks(partitionId: number): Promise<void> {
+    this.forkHolds.begin(await this.led(partitionId))
+    this.broker.cluster.time.after(maxHoldMs, () => this.forkHolds.step())
+  }
+
+  /** Resolves when a step of a stream may run. */
+  admit(log: ModelLog, command: object): Promise<void> {
+    const held = this.forkHolds.queueFor(log, command)
+    return new Promise((resolve) => (held === undefined ? resolve() : held.push(() => !resolve())))
+  }
+
+  /** The real answer to a client's fetch below the local start. */
+  fetch(log: ModelLog, offset: number) {
+    const partition = this.partitionOf(log)
+    const visibleStart = Reflect.get(Replica.prototype, 'visibleStart', {
+      ...partition.replica,
+      logStartOffset: log.start,
+    })
+    const reads = new PartitionReads(
+      { ...partition, visibleStart, highWatermark: log.end, servingEpoch: log.leaderEpoch, set: {} },
+      { archive: this.archive, rewrites: { of: () => 0 } },
+    )
+    let answer
+    const port = {
+      fetchNothing: (_id, code, _end, start) => (answer = { code, start }),
+      fetchCold: (_id, _end, start, { path }) =>
+        (answer = { code: 0, start, chunk: this.broker.cache.chunks.get(Buffer.from(path).toString()) }),
+    }
+    reads.fetch(port, 0, offset, 1 << 20, 0, 0)
+    return answer
+  }
 
   async read(partitionId: number, offset: number, view: 'committed' | 'raw', maxBytes: number) {
     const log = await this.held(partitionId)
     if (this.lossesAtCut.get(log) !== log.lostHistories.length) throw notLeader()
+    // Passes run whenever they are allowed to, also between two reads.
+    if (this.broker.cluster.time.isFaulty(0.3)) this.compact(log)
     if (offset < log.start) throw new StreamBusError('OFFSET_OUT_OF_RANGE', `${log.label} begins at ${log.start}`)
     return log.read(offset, view, maxBytes === 1 ? 1 : this.broker.cluster.time.random.pick([1, 10, 100]))
   }
@@ -112,13 +152,18 @@ export class ModelShard implements Logs {
   maintain(log: ModelLog): void {
     const { cluster, clock } = this.broker
     const partition = this.partitionOf(log)
-    const { isCompacted, retentionMs } = partition.config
+    const { retentionMs } = partition.config
     if (cluster.time.random.chance(0.2)) log.durableEnd = log.end
-    if (isCompacted && cluster.time.random.chance(0.7)) log.compact(this.archive.compactableEnd(partition))
+    if (cluster.time.random.chance(0.5)) this.compact(log)
     if (retentionMs < 0) return
     const isYoung = ({ bytes }) => new RecordBatchView(bytes).maxTimestamp >= clock.trustedMs() - retentionMs
     const wanted = Math.min(log.stable, log.batches.find(isYoung)?.base ?? log.end)
     this.moveLogStart(log, this.archive.allowedStart(partition, wanted))
+  }
+
+  private compact(log: ModelLog): void {
+    const partition = this.partitionOf(log)
+    if (partition.config.isCompacted && this.leads(log)) log.compact(this.archive.compactableEnd(partition))
   }
 
   private async held(partitionId: number): Promise<ModelLog> {

@@ -83,6 +83,7 @@ export class PointJudge {
       parent,
       chain,
       keys,
+      store: cluster.store,
       notedMs: this.time.nowMs,
       records: new Map(),
       offsets: [],
@@ -146,6 +147,11 @@ export class PointJudge {
         () => `${label} parts transaction ${id} from its offset`,
       )
     }
+    for (const steps of this.ledger.forks.filter((one) => one.every(({ log }) => entryOf(log)))) {
+      const [isCounted, isCreated, isDeleted, isUncounted] = steps.map(({ log, offset }) => offset < entryOf(log).end)
+      const isOrphan = isCreated && !isDeleted && (!isCounted || isUncounted)
+      this.time.require(!isOrphan, () => `${label} has a fork that its source doesn't count`)
+    }
     for (const { group, topicId, partition, offset } of offsets) {
       const topic = catalog.topics.get(topicId)
       const end = (topic && entryOf(this.logsOf(topic)[partition]!)?.end) ?? Infinity
@@ -182,8 +188,10 @@ export class PointJudge {
 
   checkKept(cluster: ArchiveCluster): void {
     const { objects } = cluster.store
-    for (const { label, keys, chain } of cluster.isRetired ? [] : this.keptOf(cluster)) {
-      const missing = [...keys, ...chain].find((key) => !objects.has(key))
+    for (const [age, { label, head, keys, chain }] of (cluster.isRetired ? [] : this.keptOf(cluster)).entries()) {
+      // The noted point may not be published yet.
+      const links = age === 0 ? [] : [`points/${head.era}/${head.number}`]
+      const missing = [...keys, ...chain, ...links].find((key) => !objects.has(key))
       this.time.require(missing === undefined, () => `${label} is kept, but the store lacks ${missing}`)
     }
   }
