@@ -46,17 +46,24 @@ async function searchCanaries(simulation: Simulation, seedCount: number): Promis
     const takeOut = simulation.canaries[name]!()
     const finding = await firstFinding(simulation, seedsToTry(name, numberOption('--seed', 1), seedCount))
     takeOut()
-    if (finding === undefined) process.exitCode = 1
-    console.log(`${name}: ${finding ?? `not found within ${seedCount} seeds`}`)
+    // A seed that fails by itself says nothing about the canary, and ends the search with its own error.
+    if (finding !== undefined) await simulation.runHistory(finding.seed)
+    else process.exitCode = 1
+    console.log(`${name}: ${finding?.what ?? `not found within ${seedCount} seeds`}`)
   }
 }
 
 /** Returns what the first failing history says, or undefined if none fails. */
-async function firstFinding({ runHistory }: Simulation, seeds: readonly number[]): Promise<string | undefined> {
-  try {
-    for (const seed of seeds) await runHistory(seed)
-    return undefined
-  } catch (error) {
-    return (error instanceof Error ? error.message : String(error)).split('\n')[0]
+async function firstFinding(
+  { runHistory }: Simulation,
+  seeds: readonly number[],
+): Promise<{ seed: number; what: string } | undefined> {
+  for (const seed of seeds) {
+    try {
+      await runHistory(seed)
+    } catch (error) {
+      return { seed, what: (error instanceof Error ? error.message : String(error)).split('\n')[0]! }
+    }
   }
+  return undefined
 }

@@ -110,7 +110,7 @@ export class PointWriter {
     }
     const catalog = await this.commit(round, wishes)
     this.closedRevision = isClosed && catalog.head.isWhole ? revision : -1
-    await moveStarts(host, opened.noted, results)
+    await moveStarts(host, results)
     return {
       catalog,
       timeMs,

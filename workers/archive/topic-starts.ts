@@ -2,7 +2,6 @@
  * Moves the starts of tiered partitions in the metadata.
  * Runs on: the archivist. Touches: the metadata.
  */
-import { type Catalog, storedTopicOf } from '#core/archive/catalog.js'
 import type { Results } from '#core/archive/next-catalog.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
 import { revisionOf } from './cluster-calls.js'
@@ -26,14 +25,12 @@ export async function proposeStarts(
 }
 
 /** Proposes what the leaders have asked for in a round. What fails is asked for again in the next one. */
-export function moveStarts(host: ArchiveHost, parent: Catalog | undefined, results: Results): Promise<void> {
-  const image = host.image()
-  return eachOf(image.topics, 8, async (topic) => {
-    const entries = storedTopicOf(parent, image, topic)?.partitions
+export function moveStarts(host: ArchiveHost, results: Results): Promise<void> {
+  return eachOf(host.image().topics, 8, async (topic) => {
     for (const mayLower of [false, true]) {
       const starts = topic.partitions.flatMap(({ partition, partitionId }) => {
-        const start = results.get(partitionId)?.start
-        return start !== undefined && (entries?.[partition]?.state === 'reset') === mayLower ? [[partition, start]] : []
+        const { start, isStartLower = false } = results.get(partitionId) ?? {}
+        return start !== undefined && isStartLower === mayLower ? [[partition, start]] : []
       })
       await proposeStarts(host, topic.topicId, starts, mayLower).catch(() => undefined)
     }

@@ -99,7 +99,7 @@ class Story {
       () => old.region.role === 'standby',
       () => operator.command(old, 'rejoin'),
     )
-    time.checks.push(async () => world.copies.checkUnsent(old, unsent))
+    world.copies.checkUnsent(old, unsent)
     await operator.restoreAs(next, { topics: ['bank'], from: 'east', at: { name: 'unsent' } })
     if (time.random.chance(0.5)) return this.end(next, old)
     await this.switch(next, old)
