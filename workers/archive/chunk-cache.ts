@@ -140,7 +140,7 @@ export class ChunkCache {
 }
 
 /** After `backup reset`, a chunk may go on with records that the log has lost, at offsets that now hold others. */
-function batchesBelow(bytes: Uint8Array, endOffset: number): Uint8Array {
+export function batchesBelow(bytes: Uint8Array, endOffset: number): Uint8Array {
   for (const { baseOffset, position } of batchesIn(bytes))
     if (baseOffset >= endOffset) return bytes.subarray(0, position)
   return bytes

@@ -47,7 +47,8 @@ export class StandbyTopics {
     return hasMissedDeletions ? undefined : topic
   }
 
-  async follow(catalog: Catalog, ends: LogEnds, archiveRevision: number): Promise<FillTarget[]> {
+  /** All archivists of one revision must ask for the same, since the commands of a replaced one may arrive late. */
+  async follow(catalog: Catalog, ends: LogEnds, archiveRevision: number, isLossy: boolean): Promise<FillTarget[]> {
     const { host } = this
     const sources = userTopicsOf(catalog)
     const copies = new Map(sources.map((source) => [source, this.copyOf(source, ends)]))
@@ -58,7 +59,8 @@ export class StandbyTopics {
       .topics.filter((topic) => !topic.isInternal && isArchived(topic) && !kept.has(topic.topicId))
     await eachOf(stale, 32, ({ topicId }) => this.rounds.deleteTopic(topicId, archiveRevision))
     await eachOf(copies, 8, async ([source, copy]) => {
-      if (copy !== undefined) return this.update(copy, source, archiveRevision)
+      const losses = source.losses + Number(isLossy)
+      if (copy !== undefined) return this.update(copy, { ...source, losses }, archiveRevision)
       if (host.image().topicByName(source.name) !== undefined) {
         const what = `topic ${source.name} has backup.enable=false here, and the primary has another of that name`
         throw refusal(what, 'Set backup.enable=false on the primary too, or switch back and delete it here')
@@ -66,7 +68,7 @@ export class StandbyTopics {
       const archive = {
         lineage: source.lineage,
         since: catalog.head.number,
-        ...(source.losses > 0 && { losses: source.losses }),
+        ...(losses > 0 && { losses }),
       }
       return host.change({
         ...creationOf(host, source, { name: source.name, keepsId: true, archive }),

@@ -17,7 +17,6 @@ import type { ArchiveHost } from './host.js'
 import type { Rounds } from './rounds.js'
 import { Staging } from './staging.js'
 import { logEnds, StandbyTopics } from './standby-topics.js'
-import { eachOf } from './tasks.js'
 import { type FillOutcome, fillOnce, followStarts, longLeap } from './topic-copies.js'
 
 export class Standby {
@@ -129,15 +128,20 @@ export class Standby {
   }
 
   /** Fills for a few seconds, and returns whether that made progress. `outcome` is undefined once all is there. */
-  private async apply(place: Place, catalog: StoredCatalog, revision: number, leap?: number): Promise<boolean> {
+  private async apply(place: Place, catalog: StoredCatalog, revision: number, isLossy?: boolean): Promise<boolean> {
     const { host } = this
-    const followed = await this.topics.follow(catalog, await logEnds(host), revision)
-    const targets = leap === undefined ? followed : withEnds(catalog, followed, leap)
+    const targets = await this.follow(catalog, revision, isLossy)
     const before = this.outcome?.progress.doneBytes
     const outcome = await fillOnce(host, catalog, { place, point: catalog.name, targets })
     if (outcome.isDone) await followStarts(host, catalog, targets)
     this.outcome = outcome.isDone ? undefined : outcome
     return outcome.progress.doneBytes !== before && outcome.problems.length === 0
+  }
+
+  /** `isLossy` is set in a promotion, which fills up to the ends and not only to the stable ends. */
+  private async follow(catalog: StoredCatalog, revision: number, isLossy?: boolean): Promise<FillTarget[]> {
+    const targets = await this.topics.follow(catalog, await logEnds(this.host), revision, isLossy === true)
+    return isLossy === undefined ? targets : withEnds(catalog, targets, this.leapOf(isLossy))
   }
 
   private async promote({ staged, term, peerId }: RegionImage, archiveRevision: number): Promise<boolean> {
@@ -147,15 +151,9 @@ export class Standby {
     const catalog = await repository.catalog(staged!.name)
     // After a switch that this region began, the other one may have taken writes.
     const isLossy = catalog.head.region.isLast !== true || place === 'own'
-    const leap = this.leapOf(isLossy)
-    const isMoving = await this.apply(place, catalog, archiveRevision, leap)
+    const isMoving = await this.apply(place, catalog, archiveRevision, isLossy)
     if (this.outcome !== undefined) return isMoving
-    const targets = withEnds(catalog, await this.topics.follow(catalog, await logEnds(host), archiveRevision), leap)
-    await restoreOffsets(host, repository.objects, catalog, targets)
-    await eachOf(isLossy ? targets : [], 8, ({ topicId, sourceId }) => {
-      const marks = { losses: catalog.topics.get(sourceId)!.losses + 1 }
-      return host.change({ type: 'markTopic', version: 1, archiveRevision, topicId, marks })
-    })
+    await restoreOffsets(host, repository.objects, catalog, await this.follow(catalog, archiveRevision, isLossy))
     const fork = place === 'own' ? undefined : { number: catalog.head.number, isLossy }
     const region = { role: 'primary', term: term + 1, peerId, fork } as const
     await changePlan(host, archiveRevision, { region }, { producerIdFloor: producerIdFloorOf(catalog.head) })

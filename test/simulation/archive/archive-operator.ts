@@ -39,8 +39,6 @@ export class ArchiveOperator {
       time.require(time.nowMs < sinceMs + patienceMs, () => `stuck without faults: ${text()} (${this.lastRefusal})`)
       await step()
     }
-    // A point that was noted at this instant has not been judged yet.
-    await new Promise<void>((resolve) => time.checks.push(async () => resolve()))
   }
 
   createTopics(cluster: ArchiveCluster): void {

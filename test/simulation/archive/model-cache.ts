@@ -2,6 +2,7 @@
  * Stands in for the ChunkCache of one broker. It keeps each chunk in memory for a second.
  * Runs on: the process that simulates.
  */
+import { batchesBelow } from '#workers/archive/chunk-cache.js'
 import type { ArchiveBroker } from './archive-broker.js'
 
 export class ModelCache {
@@ -20,7 +21,7 @@ export class ModelCache {
 
   async load(partitionId: number, row): Promise<void> {
     const { cluster, logs, node } = this.broker
-    const bytes = await node.archives.own.objects.payload(row)
+    const bytes = batchesBelow(await node.archives.own.objects.payload(row), row.endOffset)
     const chunk = { ...row, partitionId, path: String(this.nextPath++) }
     this.chunks.set(chunk.path, { bytes, endOffset: row.endOffset })
     logs.tell(partitionId, { kind: 'chunkCached', chunk })

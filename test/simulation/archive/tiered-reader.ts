@@ -46,7 +46,8 @@ export function readOld(cluster: ArchiveCluster): Promise<void> {
     if (chunk === undefined) return false
     const found = Array.from(batchesIn(chunk.bytes), entriesOf).flat()
     const valuesOf = (entries) => entries.flatMap((one) => (one.offset >= offset! ? one.value : [])).join()
-    const [has, needs] = [found, committedIn(log.history, 0, chunk.endOffset)].map(valuesOf)
+    const committed = committedIn(log.history).filter((one) => one.offset < chunk.endOffset)
+    const [has, needs] = [found, committed].map(valuesOf)
     time.require(has === needs, () => `${what} gets ${has} instead of ${needs}`)
     time.count('tiered reads')
     return true
