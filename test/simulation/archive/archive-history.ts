@@ -99,8 +99,6 @@ class Story {
       () => old.region.role === 'standby',
       () => operator.command(old, 'rejoin'),
     )
-    // A point that was noted at this instant has not been judged yet.
-    while (world.points.notedOf(old) === undefined) await time.sleep(1)
     world.copies.checkUnsent(old, unsent)
     await operator.restoreAs(next, { topics: ['bank'], from: 'east', at: { name: 'unsent' } })
     if (time.random.chance(0.5)) return this.end(next, old)

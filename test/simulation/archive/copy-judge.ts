@@ -101,10 +101,10 @@ export class CopyJudge {
     return this.unrecorded.has(highest.log) ? undefined : highest
   }
 
-  /** Whether a point that a successor could find has the log's leap. */
+  /** Whether a point that was published before a successor claimed the store has the log's leap. */
   private isRecorded(log: ModelLog): boolean {
     return [...this.points.points.values()].some(({ catalog, head, store }) => {
-      if (!store.everStored.has(`points/${head.era}/${head.number}`)) return false
+      if ((store.everStored.get(`points/${head.era}/${head.number}`) ?? Infinity) > head.era + 1) return false
       const topic = catalog.topics.get(log.topicId)
       const isOfLog = topic !== undefined && topic.state !== 'restoring' && this.points.logsOf(topic).includes(log)
       return head.isWhole && isOfLog && topic.partitions[log.partition].end >= log.openedEnd
@@ -158,7 +158,9 @@ export class CopyJudge {
   }
 
   checkUnsent(old: ArchiveCluster, unsent): void {
-    const pinned = Object.entries(this.points.notedOf(old).head.pins).filter(([name]) => name.startsWith('unsent'))
+    const pinned = Object.entries(this.points.lastJudged.get(old).head.pins).filter(([name]) =>
+      name.startsWith('unsent'),
+    )
     const points = pinned.map(([, number]) => this.points.pointOf(old, number))
     for (const { log, records } of unsent) {
       const kept = new Set(

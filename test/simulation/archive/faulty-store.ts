@@ -10,11 +10,13 @@ import type { VirtualTime } from './virtual-time.js'
 export class FaultyStore {
   readonly url: string
   readonly objects = new Map<string, Buffer>()
-  readonly everStored = new Set<string>()
+  /** The keys that were stored, with the number of owners that the store had had by then. */
+  readonly everStored = new Map<string, number>()
   isDown = false
   /** The share of requests that go wrong while there are faults. */
   faultRate = 0
   onDelete: () => void = () => undefined
+  private readonly owners = new Set<string>()
   private readonly time: VirtualTime
 
   constructor(time: VirtualTime, url: string) {
@@ -24,7 +26,7 @@ export class FaultyStore {
 
   /** The store as a broker sees it. `travel` never resolves once that broker has crashed. */
   client(travel: (request: string) => Promise<void>): ObjectStore {
-    const { time, objects, everStored } = this
+    const { time, objects, everStored, owners } = this
     const write = async (request: string, act: () => void) => {
       await travel(request)
       if (this.isDown) throw this.error()
@@ -43,7 +45,11 @@ export class FaultyStore {
       url: this.url,
       put(key, parts) {
         const bytes = Buffer.concat(parts)
-        return write(`PUT ${key}`, () => everStored.add(key) && objects.set(key, bytes))
+        return write(`PUT ${key}`, () => {
+          if (key === 'owner') owners.add(bytes.toString('hex'))
+          if (!everStored.has(key)) everStored.set(key, owners.size)
+          objects.set(key, bytes)
+        })
       },
       get: (key, range) => read(`GET ${key}`, () => this.bytesOf(key, range)),
       delete: (key) => write(`DELETE ${key}`, () => this.delete(key)),

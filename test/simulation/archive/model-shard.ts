@@ -115,12 +115,17 @@ export class ModelShard implements Logs {
   }
 
   async read(partitionId: number, offset: number, view: 'committed' | 'raw', maxBytes: number) {
+    const { time } = this.broker.cluster
+    // The next point may be noted during a slow read, and let compaction go further.
+    const isSlow =
+      view === 'committed' && this.broker.cluster.logs.get(partitionId)?.name === 'table' && time.isFaulty(0.2)
+    if (isSlow) await time.sleep(100, 1000)
     const log = await this.held(partitionId)
     if (this.lossesAtCut.get(log) !== log.lostHistories.length) throw notLeader()
     // Passes run whenever they are allowed to, also between two reads.
-    if (this.broker.cluster.time.isFaulty(0.3)) this.compact(log)
+    for (let passes = isSlow ? 2 : Number(time.isFaulty(0.3)); passes > 0; passes--) this.compact(log)
     if (offset < log.start) throw new StreamBusError('OFFSET_OUT_OF_RANGE', `${log.label} begins at ${log.start}`)
-    return log.read(offset, view, maxBytes === 1 ? 1 : this.broker.cluster.time.random.pick([1, 10, 100]))
+    return log.read(offset, view, maxBytes === 1 ? 1 : time.random.pick([1, 10, 100]))
   }
 
   async append(partitionId: number, batches: readonly Uint8Array[]): Promise<void> {

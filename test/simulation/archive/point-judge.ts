@@ -39,6 +39,8 @@ async function recordsOf(objects: Objects, entry): Promise<Entry[]> {
 export class PointJudge {
   /** By the name of the point's object: its catalog, its records by topic id and partition, and its groups' offsets. */
   readonly points = new Map()
+  /** By cluster. A point that was noted at this instant has not been judged yet. */
+  readonly lastJudged = new Map()
   /** An operator has given up the points before this time. */
   forgottenMs = -1
   private readonly time: VirtualTime
@@ -57,7 +59,7 @@ export class PointJudge {
 
   /** Returns the point with this number in the chain of the cluster's noted point. */
   pointOf(cluster: ArchiveCluster, number: number) {
-    let point = this.notedOf(cluster)
+    let point = this.lastJudged.get(cluster)
     while (point !== undefined && point.head.number > number) point = point.parent
     return point
   }
@@ -92,6 +94,7 @@ export class PointJudge {
     for (const topic of catalog.topics.values()) await this.readTopic(objects, point, topic)
     if (head.isWhole) this.checkWhole(point)
     this.checkHorizon(point)
+    this.lastJudged.set(cluster, point)
     this.checkKept(cluster)
     const job = cluster.image.archive?.restore
     const isSourceKept = job === undefined || job.from !== undefined || isKept(head, job.point.number)
