@@ -93,4 +93,5 @@ if (process.exitCode !== 1) {
   rmSync(folder, { recursive: true })
   console.log(`chaos archive: seed ${seed} passed in ${preciseSpanText(performance.now())}`)
 }
+// After a failure, the clients of the interrupted stage would reconnect for ever.
 process.exit()
