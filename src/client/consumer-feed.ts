@@ -46,6 +46,7 @@ export interface FeedOptions {
   readonly whenOutOfRange: 'fail' | 'earliest' | 'latest'
   readonly onError: OnUnreadable | undefined
   readonly filter: string | undefined
+  warn(warning: StreamBusError): void
 }
 
 /** Chooses the partitions to read when the program doesn't. */
@@ -103,6 +104,8 @@ export interface FeedPart {
   endOffset: number
   /** The offset after the last record handed out. -1 if there is none yet and the first offset is unknown. */
   position: number
+  /** The position at which the program was last told of a wait for the archive. */
+  warnedAt?: number
   /** The first offset that was handed out and is unfinished, or -1 if everything below `position` is finished. */
   unfinishedOffset: number
   /** Whether the program is processing records of this partition. */
@@ -458,6 +461,12 @@ export class ConsumerFeed {
     if (error.name === 'OFFSET_OUT_OF_RANGE') return this.outOfRange(part, error)
     if (error.name === 'UNKNOWN_TOPIC_ID' || error.name === 'UNKNOWN_TOPIC_OR_PARTITION') {
       return this.lookAgain(part.topic)
+    }
+    if (error.name === 'ARCHIVE_UNAVAILABLE' && part.warnedAt !== part.position) {
+      part.warnedAt = part.position
+      const remedy = 'It continues by itself. `streambus backup status` names the cause.'
+      const message = `reading ${part.topic}-${part.partition} waits for the archive`
+      this.options.warn(new StreamBusError(error.name, message, { remedy }))
     }
     // The tick, or the next connection, tries again.
     if (!error.retriable) this.fail(error)

@@ -20,7 +20,7 @@ import {
 import { inspect, type InspectArguments, inspectAs } from './inspect.js'
 import { loadProcessing } from './load-processing.js'
 import type { Platform } from './platform/platform.js'
-import type { ConsumerDriver } from './processing/consumer-driver.js'
+import { type ConsumerDriver, warn } from './processing/consumer-driver.js'
 import type { DeadLetterClient } from './processing/dead-letters.js'
 import type { RunOptions } from './processing/run-options.js'
 import type { ConsumerRun } from './processing/consumer-run.js'
@@ -104,7 +104,17 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     this.feed = new ConsumerFeed(
       connection,
       topics,
-      { topics: names, partitions, from, creditBytes, untilEnd, whenOutOfRange, onError, filter },
+      {
+        topics: names,
+        partitions,
+        from,
+        creditBytes,
+        untilEnd,
+        whenOutOfRange,
+        onError,
+        filter,
+        warn: (warning) => warn(options, warning),
+      },
       () => {
         signal?.removeEventListener('abort', onAbort)
         // A run leaves the group itself, once its handler calls have ended.

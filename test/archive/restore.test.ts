@@ -241,6 +241,21 @@ describe('an archive and its owner', () => {
   })
   afterEach(() => stage.close())
 
+  it('gets its first point before a topic is deleted', async () => {
+    writeFileSync(`${stage.folder}/late`, '')
+    const next = await stage.start('next', { archiveUrl: `${stage.folder}/late/archive` })
+    await next.admin.createTopic({ name: 'notes' })
+    await next.write('notes', 0, 10)
+    let isDeleted = false
+    const deleting = next.admin.deleteTopic('notes').then(() => (isDeleted = true))
+    await until(() => isDeleted || next.broker['image']().topicByName('notes')?.archive?.state === 'deleting')
+    rmSync(`${stage.folder}/late`)
+    await deleting
+    await next.point()
+    await next.restore({ topics: ['notes'] })
+    expect(await next.read('notes')).to.deep.equal(numbered(0, 10))
+  })
+
   it('is taken over by a new cluster, which leaps, keeps the topic ids, and stops the old one', async () => {
     const next = await stage.start('next', { archiveUrl })
     await next.problem(/holds the archive of cluster .*--take-over/)

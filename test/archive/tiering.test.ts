@@ -99,9 +99,12 @@ describe('a tiered topic', () => {
     expect((await one.stream('GET', 'clicks/records?from=earliest')).text).to.contain('ARCHIVE_UNAVAILABLE')
     expect(one.logs.join()).to.contain(`lacks ${key.replace('prod/', '')}`)
     await one.problem(/A reader of clicks has to wait: .* lacks objects/)
-    const reading = one.read('clicks')
+    const warnings = []
+    const reading = one.read('clicks', { onWarning: ({ name, message }) => warnings.push(`${name}: ${message}`) })
+    await until('a warning', () => warnings.length > 0)
     s3.objects.set(key, bytes)
     expect(await reading).to.deep.equal(numbered(0, 300))
+    expect(warnings).to.deep.equal(['ARCHIVE_UNAVAILABLE: reading clicks-0 waits for the archive'])
     await until(() => one.status().problems.length === 0)
   })
 

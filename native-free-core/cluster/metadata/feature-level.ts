@@ -34,6 +34,10 @@ export function hasLevel4({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 4
 }
 
+export function mayArchive({ cluster }: MetadataImage): boolean {
+  return cluster === undefined || cluster.featureLevel >= 5
+}
+
 export function requireLevel2(image: MetadataImage, what: string): void {
   requireLevel(image, 2, what)
 }

@@ -13,6 +13,7 @@ import type * as messages from '#core/archive/worker-messages.js'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { regionOf } from '#core/cluster/metadata/archive-image.js'
+import { mayArchive } from '#core/cluster/metadata/feature-level.js'
 import type { DeleteTopic, MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
@@ -116,7 +117,7 @@ export class ArchiveProxy {
     const topic =
       command.topicId === undefined ? image().topicByName(command.name ?? '') : image().topicById(command.topicId)
     const isMeant = topic !== undefined && topic.name === (command.name ?? topic.name) && topic.isInternal !== true
-    if (!isMeant || !isArchived(topic) || image().archive?.point === undefined) return change(command)
+    if (!isMeant || !isArchived(topic) || !mayArchive(image())) return change(command)
     const { topicId, name } = topic
     await change({ type: 'markTopic', version: 1, topicId, marks: { state: 'deleting' } })
     const untilMs = performance.now() + deletionTimeoutMs

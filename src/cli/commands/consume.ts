@@ -61,6 +61,7 @@ async function printRecords(
     from,
     untilEnd: options.untilEnd,
     partitions,
+    onWarning: (warning) => notice(invocation, `${warning.message}. ${warning.remedy}`),
     // Always return 'skip', so that the earlier records are printed. Without --skip-unreadable, the printer then stops.
     onError: (error, at) => {
       if (printer.isDone) return 'skip'

@@ -33,7 +33,12 @@ const minPatienceMs = 120_000
 const patientIntervals = 10
 
 /** Returns false if a record was lost or repeated. */
-export function drill(invocation: Invocation, other: Invocation, options: DrillOptions): Promise<boolean> {
+export async function drill(invocation: Invocation, other: Invocation, options: DrillOptions): Promise<boolean> {
+  // Many errors name no server, such as that of a wrong token.
+  await withArchive(other, (standby) => standby.status()).catch((cause: unknown) => {
+    const { name, message, remedy } = StreamBusError.from(cause)
+    throw new StreamBusError(name, `the standby: ${message}`, { cause, remedy })
+  })
   return withArchive(invocation, (primary) =>
     withArchive(other, async (standby) => {
       const intervalsMs = [await requireRole(primary, 'primary'), await requireRole(standby, 'standby')]

@@ -2,6 +2,7 @@
  * `topic create | list | describe | alter | delete | delete-records`.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before records are destroyed.
  */
+import type { ArchiveStatus } from '#core/archive/archive-api.js'
 import { uuidToBase64 } from '#core/base/bytes/uuid.js'
 import { valueText } from '#core/base/config/config-row.js'
 import { kafkaSettingOf } from '#core/base/config/kafka-topic-settings.js'
@@ -185,7 +186,7 @@ function entryText(entry: string, value: string): string {
 }
 
 function mayHaveGaps({ configs, partitions }: TopicDescription): boolean {
-  // More offsets than bytes: those have leapt after a restore, or are in the archive.
+  // A billion offsets, and more than there are bytes: a restore may have leapt over them.
   const isSparse = partitions.some((one) => one.highWatermark - one.logStartOffset > Math.max(1e9 - 1, one.sizeBytes))
   return isCompacted(configs) || configs['kind'] === 'streams' || isSparse
 }
@@ -244,7 +245,8 @@ export async function deleteTopic(invocation: Invocation, name: string, { yes }:
 }
 
 async function isBackedUp(client: Client, name: string): Promise<boolean> {
-  if ((await client.admin().clusterStatus())['archive'] === undefined) return false
+  const archive = (await client.admin().clusterStatus())['archive'] as ArchiveStatus | undefined
+  if (archive?.newest === undefined) return false
   return (await client.admin().describeTopic(name)).configs['backup.enable'] !== 'false'
 }
 

@@ -181,6 +181,13 @@ describe('the commands of the archive', () => {
       expect([...fake.broker.topics.keys()]).to.deep.equal(['orders'])
     })
 
+    it('says when it is the standby that refuses', async () => {
+      other.broker.plan = () => new StreamBusError('CLUSTER_AUTHORIZATION_FAILED', 'this token may only read')
+      const { stderr } = await fake.run(`region drill --standby ${other.broker.address} --yes`)
+      expect(stderr).to.contain('the standby: this token may only read')
+      expect(fake.actions).to.deep.equal([])
+    })
+
     it('fails if an acknowledged record is missing', async () => {
       let count = 0
       fake.broker.keep = (bytes) => (count++ === 0 ? [] : [bytes])
