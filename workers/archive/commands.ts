@@ -194,7 +194,7 @@ export class Commands implements Handlers {
   private async begin({ job }: PlannedRestore, revision: number): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const { head, name: parent } = await this.noted()
-      if (job.from === undefined && !isKept(head, job.point.number))
+      if (job.point.archiveId === head.archiveId && !isKept(head, job.point.number))
         throw refusal(`point ${job.point.number} has just expired`, 'Choose a later one')
       try {
         return await changePlan(this.host, revision, { restore: job }, { parent })

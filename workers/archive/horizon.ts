@@ -37,7 +37,7 @@ export class Horizon {
     const horizonMs = Math.round(this.allowedMs(parent))
     // A standby has no whole points of its own, except the last one before a switch.
     const whole = region?.role === 'standby' && region.staged?.isOwn !== true ? parent.number : parent.lastWhole
-    const limit = Math.min(whole, restore !== undefined && restore.from === undefined ? restore.point.number : whole)
+    const limit = Math.min(whole, restore?.point.archiveId === parent.archiveId ? restore.point.number : whole)
     if (limit <= parent.horizon) return { horizon: parent.horizon, oldestMs: parent.oldestMs, horizonMs }
     const lastUntil = (timeMs: number): Promise<number> => this.own.lastUntil(parent, timeMs, parent.horizon, limit)
     let horizon = horizonMs > parent.oldestMs ? await lastUntil(horizonMs) : parent.horizon

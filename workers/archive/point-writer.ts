@@ -140,6 +140,9 @@ export class PointWriter {
     const { own } = this.archives
     const { noted, timeMs } = round
     const archiveRevision = revisionOf(host)
+    // The other region waits until the newest whole point is the last one of the switch.
+    if (round.region.change === 'switch' && regionOf(host.image()).role === 'standby')
+      throw new StreamBusError('NOT_CONTROLLER', 'another archivist has ended the switch')
     const next = await this.nextCatalog(round, wishes)
     const changes = pointDocumentOf(noted, next)
     if (noted !== undefined && wishes.isForced !== true && timeMs - noted.head.timeMs < idleIntervalMs) {

@@ -77,13 +77,14 @@ export class Regions {
     return peer
   }
 
-  /** Makes this cluster the standby once its last point is published. */
+  /** Makes this cluster the standby once its last point is published, unless another archivist has noted a later one. */
   async finishSwitch({ catalog }: RoundOutcome): Promise<void> {
     const { role, change, term, peerId } = regionOf(this.host.image())
     const { region } = catalog.head
     if (role !== 'fenced' || change !== 'switch' || region.isLast !== true || region.term !== term) return
     const staged = { ...refOf(catalog), isOwn: true }
-    await changePlan(this.host, revisionOf(this.host), { region: { role: 'standby', term: term + 1, peerId, staged } })
+    const standby = { role: 'standby', term: term + 1, peerId, staged } as const
+    await changePlan(this.host, revisionOf(this.host), { region: standby }, { parent: catalog.name })
   }
 
   // ---- commands

@@ -79,8 +79,9 @@ export function loseEnd(cluster: ArchiveCluster, clients: ArchiveClients, name: 
   const { random, nowMs } = cluster.time
   const log = random.pick(cluster.logsOf(name))
   if (log === undefined || cluster.image.topicById(log.topicId)!.archive?.state !== undefined) return
-  // Records that have left the log stay as their markers decided.
-  const markers = log.history.flatMap(({ base, ending }) => (base < log.start && ending ? ending.offset + 1 : []))
+  // Records that may leave the disk before a reset stay as their markers decided.
+  const leftEnd = name === 'tiered' ? log.end : log.start
+  const markers = log.history.flatMap(({ base, ending }) => (base < leftEnd && ending ? ending.offset + 1 : []))
   const lowest = Math.max(log.start, log.cleanOffset, log.keptFrom, ...markers)
   // A recovered copy still has the leap of a restore.
   const ends = log.batches.slice(-random.between(1, 12)).filter(({ base }) => base >= lowest && log.end - base < 1000)

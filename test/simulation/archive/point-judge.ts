@@ -97,7 +97,7 @@ export class PointJudge {
     this.lastJudged.set(cluster, point)
     this.checkKept(cluster)
     const job = cluster.image.archive?.restore
-    const isSourceKept = job === undefined || job.from !== undefined || isKept(head, job.point.number)
+    const isSourceKept = job?.point.archiveId !== head.archiveId || isKept(head, job.point.number)
     this.time.require(isSourceKept, () => `${label} gives up the point that is being restored`)
     this.time.count(head.isWhole ? 'whole points' : 'other points')
   }
