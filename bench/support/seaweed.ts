@@ -38,8 +38,8 @@ export class Seaweed {
     const seaweed = new Seaweed(await findWeed(), await freePorts(2 * services.length))
     try {
       await seaweed.untilAccepted('PUT', `/${bucket}`)
-      // The first write creates the volumes.
-      await seaweed.untilAccepted('PUT', `/${bucket}/ready`, 'x'.repeat(4096))
+      // The first write creates a volume. The master then warms up, and holds the second one for 13 s.
+      for (const size of [4096, 4097]) await seaweed.untilAccepted('PUT', `/${bucket}/ready`, 'x'.repeat(size))
       await seaweed.untilAccepted('DELETE', `/${bucket}/ready`)
     } catch (error) {
       await seaweed.close()

@@ -78,7 +78,7 @@ const lastFoundBy: Readonly<Record<string, number>> = {
   'markers-are-not-drained': 12,
   'hold-is-not-confirmed': 18,
   'groups-are-cut-last': 4,
-  'forks-are-not-held': 8,
+  'forks-are-not-held': 11,
   'cut-at-the-stable-offset': 4,
   'local-start-passes-the-archive': 4,
   'failed-read-is-out-of-range': 4,

@@ -125,7 +125,12 @@ export class CopyJudge {
 
   promoted(cluster: ArchiveCluster, old: ArchiveCluster, { number, isLossy }): void {
     const point = this.points.pointOf(old, number)
-    for (const source of userTopicsOf(point.catalog)) this.opened(cluster, source.name, point, source)
+    for (const source of userTopicsOf(point.catalog)) {
+      // The old primary may give out its highest offset only later.
+      for (const log of old.logsOf(source.name))
+        if (log.openedEnd > source.partitions[log.partition].end) this.unrecorded.add(log)
+      this.opened(cluster, source.name, point, source)
+    }
     if (isLossy) return
     const difference = this.regionDifference(old, cluster)
     this.time.require(difference === undefined, () => `after a switch, ${difference}`)
