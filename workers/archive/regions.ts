@@ -77,7 +77,7 @@ export class Regions {
     return peer
   }
 
-  /** Makes this cluster the standby once its last point is published, unless another archivist has noted a later one. */
+  /** Makes this cluster the standby once its last point is published, unless a later one has been noted. */
   async finishSwitch({ catalog }: RoundOutcome): Promise<void> {
     const { role, change, term, peerId } = regionOf(this.host.image())
     const { region } = catalog.head
