@@ -104,7 +104,7 @@ export interface FeedPart {
   endOffset: number
   /** The offset after the last record handed out. -1 if there is none yet and the first offset is unknown. */
   position: number
-  /** The position at which the program was last told of a wait for the archive. */
+  /** The position of the last warning about the archive, so that retries don't repeat it. */
   warnedAt?: number
   /** The first offset that was handed out and is unfinished, or -1 if everything below `position` is finished. */
   unfinishedOffset: number

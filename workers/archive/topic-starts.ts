@@ -24,7 +24,7 @@ export async function proposeStarts(
   }
 }
 
-/** Proposes what the leaders have asked for in a round. What fails is asked for again in the next one. */
+/** Proposes what the leaders have asked for in a round. If raising a start fails, the next round retries. */
 export function moveStarts(host: ArchiveHost, results: Results): Promise<void> {
   return eachOf(host.image().topics, 8, async (topic) => {
     for (const mayLower of [false, true]) {

@@ -2,7 +2,6 @@
  * `topic create | list | describe | alter | delete | delete-records`.
  * Runs on: main. Touches: the client, stdout; asks on a terminal before records are destroyed.
  */
-import type { ArchiveStatus } from '#core/archive/archive-api.js'
 import { uuidToBase64 } from '#core/base/bytes/uuid.js'
 import { valueText } from '#core/base/config/config-row.js'
 import { kafkaSettingOf } from '#core/base/config/kafka-topic-settings.js'
@@ -18,6 +17,7 @@ import { nearestOf } from '#core/base/errors/nearest.js'
 import { retentionWarningOf } from '#core/frontend/keys/retention-warning.js'
 import { internalTopicNames } from '#core/cluster/metadata/internal-topics.js'
 import type { Client, StartPoint, TopicDescription, TopicInfo } from '#src/client/index.js'
+import { archiveIn } from '../archive/archive-session.js'
 import { idsText } from '../cluster/cluster-lines.js'
 import { quoted } from '../command-line.js'
 import { canAsk, confirm } from '../confirm.js'
@@ -245,8 +245,7 @@ export async function deleteTopic(invocation: Invocation, name: string, { yes }:
 }
 
 async function isBackedUp(client: Client, name: string): Promise<boolean> {
-  const archive = (await client.admin().clusterStatus())['archive'] as ArchiveStatus | undefined
-  if (archive?.newest === undefined) return false
+  if (archiveIn(await client.admin().clusterStatus())?.archive.newest === undefined) return false
   return (await client.admin().describeTopic(name)).configs['backup.enable'] !== 'false'
 }
 
