@@ -103,8 +103,10 @@ describe('a broker whose clock is set', () => {
     await admin.createTopic({ name: 'by-size', partitions: 1, configs: bySize })
     await produce(50)
     setClock(30 * dayMs)
-    await until(() => broker.complaint.includes('clock'))
+    // The shard and the metadata worker each warn, in either order.
+    await until(() => broker.complaint.includes('retention by time') && broker.complaint.includes('nothing expires'))
     expect(broker.complaint).to.match(/warn: .*clock.*30\.0 days.*retention/)
+    expect(broker.complaint).to.match(/warn: .*30 days ahead.*nothing expires for 24 h/)
     // Retention goes on to look, and to take what is too much.
     const producer = client.producer()
     await until(async () => {

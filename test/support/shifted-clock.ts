@@ -18,7 +18,9 @@ function now(): number {
   if (steadyMs >= nextLookMs) {
     nextLookMs = steadyMs + lookMs
     try {
-      shiftMs = Number(readFileSync(path, 'utf8'))
+      const text = readFileSync(path, 'utf8')
+      // The file is empty for a moment while a test rewrites it.
+      if (text !== '') shiftMs = Number(text)
     } catch {
       // Not written yet.
     }
