@@ -27,8 +27,6 @@ export interface PartitionResult {
   readonly patch?: EntryPatch | undefined
   /** Where a tiered partition should begin, if the metadata says otherwise. */
   readonly start?: number | undefined
-  /** The log has lost its end, and with it the start that the metadata has. */
-  readonly isStartLower?: boolean
   readonly backlogBytes: number
   readonly isClosed: boolean
   /** Records that are not synced yet were left out. */

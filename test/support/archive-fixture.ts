@@ -44,7 +44,7 @@ export class ArchivedBroker {
   readonly client: Client
   readonly logs: string[]
 
-  private constructor(broker: Broker, client: Client, logs: string[]) {
+  constructor(broker: Broker, client: Client, logs: string[]) {
     this.broker = broker
     this.client = client
     this.logs = logs

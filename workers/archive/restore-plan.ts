@@ -68,7 +68,7 @@ export class RestorePlanner {
     const own = from === undefined ? latest : await archives.noted()
     const leaps = new Leaps(host, archives, own, from === undefined ? undefined : latest)
     const planned: PlannedTopic[] = []
-    for (const source of sources) planned.push(await this.planTopic(source, catalog, leaps))
+    for (const source of sources) planned.push(await this.planTopic(source, catalog, own, leaps))
     const waitMs = takeOver === true ? newest.currentMs + silentIntervals * newest.intervalMs - host.clock.timeMs() : 0
     const point = catalogs.summaryOf(catalog.head)
     const plan = { point, topics: planned, notes: this.notes.slice(0, 100), waitMs: Math.max(0, Math.ceil(waitMs)) }
@@ -150,7 +150,12 @@ export class RestorePlanner {
     throw refusal(`point ${number} of ${timeText(timeMs)} has no topic ${missing}`, remedy)
   }
 
-  private async planTopic(source: CatalogTopic, catalog: StoredCatalog, leaps: Leaps): Promise<PlannedTopic> {
+  private async planTopic(
+    source: CatalogTopic,
+    catalog: StoredCatalog,
+    own: StoredCatalog | undefined,
+    leaps: Leaps,
+  ): Promise<PlannedTopic> {
     const { as = source.name, configs: changes, replace = false, from } = this.request
     const image = this.host.image()
     const { partitions, replicationFactor, configs } = shapeOf(image, source, changes)
@@ -182,10 +187,18 @@ export class RestorePlanner {
       (sum, entry) => sum + bytesFrom(entry, skipsChunks ? entry.chunkedEnd : entry.start),
       0,
     )
-    // A topic that is replaced is closed first, so its end will be known.
+    const stored = live && catalogs.storedTopicOf(own, image, live)
+    const isDiverged = stored?.partitions.some(({ state }) => state === 'diverged') === true
+    if (isDiverged) {
+      this.notes.push(
+        `Topic ${as} has diverged. Records that its diverged partitions got since then are in no backup, ` +
+          'and --replace deletes them for good. To keep them, restore with --as NAME instead.',
+      )
+    }
+    // A topic that is replaced is closed first, so its end will be known unless it has diverged.
     const isClosedFirst =
       live !== undefined && from === undefined && catalogs.isArchived(live) && this.request.takeOver !== true
-    const size = isClosedFirst ? leaps.shortLeap : leap.size
+    const size = isClosedFirst && !isDiverged ? leaps.shortLeap : leap.size
     return {
       name: source.name,
       as,

@@ -16,23 +16,20 @@ export async function proposeStarts(
   host: ArchiveHost,
   topicId: Uuid,
   starts: readonly (readonly number[])[],
-  mayLower = false,
 ): Promise<void> {
   for (let at = 0; at < starts.length; at += startsPerCommand) {
-    const some = { starts: starts.slice(at, at + startsPerCommand), ...(mayLower && { mayLower }) }
+    const some = { starts: starts.slice(at, at + startsPerCommand) }
     await host.change({ type: 'moveArchiveStarts', version: 1, archiveRevision: revisionOf(host), topicId, ...some })
   }
 }
 
-/** Proposes what the leaders have asked for in a round. If raising a start fails, the next round retries. */
+/** Proposes what the leaders have asked for in a round. If that fails, the next round retries. */
 export function moveStarts(host: ArchiveHost, results: Results): Promise<void> {
   return eachOf(host.image().topics, 8, async (topic) => {
-    for (const mayLower of [false, true]) {
-      const starts = topic.partitions.flatMap(({ partition, partitionId }) => {
-        const { start, isStartLower = false } = results.get(partitionId) ?? {}
-        return start !== undefined && isStartLower === mayLower ? [[partition, start]] : []
-      })
-      await proposeStarts(host, topic.topicId, starts, mayLower).catch(() => undefined)
-    }
+    const starts = topic.partitions.flatMap(({ partition, partitionId }) => {
+      const start = results.get(partitionId)?.start
+      return start === undefined ? [] : [[partition, start]]
+    })
+    await proposeStarts(host, topic.topicId, starts).catch(() => undefined)
   })
 }

@@ -139,8 +139,7 @@ export class Uploader {
     const entry = await round.objects.paged(rewritten, round.number)
     if (!place.config.isTiered || place.cut.isTiered === 0) return [entry, undefined]
     const start = await tieredStartOf(round.objects, place, entry, this.host.clock.trustedMs())
-    const wasReset = this.entryOf(catalog, place).state === 'reset'
-    return [entry, start > place.archiveStart || (wasReset && start < place.archiveStart) ? start : undefined]
+    return [entry, start > place.archiveStart ? start : undefined]
   }
 
   /** A checkpoint soon deletes the groups' records. A large backlog must not hold up the other partitions. */
@@ -190,7 +189,6 @@ function resultOf(
     partitionId,
     patch: entryPatchOf(before, entry),
     start,
-    ...(start !== undefined && start < place.archiveStart && { isStartLower: true }),
     backlogBytes: Math.round(cut.sizeBytes * Math.min(1, share)),
     isClosed: cut.isClosed === 1,
     isShort: cut.end < cut.highWatermark,

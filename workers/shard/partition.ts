@@ -32,6 +32,7 @@ import type { PartitionFigures } from '#core/threads/mailbox/partition-board.js'
 import type { SegmentedLog } from '../shared/segmented-log/segmented-log.js'
 import { type Completion, refusalOnceAgreed } from '#core/storage/replica/completions.js'
 import { Replica } from '#core/storage/replica/replica.js'
+import { anonymousGaps } from '#core/cluster/replica-set/gap-batches.js'
 import type { Leadership } from '#core/cluster/replica-set/leadership.js'
 import { encodeMarker, type Marker, markerBytes } from '#core/storage/transactions/marker.js'
 import { admitBatch } from './batch-admission.js'
@@ -96,7 +97,7 @@ export interface PartitionSet {
  */
 type Access = 'open' | 'closed' | 'incoming'
 
-const markerBatch = new IncomingBatch()
+const ownBatch = new IncomingBatch()
 const notLeader = errorTable.NOT_LEADER_OR_FOLLOWER.code
 const tooManyProducers = errorTable.TOO_MANY_PRODUCERS.code
 /** What a write gets unless the topic is open, or the archive is copying into it. */
@@ -204,7 +205,8 @@ export class Partition {
    */
   append(batch: IncomingBatch, origin: Origin, completion: Completion | undefined, requestId: number): number {
     batch.refusalDetail = -1
-    const refusal = this.refusalOfChange(batch.lengthBytes, origin)
+    const isBelowStart = origin === Origin.client && this.logEndOffset < this.replica.archiveStart
+    const refusal = (isBelowStart && this.skipToStart()) || this.refusalOfChange(batch.lengthBytes, origin)
     if (refusal !== 0) return refusal
     if (origin === Origin.client) {
       const problem = this.refusalOfBatch(batch)
@@ -238,6 +240,25 @@ export class Partition {
     return 0
   }
 
+  /**
+   * A tiered log that has lost records can end below the start that the metadata has. Records at those offsets would
+   * count as deleted, so empty batches take them. Returns the same as `append`.
+   */
+  private skipToStart(): number {
+    // A copy gets its offsets from its source.
+    if (this.config.takesCopies || this.config.access !== 'open') return 0
+    for (const gap of anonymousGaps(this.logEndOffset, this.replica.archiveStart)) {
+      const code = this.appendOwn(gap, undefined, 0)
+      if (code !== 0) return code
+    }
+    return 0
+  }
+
+  private appendOwn(bytes: Uint8Array, completion: Completion | undefined, requestId: number): number {
+    const batch = ownBatch.set(bytes, new DataView(bytes.buffer), 0, bytes.length)
+    return this.append(batch, Origin.coordinator, completion, requestId)
+  }
+
   /** A placeholder for a deleted batch has the timestamp 0. */
   private withTime(completion: Completion | undefined, timestamp: number): Completion | undefined {
     return this.config.hasAppendTimes && timestamp > 0
@@ -253,13 +274,7 @@ export class Partition {
       this.awaitAgreement(completion, requestId, -1)
       return 0
     }
-    const bytes = encodeMarker(marker, this.shard.commit.nowMs)
-    const code = this.append(
-      markerBatch.set(bytes, new DataView(bytes.buffer), 0, markerBytes),
-      Origin.coordinator,
-      completion,
-      requestId,
-    )
+    const code = this.appendOwn(encodeMarker(marker, this.shard.commit.nowMs), completion, requestId)
     if (code === 0) this.shard.metrics.marked(marker.isCommit)
     return code
   }

@@ -39,7 +39,7 @@ export interface MoveArchiveStarts {
   readonly topicId: Uuid
   /** Pairs of partition number and offset. */
   readonly starts: readonly (readonly number[])[]
-  /** Only for a partition that has lost its log. Otherwise a start never moves back. */
+  /** Only 0.14.0 sets it, and its commands must replay unchanged. Otherwise a start never moves back. */
   readonly mayLower?: boolean
 }
 
