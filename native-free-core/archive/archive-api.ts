@@ -128,6 +128,8 @@ export interface PointList {
   readonly named: readonly (PointSummary & { readonly name: string })[]
   /** The topics that `topic undelete` can bring back. */
   readonly deleted: readonly { readonly name: string; readonly deletedMs: number; readonly point: number }[]
+  /** Deleted topics whose name is in use again. Brokers of 0.14.0 don't send it. */
+  readonly replaced?: PointList['deleted']
 }
 
 export interface Verification {

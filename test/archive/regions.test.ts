@@ -131,3 +131,26 @@ describe('two regions', () => {
     await us.write('orders', 17, 1)
   })
 })
+
+describe('two regions with a long interval', () => {
+  const stage = new ArchiveStage()
+  const start = (name: string, other: string) =>
+    stage.start(name, { peerArchiveUrl: `${stage.folder}/${other}-archive`, archiveIntervalMs: 600_000 })
+  after(() => stage.close())
+
+  it('switch back without waiting for it', async () => {
+    const [eu, us] = await Promise.all([start('eu', 'us'), start('us', 'eu')])
+    await eu.admin.createTopic({ name: 'orders' })
+    await eu.point()
+    await us.manage('follow')
+    for (const [number, from, to] of [
+      [0, eu, us],
+      [1, us, eu],
+    ]) {
+      await until('the switch begins', async () => (await failureOf(from.manage('switch'))) === 'no error')
+      await until('the switch ends', () => to.status().region.role === 'primary')
+      await to.write('orders', number, 1)
+    }
+    expect(await eu.read('orders')).to.deep.equal(numbered(0, 2))
+  })
+})

@@ -5,6 +5,7 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { expect } from 'chai'
 import { type ArchivedBroker, ArchiveStage, failureOf, numbered } from '../support/archive-fixture.js'
+import { runCli } from '../support/run-cli.js'
 import { until } from '../support/until.js'
 
 const leap = 1_000_000_000
@@ -38,6 +39,33 @@ describe('a restore', () => {
     expect(await one.read('orders')).to.deep.equal([...numbered(0, 10), [15, '15']])
     expect(await one.read('orders', { from: 12 })).to.deep.equal([[15, '15']])
     expect([await offsetOf('done'), await offsetOf('slow')]).to.deep.equal([15, 4])
+  })
+
+  it('lists the point that undoes a replacement', async () => {
+    const { stdout } = await runCli(['--server', one.broker.url, 'backup', 'list'])
+    const number = Number(/REPLACED TOPIC.*\norders +(\d+)/.exec(stdout)?.[1])
+    await one.restore({ topics: ['orders'], at: { number }, as: 'orders-replaced' })
+    expect(await one.read('orders-replaced')).to.deep.equal(numbered(0, 15))
+  })
+
+  it('leaves a leap that `consume --last` does not count', async () => {
+    const other = await stage.start('leaping')
+    const firstMs = Date.now() - 60_000
+    const spread = (number) => ({ partition: number % 2, timestampMs: firstMs + number })
+    await other.admin.createTopic({ name: 'leapt', partitions: 3 })
+    await other.write('leapt', 0, 5000, 0, spread)
+    await other.point()
+    await other.close()
+    await one.restore({ topics: ['leapt'], from: `${stage.folder}/leaping-archive` })
+    const last = async (...words) => {
+      const { stdout } = await runCli(['--server', one.broker.url, 'consume', 'leapt', '--until-end', '-q', ...words])
+      return stdout.trim().split('\n').sort().join()
+    }
+    expect(await last('--last', '3')).to.equal('4997,4998,4999')
+    await one.write('leapt', 5000, 1, 0, spread)
+    expect(await last('--last', '3')).to.equal('4998,4999,5000')
+    expect(await last('--last', '2', '--partition', '1')).to.equal('4997,4999')
+    expect(await last('--last', '2', '--partition', '2')).to.equal('')
   })
 
   it('has only committed records, also of a transaction that lies behind an open one', async () => {

@@ -59,15 +59,16 @@ export class Commands implements Handlers {
     for (let age = 0; head.number - age > head.horizon; age = age < listedNewest ? age + 1 : 2 * age)
       numbers.add(head.number - age)
     const summaryAt = async (number: number): Promise<PointSummary> => summaryOf(await repository.link(head, number))
+    const gone = [...new Map(deleted.map(({ name, deletedMs, point }) => [name, { name, deletedMs, point }])).values()]
+    const exists = (name: string): boolean => from === undefined && this.host.image().topicByName(name) !== undefined
     return {
       points: await Promise.all([...numbers].sort((one, other) => other - one).map(summaryAt)),
       count: head.number - head.horizon + 1,
       named: await Promise.all(
         Object.entries(head.pins).map(async ([name, number]) => ({ name, ...(await summaryAt(number)) })),
       ),
-      deleted: [
-        ...new Map(deleted.map(({ name, deletedMs, point }) => [name, { name, deletedMs, point }])).values(),
-      ].filter(({ name }) => from !== undefined || this.host.image().topicByName(name) === undefined),
+      deleted: gone.filter(({ name }) => !exists(name)),
+      replaced: gone.filter(({ name }) => exists(name)),
     }
   }
 

@@ -85,6 +85,8 @@ export class Regions {
     const staged = { ...refOf(catalog), isOwn: true }
     const standby = { role: 'standby', term: term + 1, peerId, staged } as const
     await changePlan(this.host, revisionOf(this.host), { region: standby }, { parent: catalog.name })
+    // The other region sees the new role only in a point, and can't switch back until then.
+    this.rounds.hurry()
   }
 
   // ---- commands
@@ -109,7 +111,9 @@ export class Regions {
     if (host.image().archive?.restore !== undefined) throw refusal('a restore is running', 'Wait until it is done')
     const { head } = await this.wholePoint()
     const peer = await this.archives.at('peer').requireNewest('peerArchiveUrl')
-    const { role, peerId, isReady } = peer.region
+    const { role, peerId, isReady, isLast } = peer.region
+    if (isLast === true)
+      throw refusal('the other region has not finished the last switch', 'Check that it runs, and try again')
     if (role !== 'standby' || peerId !== head.archiveId) {
       const remedy = `Run \`region ${role === 'fenced' ? 'rejoin' : 'follow'}\` in that region`
       throw refusal('the other region does not follow this one', remedy)

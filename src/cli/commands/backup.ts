@@ -73,11 +73,15 @@ export async function listBackups(invocation: Invocation, { from }: { from?: str
       list.named.map((point) => [point.name, ...rowOf(point)]),
     )
   }
-  if (list.deleted.length > 0) {
+  for (const [head, topics] of Object.entries({
+    'DELETED TOPIC': list.deleted,
+    'REPLACED TOPIC': list.replaced ?? [],
+  })) {
+    if (topics.length === 0) continue
     printLine('')
     printTable(
-      ['DELETED TOPIC', 'POINT', 'DELETED'],
-      list.deleted.map(({ name, point, deletedMs }) => [name, String(point), timeText(deletedMs)]),
+      [head, 'POINT', 'DELETED'],
+      topics.map(({ name, point, deletedMs }) => [name, String(point), timeText(deletedMs)]),
     )
   }
   if (list.count <= list.points.length) return

@@ -5,7 +5,7 @@
 import type { ArchiveStatus, RegionStatus, RejoinPlan } from '#core/archive/archive-api.js'
 import { archiveProblemsOf, archiveStateText } from '#core/archive/archive-summary.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { countText, preciseSpanText, spanText } from '#core/base/text/quantities.js'
+import { preciseSpanText, spanText } from '#core/base/text/quantities.js'
 import {
   type Approval,
   approve,
@@ -166,14 +166,10 @@ function printRejoinPlan({ unsent, recreated }: RejoinPlan): void {
     printLine('The primary never received these records:\n')
     printTable(
       ['TOPIC', 'PARTITION', 'FIRST OFFSET', 'LAST OFFSET'],
-      unsent.map((range) => [
-        range.topic,
-        range.partition,
-        countText(range.fromOffset),
-        countText(range.endOffset - 1),
-      ]),
+      unsent.map((range) => [range.topic, range.partition, String(range.fromOffset), String(range.endOffset - 1)]),
     )
     printLine('')
   }
-  if (recreated.length > 0) printLine(`These topics are deleted here, and copied again: ${namesText(recreated, 20)}.`)
+  if (recreated.length > 0)
+    printLine(`These topics are deleted here, and copied again if the primary has them: ${namesText(recreated, 20)}.`)
 }
