@@ -110,7 +110,9 @@ function judge(trace: readonly SystemCall[]): Figures {
   const synced = new Set<number>()
   const commits: { readonly end: number; readonly batches: number }[] = []
   const sends: SystemCall[] = []
-  for (const call of trace) {
+  // An open counts when it returns: until then, another thread may get the same descriptor and close it again.
+  const lineOf = ({ name, start, end }: SystemCall): number => (name === 'openat' ? end : start)
+  for (const call of trace.toSorted((one, other) => lineOf(one) - lineOf(other))) {
     const { fd, path } = fileOf(call.text)
     if (call.name === 'openat') noteOpen(call, synced)
     else if (call.name.startsWith('pwrite') && path.includes('/journals/shard-')) {
@@ -189,10 +191,13 @@ async function traceBroker(isCanary: boolean): Promise<Figures> {
   } finally {
     await broker.stop()
   }
+  let figures: Figures | undefined
   try {
-    return judge(readTrace(tracePath))
+    figures = judge(readTrace(tracePath))
+    return figures
   } finally {
-    rmSync(folder, { recursive: true })
+    if (figures !== undefined || isCanary) rmSync(folder, { recursive: true })
+    else console.error(`trace:sync: the trace is kept in ${tracePath}`)
   }
 }
 
