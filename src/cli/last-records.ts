@@ -44,12 +44,12 @@ async function searchTopic(
   ends: Readonly<Record<number, number>>,
   count: number,
 ): Promise<Place[]> {
-  const starts = await client.admin().listOffsets(topic, 'earliest')
+  const starts = await client.admin().listOffsets(topic, 'earliest', { partitions: Object.keys(ends).map(Number) })
   const found: Place[] = []
   for (let at = 0; at < starts.length; at += partitionsAtOnce) {
     const searches = starts
       .slice(at, at + partitionsAtOnce)
-      .map((start) => searchPartition(client, topic, start, ends[start.partition] ?? 0, count))
+      .map((start) => searchPartition(client, topic, start, ends[start.partition]!, count))
     found.push(...(await Promise.all(searches)).flat())
   }
   return found

@@ -88,4 +88,11 @@ describe('a tiered partition that is recovered below its start', () => {
     await cluster.ready()
     for (const name of Object.keys(kinds)) expect(await one.read(name), name).to.deep.equal(numbered(start, 10))
   })
+
+  it('shows its last records while another partition of its topic is offline', async () => {
+    await cluster.abandon(1)
+    const words = ['consume', 'busy', '--partition', String(lostPartition('busy')), '--last', '20', '--until-end', '-q']
+    const { stdout, stderr } = await runCli(['--server', cluster.url(0), ...words])
+    expect(stdout.trim().split('\n'), stderr).to.deep.equal(numbered(50, 10).map(([, value]) => value))
+  })
 })

@@ -4,6 +4,7 @@
  */
 import type { Results } from '#core/archive/next-catalog.js'
 import type { Uuid } from '#core/base/bytes/uuid.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { revisionOf } from './cluster-calls.js'
 import type { ArchiveHost } from './host.js'
 import { eachOf } from './tasks.js'
@@ -30,6 +31,10 @@ export function moveStarts(host: ArchiveHost, results: Results): Promise<void> {
       const start = results.get(partitionId)?.start
       return start === undefined ? [] : [[partition, start]]
     })
-    await proposeStarts(host, topic.topicId, starts).catch(() => undefined)
+    await proposeStarts(host, topic.topicId, starts).catch((error: unknown) => {
+      const { name, message, retriable } = StreamBusError.from(error)
+      if (retriable || name === 'UNKNOWN_TOPIC_ID') return
+      host.log('warn', `archive: retention of ${topic.name} waits, because its start can't be moved: ${message}`)
+    })
   })
 }
