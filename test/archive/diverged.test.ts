@@ -44,6 +44,12 @@ describe('a tiered partition that is recovered below its start', () => {
     await stage.close()
   })
 
+  it('moves to its start without a write, so that a reader who waits at its end stays in range', async () => {
+    const placeOf = async () => (await one.admin.describeTopic('quiet')).partitions[lostPartition('quiet')]
+    await until(async () => (await placeOf()).highWatermark > 0)
+    expect(await placeOf()).to.include({ logStartOffset: 50, highWatermark: 50 })
+  })
+
   it('keeps the records that it acknowledges, while the lost ones can be restored beside it', async () => {
     await write('busy', 50, 10)
     await one.restore({ topics: ['busy'], as: 'busy-old' })
@@ -79,7 +85,7 @@ describe('a tiered partition that is recovered below its start', () => {
       await one.write(name, 0, 5)
       const { topicId } = one.broker.image().topicByName(name)
       await one.broker.change({ type: 'moveArchiveStarts', version: 1, topicId, starts: [[0, start]] })
-      await until(async () => (await one.admin.describeTopic(name)).partitions[0].logStartOffset === 5)
+      await until(async () => (await one.admin.describeTopic(name)).partitions[0].logStartOffset > 0)
       await one.write(name, start, 10)
     }
     await one.point()

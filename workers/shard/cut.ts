@@ -1,6 +1,6 @@
 /**
  * Cuts a partition for a point of the archive: reports where its log ends, once this broker is known to lead it.
- * Runs on: shard worker. Touches: the partition (reads), the reply port.
+ * Runs on: shard worker. Touches: the partition, the reply port.
  */
 import type { Completion } from '#core/storage/replica/completions.js'
 import { type Cut, cutFields } from '#core/threads/mailbox/archive-messages.js'
@@ -9,6 +9,8 @@ import type { ReplyPort } from './reply-port.js'
 import type { Shard } from './shard.js'
 
 export function cutPartition(shard: Shard, partition: Partition, port: ReplyPort, requestId: number): void {
+  // If only the next write did this, a waiting reader would be reset past its records. The next cut retries a refusal.
+  partition.skipToStart()
   // Whatever was accepted before the partition closed is agreed by the time of the answer.
   const isClosed = partition.config.access !== 'open' || !shard.coordinators.isPrimary
   // Otherwise a successor with older metadata would take writes after the partition's last point.

@@ -205,8 +205,7 @@ export class Partition {
    */
   append(batch: IncomingBatch, origin: Origin, completion: Completion | undefined, requestId: number): number {
     batch.refusalDetail = -1
-    const isBelowStart = origin === Origin.client && this.logEndOffset < this.replica.archiveStart
-    const refusal = (isBelowStart && this.skipToStart()) || this.refusalOfChange(batch.lengthBytes, origin)
+    const refusal = (origin === Origin.client && this.skipToStart()) || this.refusalOfChange(batch.lengthBytes, origin)
     if (refusal !== 0) return refusal
     if (origin === Origin.client) {
       const problem = this.refusalOfBatch(batch)
@@ -244,7 +243,8 @@ export class Partition {
    * A tiered log that has lost records can end below the start that the metadata has. Records at those offsets would
    * count as deleted, so empty batches take them. Returns the same as `append`.
    */
-  private skipToStart(): number {
+  skipToStart(): number {
+    if (this.logEndOffset >= this.replica.archiveStart) return 0
     // A copy gets its offsets from its source.
     if (this.config.takesCopies || this.config.access !== 'open') return 0
     for (const gap of anonymousGaps(this.logEndOffset, this.replica.archiveStart)) {
