@@ -1,0 +1,7 @@
+version: v2
+lint:
+  use: [STANDARD]
+  # gRPC defines these services.
+  ignore: [grpc]
+breaking:
+  use: [FILE]
