@@ -95,7 +95,7 @@ module.exports = {
       from: { path: '^(native-free-core|workers|src)/', pathNot: '^src/client/platform/browser-gzip(-writer)?\\.ts$' },
       to: {
         dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown'],
-        pathNot: '^node_modules/(@marcbachmann/cel-js|@peculiar/x509|fastest-validator|re2js|reflect-metadata|yaml)/',
+        pathNot: '^node_modules/(@bufbuild/protobuf|@marcbachmann/cel-js|@peculiar/x509|fastest-validator|re2js|reflect-metadata|yaml)/',
       },
     },
     {

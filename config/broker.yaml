@@ -4,3 +4,4 @@
 dataFolder: ./data
 host: 127.0.0.1
 port: 9400
+grpcPortOffset: 1000 # gRPC on 10400, or 1000 above another --port

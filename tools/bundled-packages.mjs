@@ -4,6 +4,7 @@
  * in dist/LICENSES.txt, and the bill of materials names them.
  */
 export const bundledPackages = [
+  '@bufbuild/protobuf',
   '@marcbachmann/cel-js',
   'fastest-validator',
   'fflate',

@@ -18,6 +18,7 @@ const checks = {
   lock: () => runNode('tools/complete-lock.mjs', '--check'),
   codecs: () => runNode('tools/generate-codecs.mjs', '--check'),
   kafka: () => runNode('tools/kafka/generate-codecs.mjs', '--check'),
+  proto: () => runNode('build/tools/grpc/generate.js', '--check'),
   threads: () => runNode('tools/generate-threads.mjs', '--check'),
   docs: () => runNode('tools/generate-docs.mjs', '--check'),
   api: () => runNode('tools/packages/api-reference.mjs', '--check'),

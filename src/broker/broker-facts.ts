@@ -14,6 +14,8 @@ export interface BrokerFacts {
   readonly advertisedUrl?: string | undefined
   /** HOST:PORT for Kafka clients, and then the external address if there is one. Absent without `kafkaPort`. */
   readonly kafkaAddresses?: readonly string[] | undefined
+  /** HOST:PORT for gRPC clients. Absent if gRPC is off. */
+  readonly grpcAddress?: string | undefined
   readonly clusterId: Uuid
   readonly brokerId: number
   /** The ids of the cluster's brokers at the start. Absent for a broker on its own. */

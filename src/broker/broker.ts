@@ -26,7 +26,7 @@ import type { Leaders } from '#core/cluster/reports/leaders.js'
 import type { ClusterManagement } from '#core/cluster/status/management.js'
 import type { ClusterMember } from './cluster/cluster-member.js'
 import type { Gateway, GatewayOptions } from './gateway/gateway.js'
-import { advertisedUrlOf, localUrlOf } from './config/advertised-names.js'
+import { advertisedUrlOf, grpcAddressOf, localUrlOf } from './config/advertised-names.js'
 import { brokerStatusOf } from './broker-status.js'
 import { CompactionJobs } from './jobs/compaction-jobs.js'
 import { consolePages } from './console-pages.js'
@@ -231,6 +231,7 @@ export class Broker implements ClusterAccess {
     this.archive?.serve(this.gateway.services)
     const { gateway } = this
     const kafkaAddresses = this.config.kafkaPort < 0 ? undefined : await this.startKafka(gateway)
+    const grpcPort = await gateway.openGrpc()
     this.scrubber = new Scrubber(this.config, this.dataFolder, this.jobPool, log, (count) => {
       gateway.health.damagedSegments = count
     })
@@ -242,6 +243,7 @@ export class Broker implements ClusterAccess {
       url: localUrlOf(this.config.host, port, security.tls),
       advertisedUrl: advertisedUrlOf(this.config, port, security.tls),
       kafkaAddresses,
+      grpcAddress: grpcPort === undefined ? undefined : grpcAddressOf(this.config, grpcPort, security.tls),
       clusterId: metadata.image.clusterId,
       brokerId: this.config.brokerId,
       clusterBrokers: member && metadata.image.brokers.map(({ brokerId }) => brokerId),
@@ -504,6 +506,12 @@ export class Broker implements ClusterAccess {
     const address = this.facts.kafkaAddresses?.[0]
     if (address !== undefined) return address
     throw new StreamBusError('USAGE', 'the Kafka listener is off', { remedy: 'Pass kafkaPort: 0 to startBroker().' })
+  }
+
+  /** The address for gRPC clients, such as 127.0.0.1:10400. Needs the option `grpcPort`. */
+  get grpcAddress(): string {
+    if (this.facts.grpcAddress !== undefined) return this.facts.grpcAddress
+    throw new StreamBusError('USAGE', 'gRPC is off', { remedy: 'Pass grpcPort: 0 to startBroker().' })
   }
 
   /** The id of the cluster, stored in the data folder. */

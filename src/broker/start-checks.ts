@@ -82,11 +82,11 @@ function checkKafkaAddresses(config: BrokerConfig): void {
   }
 }
 
-export type PortKey = 'port' | 'peerPort' | 'kafkaPort' | 'kafkaExternalPort'
+export type PortKey = 'port' | 'peerPort' | 'kafkaPort' | 'kafkaExternalPort' | 'grpcPort'
 
 /** Returns the keys of the ports that the broker opens, except those set to pick any free port. */
 export function portKeysOf(config: BrokerConfig): PortKey[] {
-  const keys = ['port', 'peerPort', 'kafkaPort', 'kafkaExternalPort'] as const
+  const keys = ['port', 'peerPort', 'kafkaPort', 'kafkaExternalPort', 'grpcPort'] as const
   return keys.filter((key) => config[key] > 0 && (key !== 'peerPort' || config.clusterPeers.length > 0))
 }
 

@@ -8,15 +8,18 @@ export interface BrokerOptions {
   readonly config?: string
   readonly port?: number
   readonly kafkaPort?: number
+  readonly grpcPort?: number
   readonly dataFolder?: string
   readonly tokensFile?: string
 }
 
 /** Returns the `broker` options that map to configuration keys, and override the file and the environment. */
-export function overridesOf({ port, kafkaPort, dataFolder, tokensFile }: BrokerOptions): Partial<BrokerConfig> {
+export function overridesOf(options: BrokerOptions): Partial<BrokerConfig> {
+  const { port, kafkaPort, grpcPort, dataFolder, tokensFile } = options
   return {
     ...(port === undefined ? {} : { port }),
     ...(kafkaPort === undefined ? {} : { kafkaPort }),
+    ...(grpcPort === undefined ? {} : { grpcPort }),
     ...(dataFolder === undefined ? {} : { dataFolder }),
     ...(tokensFile === undefined ? {} : { tokensFile }),
   }
@@ -25,16 +28,16 @@ export function overridesOf({ port, kafkaPort, dataFolder, tokensFile }: BrokerO
 /** Returns undefined for anything else, including mistakes, which the full parser must then handle. */
 export function parseBrokerArguments(argv: readonly string[]): BrokerOptions | undefined {
   if (argv[0] !== 'broker') return undefined
-  const options: { config?: string; port?: number; kafkaPort?: number; dataFolder?: string } = {}
+  const options: { config?: string; port?: number; kafkaPort?: number; grpcPort?: number; dataFolder?: string } = {}
   for (let at = 1; at < argv.length; at++) {
-    const match = /^(-c|--config|--port|--kafka-port|--data-folder)(?:=(.*))?$/s.exec(argv[at]!)
+    const match = /^(-c|--config|--port|--kafka-port|--grpc-port|--data-folder)(?:=(.*))?$/s.exec(argv[at]!)
     const [, name, attached] = match ?? []
     const value = attached ?? argv[++at]
     if (name === undefined || value === undefined || value === '' || value.startsWith('-')) return undefined
     if (name === '-c' && attached !== undefined) return undefined
     if (name.endsWith('-port')) {
       if (!isPort(value)) return undefined
-      options[name === '--port' ? 'port' : 'kafkaPort'] = Number(value)
+      options[name === '--port' ? 'port' : name === '--grpc-port' ? 'grpcPort' : 'kafkaPort'] = Number(value)
     } else options[name === '--data-folder' ? 'dataFolder' : 'config'] = value
   }
   return options

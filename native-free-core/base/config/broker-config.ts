@@ -45,6 +45,12 @@ export const brokerConfigTable = {
     'The name or address at which clients reach this broker, if it differs from host.'),
   advertisedPort: integerRow(0, 0, 65_535, 'count',
     'The port at which clients reach this broker, if it differs from port.'),
+  grpcPort: integerRow(-1, -1, 65_535, 'count',
+    'The port for gRPC and the SDKs, usually 10400; see docs/using/grpc.md. 0 takes any free port. -1 turns gRPC off, '
+    + 'unless grpcPortOffset is set.'),
+  grpcPortOffset: integerRow(0, 0, 65_535, 'count',
+    'For development: without a grpcPort, serve gRPC on port plus this number, or on any free port if that one is '
+    + 'taken. 0 turns this off.'),
   kafkaPort: integerRow(-1, -1, 65_535, 'count',
     'The port for Kafka clients, usually 9092; see ' +
       'docs/kafka/compatibility.md. -1 turns it off, and 0 takes any free port.'),

@@ -55,6 +55,20 @@ export const fixedLimits = {
   httpPageMs: 2000,
   /** A longer resume token is sent only in the body, because nginx refuses a response whose headers exceed 4 KiB. */
   httpHeaderTokenCharacters: 2000,
+  /** One gRPC message: the largest record that any topic takes, and what surrounds it. */
+  grpcMessageBytes: 17 * KiB * KiB,
+  /** A request for health or reflection, which need no token. */
+  grpcPublicMessageBytes: 4 * KiB,
+  /** These bound the time that one message takes to parse. */
+  grpcRecords: 10_000,
+  grpcRecordFields: 250_000,
+  grpcFields: 50_000,
+  grpcTextBytes: 65_535,
+  /** What an authenticated call may send before the broker reads it. */
+  grpcWindowBytes: KiB * KiB,
+  grpcCallsPerSocket: 1000,
+  /** Messages that were written to a call since its client stopped reading. */
+  grpcUnreadMessages: 10_000,
   /** On streambus.streams.v1: open requests, the JSON line of a frame, and bad tokens before the first good one. */
   tunnelRequests: 2000,
   tunnelLineBytes: 16 * KiB,

@@ -51,8 +51,8 @@ export const connectionsQuery: BrokerQuery<Wanted, BrokerConnections> = {
 }
 
 export class ConnectionFinder {
-  /** The HTTP API sets this when it is loaded. */
-  httpCalls: () => Iterable<ListedConnection> = () => []
+  /** The HTTP API and the gRPC API each add theirs when they are loaded. */
+  readonly callLists: (() => Iterable<ListedConnection>)[] = []
   /** One for each front end in a worker. It resolves with undefined if the thread doesn't answer. */
   readonly workers: ((search: ConnectionSearch) => Promise<ConnectionsFound | undefined>)[] = []
   /** Separate from topic searches, which must not wait for a broker that doesn't answer. */
@@ -89,9 +89,10 @@ export class ConnectionFinder {
     const askingWorkers = Promise.all(this.workers.map((ask) => ask(search)))
     await figures.topics.refresh()
     const sockets = await figures.connections.search(search, lags)
-    const http = await figures.connections.search(search, lags, this.httpCalls())
+    const calls: ConnectionsFound[] = []
+    for (const list of this.callLists) calls.push(await figures.connections.search(search, lags, list()))
     const ofWorkers = await askingWorkers
-    const all = merged([sockets, http, ...ofWorkers.map((found) => found ?? nothing)], count)
+    const all = merged([sockets, ...calls, ...ofWorkers.map((found) => found ?? nothing)], count)
     return { ...all, isWhole: !ofWorkers.includes(undefined), timeMs: loop.timeMs() }
   }
 }

@@ -4,7 +4,7 @@
  */
 
 /** In the order in which lists show them. */
-export const protocols = ['WebSocket', 'Kafka', 'HTTP'] as const
+export const protocols = ['WebSocket', 'Kafka', 'HTTP', 'gRPC'] as const
 export type Protocol = (typeof protocols)[number]
 
 export function connectionName(protocol: string, connectionId: number, brokerId?: number): string {

@@ -16,7 +16,7 @@ import { bearerOf, requireKnown } from './bearer.js'
 import type { Call } from './call.js'
 import type { Exchange } from './exchange.js'
 import { readQuery } from './fields.js'
-import { HttpMetrics } from './http-metrics.js'
+import { type CallMetrics, HttpMetrics } from './http-metrics.js'
 import { type CallOwner, OpenCall } from './open-call.js'
 import { Cors, embeddingRefusal } from './browser-security.js'
 import { shown } from './problem.js'
@@ -41,7 +41,7 @@ const tickMs = 250
 export class HttpApi implements CallOwner {
   readonly services: FrontEndServices
   readonly formats: RecordFormats
-  readonly metrics: HttpMetrics
+  readonly metrics: CallMetrics
   readonly backlog = new Backlog()
   readonly bodies = new Backlog()
   readonly warn: (message: string) => void
@@ -56,16 +56,16 @@ export class HttpApi implements CallOwner {
   private lastNumber = 0
   private stopTicking: (() => void) | undefined
 
-  constructor(options: HttpApiOptions, routes: readonly Route[], formats: RecordFormats) {
+  constructor(options: HttpApiOptions, routes: readonly Route[], formats: RecordFormats, metrics?: CallMetrics) {
     this.formats = formats
     this.options = options
     this.services = options.services
     this.warn = options.warn
-    this.metrics = new HttpMetrics(options.services.context.metrics.writer)
+    this.metrics = metrics ?? new HttpMetrics(options.services.context.metrics.writer)
     this.finder = new RouteFinder(routes)
     this.cors = new Cors(routes)
     this.connectionSlots = new HttpConnectionSlots(options.connections)
-    this.services.connections.httpCalls = () => this.listed()
+    this.services.connections.callLists.push(() => this.listed())
   }
 
   private *listed(): Generator<ListedConnection> {
@@ -80,7 +80,7 @@ export class HttpApi implements CallOwner {
   serve(exchange: Exchange): void {
     if (exchange.isOver) return
     this.lastNumber = (this.lastNumber + 1) >>> 0
-    const call = new OpenCall(this, exchange, this.lastNumber)
+    const call = this.newCall(exchange, this.lastNumber)
     this.calls.add(call)
     this.metrics.setOpen(this.calls.size)
     this.stopTicking ??= this.services.context.loop.every(tickMs, () => this.tick())
@@ -88,6 +88,10 @@ export class HttpApi implements CallOwner {
     if (exchange.isOver || call.isAdmitted) return
     this.strangers.add(call)
     if (this.strangers.size > fixedLimits.httpUnadmittedRequests) this.strangers.values().next().value?.cutOff()
+  }
+
+  protected newCall(exchange: Exchange, number: number): OpenCall {
+    return new OpenCall(this, exchange, number)
   }
 
   release(call: OpenCall): void {

@@ -4,6 +4,8 @@
  */
 import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
 
+export type CallMetrics = Pick<HttpMetrics, keyof HttpMetrics>
+
 export class HttpMetrics {
   private readonly writer: MetricsWriter
   private readonly at

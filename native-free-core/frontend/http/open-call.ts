@@ -14,7 +14,7 @@ import type { Backlog } from './backlog.js'
 import type { Call, Content, Framing, Headers } from './call.js'
 import type { Exchange, ExchangeListener } from './exchange.js'
 import { HttpCaller } from './http-caller.js'
-import type { HttpMetrics } from './http-metrics.js'
+import type { CallMetrics } from './http-metrics.js'
 import { safetyHeaders } from './browser-security.js'
 import { problemHeaders, problemText } from './problem.js'
 import type { RecordFormats } from './record-formats.js'
@@ -25,7 +25,7 @@ import { beginSse } from './sse.js'
 export interface CallOwner {
   readonly services: FrontEndServices
   readonly formats: RecordFormats
-  readonly metrics: HttpMetrics
+  readonly metrics: CallMetrics
   readonly backlog: Backlog
   readonly bodies: Backlog
   warn(message: string): void
@@ -52,8 +52,8 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
   private readonly owner: CallOwner
   private readonly number: number
   private readonly openedMs: number
-  private isStreaming = false
-  private isFull = false
+  protected isStreaming = false
+  protected isFull = false
   private framing: Framing | undefined
   private closeListeners: (() => void)[] | undefined
   private drainListeners: (() => void)[] | undefined
@@ -129,11 +129,11 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     return chunk
   }
 
-  private holdBody(sizeBytes: number): void {
+  protected holdBody(sizeBytes: number): void {
     if (!this.isClosed) this.owner.bodies.set(this, sizeBytes, senderOf(this))
   }
 
-  private async within<Read>(limitMs: number, reading: Promise<Read>): Promise<Read> {
+  protected async within<Read>(limitMs: number, reading: Promise<Read>): Promise<Read> {
     this.bodyDueMs = this.nowMs() + limitMs
     const read = await reading
     this.bodyDueMs = never
@@ -163,7 +163,10 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
       this.owner.warn(`the HTTP route ${this.route?.name} failed for ${this.remoteAddress}: ${what}`)
     }
     if (this.isClosed) return
-    const error = StreamBusError.from(thrown)
+    this.refuse(StreamBusError.from(thrown), headers, ownStatus)
+  }
+
+  protected refuse(error: StreamBusError, headers?: Headers, ownStatus?: number): void {
     const status = ownStatus ?? errorTable[error.name].http
     const elsewhere = status === 503 && this.isAdmitted ? this.otherBrokers() : undefined
     const problem = problemText(error, status, elsewhere)

@@ -97,8 +97,8 @@ export class StreamService {
     return accepted(name.path, outcome)
   }
 
-  async head(caller: StreamCaller, name: StreamName): Promise<StreamState> {
-    return accepted(name.path, await this.open(caller, name, 'read').ask({ kind: 'head', touches: false })).state
+  async head(caller: StreamCaller, name: StreamName, right: StreamRight = 'read'): Promise<StreamState> {
+    return accepted(name.path, await this.open(caller, name, right).ask({ kind: 'head', touches: false })).state
   }
 
   async delete(caller: StreamCaller, name: StreamName): Promise<void> {

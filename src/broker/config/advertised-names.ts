@@ -41,3 +41,8 @@ export function localUrlOf(listeningHost: string, port: number, tls: TlsMaterial
   const host = listeningHost === '0.0.0.0' ? '127.0.0.1' : listeningHost === '::' ? '::1' : listeningHost
   return `${tls === undefined ? 'ws' : 'wss'}://${addressText({ host, port })}`
 }
+
+export function grpcAddressOf(config: BrokerConfig, port: number, tls: TlsMaterial | undefined): string {
+  const url = advertisedUrlOf({ ...config, advertisedPort: 0 }, port, tls) ?? localUrlOf(config.host, port, tls)
+  return url.replace(/^wss?:\/\//, '')
+}

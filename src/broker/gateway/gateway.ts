@@ -28,6 +28,8 @@ import type { GatewayContext } from './gateway-context.js'
 import { type FilterListener, type FilterPort, Filters } from '#core/frontend/reads/filters.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
 import { type HttpSources, serveEndpoint } from './http-endpoints.js'
+import type { GrpcListener, GrpcOptions } from '../grpc/grpc-listener.js'
+import type { HttpApiOptions } from '#core/frontend/http/http-api.js'
 import { LazyApi } from './lazy-api.js'
 import { JsonSession } from './json-session.js'
 import { Health } from './health.js'
@@ -143,6 +145,9 @@ export class Gateway {
   private readonly gauges: MainGauges
   private readonly observer: Observer
   private readonly tunnelBacklog = new Backlog()
+  /** Undefined if gRPC is off. */
+  private grpcOptions: GrpcOptions | undefined
+  private grpc: GrpcListener | undefined
   private connectionsOpened = 0
   private sweep: NodeJS.Timeout | undefined
   private isStopping = false
@@ -173,9 +178,11 @@ export class Gateway {
     const isOpenToAll = () => !this.authenticator.isRequired && options.tls?.clientCa === undefined
     const maxSockets = Math.floor(socketsWithin(options.openFiles) / (config.kafkaPort < 0 ? 1 : 2))
     this.maxSockets = maxSockets
+    const hasGrpc = config.grpcPort >= 0 || config.grpcPortOffset > 0
+    const listenerCount = hasGrpc ? 2 : 1
     const maxUntrustedSockets = Math.min(
       config.maxUnauthenticatedConnections + fixedLimits.untrustedSockets,
-      Math.ceil(maxSockets / 4),
+      Math.ceil(maxSockets / 4 / listenerCount),
     )
     this.audited = (entry: AuditEntry): void => {
       options.log.audit(entry)
@@ -184,7 +191,7 @@ export class Gateway {
     const audit = new AuditTrail({ audit: this.audited }, nowMs)
     this.connections = new Connections({
       limits: config,
-      maxByOpenFiles: maxSockets - maxUntrustedSockets - fixedLimits.adminConnections,
+      maxByOpenFiles: maxSockets - listenerCount * maxUntrustedSockets - fixedLimits.adminConnections,
       maxUnauthenticated: () => this.maxUnauthenticated(),
       hasLogins: () => this.authenticator.isRequired,
       metrics: this.metrics,
@@ -292,21 +299,19 @@ export class Gateway {
       metrics: () => this.health.metricsText(),
       console: () => (config.console ? options.consoleFiles : undefined),
     }
-    this.api = new LazyApi(
-      {
-        services: this.services,
-        authenticator: this.authenticator,
-        failures: this.failures,
-        connections: this.connections,
-        originRefusal: (host, origin, address) => {
-          const refusal = this.originPolicy.refusalOf(host, origin)
-          if (refusal !== undefined) this.connections.refused(refusal.reason, address, refusal.error.message)
-          return refusal?.error
-        },
-        warn: (message) => options.log.warn(message),
+    const apiOptions: HttpApiOptions = {
+      services: this.services,
+      authenticator: this.authenticator,
+      failures: this.failures,
+      connections: this.connections,
+      originRefusal: (host, origin, address) => {
+        const refusal = this.originPolicy.refusalOf(host, origin)
+        if (refusal !== undefined) this.connections.refused(refusal.reason, address, refusal.error.message)
+        return refusal?.error
       },
-      turns,
-    )
+      warn: (message) => options.log.warn(message),
+    }
+    this.api = new LazyApi(apiOptions, turns)
     const transportOptions: TransportOptions = {
       host: config.host,
       port: config.port,
@@ -326,6 +331,8 @@ export class Gateway {
       upgrade: (request) => this.accept(request),
       http: (exchange) => (isApiPath(exchange.path) ? this.api.serve(exchange) : serveEndpoint(exchange, sources)),
     }
+    const isServing = (): boolean => this.health.notServing() === undefined
+    if (hasGrpc) this.grpcOptions = { api: apiOptions, sockets: transportOptions, tls: options.tls, turns, isServing }
     const chosen =
       options.makeTransport === undefined
         ? (chooseThreads?.(transportOptions) ??
@@ -387,6 +394,14 @@ export class Gateway {
     }, sweepIntervalMs)
   }
 
+  /** Resolves with gRPC's port, or undefined if it is off. Throws ADDRESS_IN_USE. */
+  async openGrpc(): Promise<number | undefined> {
+    if (this.grpcOptions === undefined) return undefined
+    const { GrpcListener } = await import('../grpc/grpc-listener.js')
+    this.grpc = new GrpcListener(this.grpcOptions)
+    return this.grpc.listen(this.config)
+  }
+
   private endExpired(): void {
     const { authenticator } = this
     for (const connection of this.connections.all) {
@@ -406,6 +421,7 @@ export class Gateway {
   beginStop(): void {
     this.isStopping = true
     this.transport.stopListening()
+    this.grpc?.stopListening()
   }
 
   /** Sends the shards' remaining responses, then closes every connection with the reason. */
@@ -415,8 +431,10 @@ export class Gateway {
     await pause(gonePollMs)
     for (const session of this.connections.all) session.fail(shuttingDown())
     this.api.loaded?.close()
+    this.grpc?.api?.close()
     await pause(gonePollMs)
     clearInterval(this.sweep)
+    this.grpc?.close()
     await this.transport.close()
     this.router.stop()
     this.filters.close()
@@ -482,6 +500,7 @@ export class Gateway {
   replaceTokens(table: TokenTable): void {
     this.authenticator.replace(table)
     this.api.loaded?.reauthorize()
+    this.grpc?.api?.reauthorize()
     for (const session of this.connections.all) {
       const principal = this.authenticator.again(session.principal)
       if (principal === undefined) session.credentialEnded()
@@ -492,6 +511,8 @@ export class Gateway {
   /** Applies to new connections only; open ones are unaffected. Throws INVALID_CERTIFICATE. */
   async replaceTls(material: TlsMaterial): Promise<void> {
     await this.transport.replaceTls(material)
+    this.grpcOptions &&= { ...this.grpcOptions, tls: material }
+    this.grpc?.replaceTls(material)
     this.health.tlsExpiresAtMs = material.expiresAtMs
     this.originPolicy.answerTo(material.names)
   }

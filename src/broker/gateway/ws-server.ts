@@ -59,7 +59,7 @@ const serverOptions: ServerOptions = {
   requestTimeout: 0,
   connectionsCheckingInterval: 5000,
 }
-const handshakeTimeoutMs = 10_000
+export const handshakeTimeoutMs = 10_000
 /** How long a peer may take to answer a close frame. Not in the types of ws yet. */
 const closeTimeoutMs = 5000
 
@@ -215,11 +215,11 @@ export function secureContextOf({ certificate, key, clientCa }: TlsMaterial): Se
 /** Node's cipher list must include the TLS 1.3 suites too. */
 const nodeCiphers = `TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256:${tlsCiphers}`
 
-function clientRule({ clientCa }: TlsMaterial): { requestCert: boolean; rejectUnauthorized: boolean } {
+export function clientRule({ clientCa }: TlsMaterial): { requestCert: boolean; rejectUnauthorized: boolean } {
   const isAsked = clientCa !== undefined
   return { requestCert: isAsked, rejectUnauthorized: isAsked }
 }
 
-function keyOf({ remoteAddress, remotePort }: NetSocket): string {
+export function keyOf({ remoteAddress, remotePort }: NetSocket): string {
   return `${remoteAddress} ${remotePort}`
 }

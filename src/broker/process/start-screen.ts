@@ -21,6 +21,7 @@ export function startScreen(facts: BrokerFacts, cliName: string, pid: number, is
   const lines: [string, string][] = [
     ['open', bold(url.replace(/^ws/, 'http'))],
     ['clients', url],
+    ...(facts.grpcAddress === undefined ? [] : [['gRPC', facts.grpcAddress] as [string, string]]),
     ...kafkaLines(facts),
     ...(url.startsWith('wss') || facts.needsToken ? [['access', accessText(facts)] as [string, string]] : []),
     ...clusterLines(facts),

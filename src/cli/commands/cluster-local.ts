@@ -25,6 +25,7 @@ interface LocalOptions {
   readonly config?: string
   readonly port?: number
   readonly kafkaPort?: number
+  readonly grpcPort?: number
   readonly dataFolder?: string
 }
 
@@ -54,6 +55,7 @@ export async function runLocalCluster({ typed }: CliEnvironment, options: LocalO
     firstPort: port,
     config: {
       chaos: true,
+      grpcPortOffset: 1000,
       clusterSlots: shards || defaultShardCount(Math.floor(availableParallelism() / size)),
       ...config,
     },
@@ -99,7 +101,7 @@ async function requireUnusedFolder(folder: string, command: string): Promise<voi
 }
 
 function startScreen(
-  { brokers, folder, servers, kafkaServers }: LocalCluster,
+  { brokers, folder, servers, kafkaServers, grpcServers }: LocalCluster,
   typed: string,
   durationMs: number,
 ): string {
@@ -109,6 +111,7 @@ function startScreen(
     `${bold(`StreamBus ${releaseVersion} is ready`)} after ${durationText(durationMs)}, with three brokers.`,
     '',
     ...brokers.map(({ id, server, pid }) => `  broker ${id}    ws://${server}   pid ${pid}`),
+    ...(grpcServers.length > 0 ? [`  gRPC        ${grpcServers.join(',')}`] : []),
     ...(kafkaServers.length > 0 ? [`  Kafka       ${kafkaServers.join(',')}`] : []),
     `  open        ${bold(`http://${first.server}/cluster`)}`,
     `  data, logs  ${folder}`,

@@ -14,6 +14,7 @@ export function addClusterLocal(cluster: Command, environment: CliEnvironment): 
     .option('-c, --config <FILE>', 'give all three brokers the settings of this file')
     .option('--port <N>', 'listen on N, N+10 and N+20 (default: 9400)', asFirstPort)
     .option('--kafka-port <N>', 'accept Kafka clients on N, N+10 and N+20', asFirstPort)
+    .option('--grpc-port <N>', 'serve gRPC on N, N+10 and N+20 (default: --port plus 1000)', asFirstPort)
     .option('--data-folder <DIR>', 'keep records and logs in this folder (default: data-cluster)')
     .action(async (options) => {
       const { runLocalCluster } = await import('../commands/cluster-local.js')

@@ -18,12 +18,12 @@ export const deadLetterPrefix = 'dead-letter-'
 /** Names the group that should try the record again. */
 export const againHeader = `${deadLetterPrefix}again`
 /** Stacks and long messages are in the program's log. */
-const maxReasonLength = 1000
+export const maxReasonLength = 1000
 /**
  * The highest limit that a topic may have. The original topic's limit is not enough, because a letter has more headers
  * and the record may have been compressed there.
  */
-const maxLetterBytes = 16 * 1024 * 1024
+export const maxLetterBytes = 16 * 1024 * 1024
 
 /** The part of the client that dead letters need. */
 export interface DeadLetterClient {

@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { BrokerConfig } from '#core/base/config/broker-config.js'
 import { freePort } from '../bench/free-port.js'
+import { probePort } from '#src/broker/gateway/listen-error.js'
 import { TemporaryFolder } from '#src/broker/process/temporary-folder.js'
 import { type BrokerEvent, type BrokerOverrides, LocalBroker } from './local-broker.js'
 
@@ -21,7 +22,7 @@ export interface LocalClusterOptions {
   readonly firstPort?: number
   /**
    * `kafkaPort` applies to the first broker, and the others count up by 10. If it is 0, each broker picks a free port
-   * and keeps it.
+   * and keeps it. So does `grpcPort`.
    */
   readonly config?: Partial<BrokerConfig>
   readonly overrides?: (brokerId: number) => BrokerOverrides
@@ -44,6 +45,8 @@ export class LocalCluster {
   readonly brokers: LocalBroker[] = []
   /** By id; empty without `kafkaPort`. */
   readonly kafkaServers: string[] = []
+  /** By id; empty without `grpcPort` and `grpcPortOffset`. */
+  readonly grpcServers: string[] = []
   private readonly options: LocalClusterOptions
   private readonly temporary: TemporaryFolder | undefined
   private readonly clusterSecret: string
@@ -88,11 +91,11 @@ export class LocalCluster {
     const { clusterPeers, clusterSecret } = this
     const brokerId = this.brokers.length
     const place = { brokerId, host: '127.0.0.1', ...(await this.portsFor(brokerId)) }
-    const kafka = await this.addKafkaPort(brokerId)
+    const others = { ...(await this.addKafkaPort(brokerId)), ...(await this.addGrpcPort(brokerId, place.port)) }
     const broker = new LocalBroker({
       folder: join(this.folder, `broker-${brokerId}`),
       // Brokers on one machine would all pin their shards to the same cores.
-      config: { pinShards: false, logFormat: 'text', clusterPeers, clusterSecret, ...config, ...place, ...kafka },
+      config: { pinShards: false, logFormat: 'text', clusterPeers, clusterSecret, ...config, ...place, ...others },
       program,
       restartAfterMs,
       onEvent,
@@ -129,6 +132,15 @@ export class LocalCluster {
     const kafkaPort = first === 0 ? await freePort() : portsOf(first, brokerId).port
     this.kafkaServers.push(`127.0.0.1:${kafkaPort}`)
     return { kafkaPort }
+  }
+
+  private async addGrpcPort(brokerId: number, port: number): Promise<Partial<BrokerConfig>> {
+    const { grpcPort: first = -1, grpcPortOffset = 0 } = this.options.config ?? {}
+    if (first < 0 && grpcPortOffset === 0) return {}
+    let grpcPort = first === 0 ? await freePort() : portsOf(first, brokerId).port
+    if (first < 0) grpcPort = await probePort('127.0.0.1', port + grpcPortOffset).catch(() => freePort())
+    this.grpcServers.push(`127.0.0.1:${grpcPort}`)
+    return { grpcPort }
   }
 }
 

@@ -88,7 +88,7 @@ describe('connections', () => {
       openedMs: 0,
       protocol: 'HTTP',
     } as const
-    fixture.gateway.services.connections.httpCalls = () =>
+    fixture.gateway.services.connections.callLists[0] = () =>
       Array.from({ length: count }, (_, connectionId) => ({ ...call, connectionId, traffic: new ConnectionTraffic(0) }))
   }
 

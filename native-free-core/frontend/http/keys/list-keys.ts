@@ -55,9 +55,9 @@ export class KeyListing {
     const { after, live, limit = readDefaults.limit, encoding } = this.fields
     if (live !== undefined) return this.sendLive(live)
     const list: ListPartition = (partition, page) => this.list(partition, page)
-    const { items, next } = await listTopicKeys(this.partitions, list, after ? placeOf(after) : start, limit)
+    const { items, next } = await listTopicKeys(this.partitions, list, placeOf(after), limit)
     const texts = this.hasStreams ? this.streamTextsOf(items) : await textsOf(this.call, items, encoding)
-    sendItems(this.call, texts, next === undefined ? null : `k${next.partition}.${hexOf(next.name)}`)
+    sendItems(this.call, texts, next === undefined ? null : tokenOf(next))
   }
 
   private async sendLive(form: 'sse' | 'body'): Promise<void> {
@@ -140,7 +140,12 @@ export class KeyListing {
   }
 }
 
-function placeOf(token: string): ListPlace {
+export function tokenOf({ partition, name }: ListPlace): string {
+  return `k${partition}.${hexOf(name)}`
+}
+
+export function placeOf(token: string | undefined): ListPlace {
+  if (!token) return start
   const [, partition, hex] = /^k(\d{1,5})\.(.{0,2200})$/.exec(token) ?? []
   const name = hex === undefined ? undefined : bytesOfHex(hex)
   if (name === undefined) throw invalid(`after is ${shown(token)}; expected the "next" of an earlier page`)

@@ -191,7 +191,7 @@ async function committedOffsets(call: Call, group: string, topicId: string): Pro
   return new Map(response.read(new ByteReader(answer)).offsets.map(({ partition, offset }) => [partition, offset]))
 }
 
-async function commit(
+export async function commit(
   call: Call,
   group: string,
   topicId: string,

@@ -12,7 +12,7 @@ import type { Call } from '../call.js'
 const rfc3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i
 const streamUrl = /^\/v1(?:\/topics\/([^/]+))?\/stream\/(.+)$/s
 /** A hundred years. */
-const longestTtlSeconds = 3_155_760_000
+export const longestTtlSeconds = 3_155_760_000
 const cursorEpochMs = Date.UTC(2024, 9, 9)
 const cursorIntervalMs = 20_000
 
@@ -24,9 +24,12 @@ export function closes(call: Call): boolean {
   return call.header('stream-closed')?.toLowerCase() === 'true'
 }
 
-/** Readers get it back as a header, so it must be a valid header value. */
 export function contentTypeOf(call: Call): string | undefined {
-  const type = call.header('content-type') || undefined
+  return checkedContentType(call.header('content-type') || undefined)
+}
+
+/** Readers get it back as a header, so it must be a valid header value. */
+export function checkedContentType(type: string | undefined): string | undefined {
   if (type === undefined || /^[\w!#$&^.+-]+\/[\w!#$&^.+-]+ *(;[ -~]*)?$/.test(type)) return type
   throw invalid(`Content-Type is ${quoted(type)}`, 'Use a media type, such as text/plain or application/json.')
 }

@@ -1,0 +1,107 @@
+/**
+ * Writes a member's dead letters, and recognises those that were sent back, in the form that our client uses.
+ * Runs on: main. Touches: the shards through the call, with the caller's rights.
+ */
+import { create, toBinary } from '@bufbuild/protobuf'
+import { encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { fetchOnce } from '#core/frontend/reads/fetch-once.js'
+import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
+import { againHeader, deadLetterPrefix, maxLetterBytes } from '#src/client/processing/dead-letters.js'
+import { OriginSchema } from '../generated/streambus.generated.js'
+import type { GrpcCall } from '../grpc-call.js'
+import { ensureTopic, entriesOf } from '../methods/admin.js'
+import { openBatch } from '../records/open-batch.js'
+import { SplitRecords } from '../records/split-records.js'
+import type { SentBack } from '../records/write-records.js'
+import type { Failure } from './member-host.js'
+
+export class DeadLetters {
+  readonly topic: string
+  private readonly call: GrpcCall
+  private readonly group: string
+  private last: Promise<unknown> = Promise.resolve()
+
+  constructor(call: GrpcCall, topic: string, group: string) {
+    this.call = call
+    this.topic = topic
+    this.group = group
+  }
+
+  /** Creates the topic if it is missing. A letter is unfinished work, so it does not expire. */
+  async prepare(): Promise<void> {
+    const configs = entriesOf({ 'retention.ms': -1, 'max.message.bytes': maxLetterBytes })
+    await ensureTopic(this.call, { name: this.topic, partitions: 1, replicationFactor: -1, configs })
+  }
+
+  /** Resolves with false if the record has been deleted meanwhile. Letters go one by one, to bound their memory. */
+  store(source: TopicImage, failure: Failure): Promise<boolean> {
+    const store = (): Promise<boolean> => this.storeNow(source, failure)
+    return (this.last = this.last.then(store, store))
+  }
+
+  /** Returns undefined unless the letter was sent back to this group. */
+  sentBack(letter: RecordReader): SentBack | undefined {
+    const facts = factsOf(letter)
+    if (facts.get(againHeader) !== this.group) return undefined
+    const numberOf = (name: string): number =>
+      Number(/^\d{1,15}$/.exec(facts.get(deadLetterPrefix + name) ?? '')?.[0] ?? 0)
+    const place = {
+      topic: facts.get(`${deadLetterPrefix}topic`) ?? this.topic,
+      partition: numberOf('partition') >>> 0,
+      offset: BigInt(numberOf('offset')),
+    }
+    return { origin: toBinary(OriginSchema, create(OriginSchema, place)), timestampMs: numberOf('timestamp-ms') }
+  }
+
+  private async storeNow(source: TopicImage, { partition, offset, attempts, reason }: Failure): Promise<boolean> {
+    const { call, group } = this
+    await this.prepare()
+    const record = await this.read(source, partition, offset)
+    if (record === undefined) return false
+    // A letter that fails again keeps its origin.
+    const earlier = source.name === this.topic ? factsOf(record) : undefined
+    const origin = Object.entries({ topic: source.name, partition, offset, 'timestamp-ms': record.timestamp })
+    const facts = [
+      ...origin.map(([name, fact]) => [name, earlier?.get(deadLetterPrefix + name) ?? fact]),
+      ...Object.entries({ group, attempts, reason }),
+    ]
+    const headers = [
+      ...record.headers.filter(({ key }) => !key.startsWith(deadLetterPrefix)),
+      ...facts.map(([name, fact]) => ({ key: deadLetterPrefix + name, value: encodeUtf8(String(fact)) })),
+    ].map(({ key, value }) => ({ key: encodeUtf8(key), value }))
+    const topic = call.services.topicNamed(call, this.topic)
+    const records = [{ key: record.key, value: record.value, headers, timestampMs: -1, partition: -1, sizeBytes: 0 }]
+    const [batch] = new SplitRecords(call, topic, {
+      number: partition,
+      partitionCount: topic.partitions.length,
+      records,
+    }).batches.values()
+    await call.produce(batch!.partitionId, batch!.builder.finish())
+    return true
+  }
+
+  private async read(
+    { name, partitions }: TopicImage,
+    partition: number,
+    offset: number,
+  ): Promise<RecordReader | undefined> {
+    const { router } = this.call.services.context
+    const { partitionId } = partitions[partition]!
+    const bytes = await fetchOnce(router, partitionId, offset, 1).catch(async (error: unknown) => {
+      if (offset >= (await this.call.services.questions.describe(partitionId)).logStartOffset) throw error
+    })
+    if (bytes === undefined) return undefined
+    if (bytes.length === 0)
+      throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this copy of ${name}-${partition} is behind`)
+    const reader = await openBatch(this.call, new RecordBatchView(bytes), `${name}-${partition}`)
+    while (reader?.next()) if (reader.offset === offset) return reader
+    return undefined
+  }
+}
+
+function factsOf({ headers }: RecordReader): Map<string, string> {
+  const facts = headers.filter(({ key }) => key.startsWith(deadLetterPrefix))
+  return new Map(facts.map(({ key, value }) => [key, value === null ? '' : textOfUtf8(value, 0, value.length)]))
+}

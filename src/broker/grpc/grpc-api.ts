@@ -1,0 +1,86 @@
+/**
+ * Serves each gRPC method as a route of the HTTP API's router, so that the same tokens, rights and limits apply.
+ * Runs on: main. Touches: open calls, counters.
+ */
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { Exchange } from '#core/frontend/http/exchange.js'
+import { HttpApi } from '#core/frontend/http/http-api.js'
+import type { CallMetrics } from '#core/frontend/http/http-metrics.js'
+import type { Route } from '#core/frontend/http/route.js'
+import type { MetricsWriter } from '#core/threads/metrics/shared-metrics.js'
+import { httpFormats } from '../gateway/http-formats.js'
+import { GrpcCall } from './grpc-call.js'
+import { GrpcExchange } from './grpc-exchange.js'
+import type { GrpcOptions, IncomingCall } from './grpc-listener.js'
+import type { GrpcMethod } from './method.js'
+import { adminMethods } from './methods/admin.js'
+import { consume } from './methods/consume.js'
+import { keyMethods } from './methods/keys.js'
+import { produce, send } from './methods/produce.js'
+import { standardMethods } from './methods/standard.js'
+import { streamMethods } from './methods/streams.js'
+import { subscribe } from './methods/subscribe.js'
+import { transactionMethods } from './methods/transactions.js'
+import { Status, trailersOf } from './status.js'
+
+const methods = [
+  send,
+  produce,
+  subscribe,
+  consume,
+  ...transactionMethods,
+  ...keyMethods,
+  ...streamMethods,
+  ...adminMethods,
+]
+
+export class GrpcApi extends HttpApi {
+  private readonly ended: (status: string | undefined) => void
+
+  constructor({ api, turns, isServing }: GrpcOptions) {
+    const { config, codecs, metrics } = api.services.context
+    const counters = countersOf(metrics.writer)
+    super(api, [...methods, ...standardMethods(isServing)].map(routeOf), httpFormats(turns, config), counters)
+    this.ended = counters.ended
+    codecs.prepare()
+  }
+
+  accept(incoming: IncomingCall): void {
+    const exchange = new GrpcExchange(incoming, this.ended)
+    if (
+      exchange.method !== 'POST' ||
+      !/^application\/grpc(\+proto)?(;|$)/.test(exchange.header('content-type') ?? '')
+    ) {
+      const text = "This port serves gRPC. The console and the HTTP API are on the broker's main port.\n"
+      return exchange.answer(415, { 'content-type': 'text/plain' }, text)
+    }
+    if (incoming.openCount <= fixedLimits.grpcCallsPerSocket) return this.serve(exchange)
+    const what = `this connection already has ${fixedLimits.grpcCallsPerSocket} open calls`
+    const advice = { remedy: 'End some, or open another connection.', retriable: false }
+    exchange.trailers = trailersOf(new StreamBusError('THROTTLING_QUOTA_EXCEEDED', what, advice))
+    exchange.end()
+  }
+
+  protected override newCall(exchange: Exchange, number: number): GrpcCall {
+    return new GrpcCall(this, exchange, number)
+  }
+}
+
+function routeOf({ path, isPublic, handle }: GrpcMethod): Route {
+  const right: Route['right'] = isPublic ? 'public' : { text: '', check: (call) => (call as GrpcCall).checkRights() }
+  const undocumented = { section: '', summary: '', answers: {}, errors: [] }
+  return { ...undocumented, name: path, method: 'POST', path, right, handle: (call) => handle(call as GrpcCall) }
+}
+
+function countersOf(writer: MetricsWriter): CallMetrics & { ended(status: string | undefined): void } {
+  const [ok, open] = [writer.index('streambus_grpc_calls_total'), writer.index('streambus_grpc_open_calls')]
+  const [refused, unavailable, stalled] = [ok + 1, ok + 2, ok + 3]
+  return {
+    ended: (status) => writer.add(status === Status.OK ? ok : status === Status.UNAVAILABLE ? unavailable : refused, 1),
+    stalled: () => writer.add(stalled, 1),
+    setOpen: (count) => writer.set(open, count),
+    answered: () => undefined,
+    wrote: () => undefined,
+  }
+}

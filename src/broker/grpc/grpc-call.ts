@@ -1,0 +1,125 @@
+/**
+ * One gRPC call as its method sees it: an admitted request that reads and writes messages, and ends with a status.
+ * Runs on: main. Touches: its exchange.
+ */
+import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import type { ErrorName } from '#core/base/errors/error-table.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { rowOf } from '#core/frontend/auth/authorize.js'
+import type { ListedConnection } from '#core/frontend/figures/connection-state.js'
+import type { Content, Framing } from '#core/frontend/http/call.js'
+import { OpenCall } from '#core/frontend/http/open-call.js'
+import { invalid } from '#core/frontend/http/problem.js'
+import { requestEnded } from '#core/frontend/http/request-body.js'
+import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
+import type { GrpcExchange } from './grpc-exchange.js'
+import { messageHeadBytes, MessageReader } from './message-reader.js'
+import { trailersOf } from './status.js'
+
+/** Proxies don't pass HTTP/2's pings on, so a quiet call gets an empty message. */
+const framing: Framing = { keepAlive: '\0'.repeat(messageHeadBytes), failure: () => '' }
+/** These are only raised before a request takes effect. */
+const harmless: ReadonlySet<ErrorName> = new Set(['KEY_INDEX_BUILDING', 'NOT_CONTROLLER', 'TOPIC_RESTORING'])
+
+export class GrpcCall extends OpenCall {
+  declare readonly exchange: GrpcExchange
+  onGroupChanged: (() => void) | undefined
+  private reader: MessageReader | undefined
+  private readonly rightChecks: (() => void)[] = []
+  private keptBytes = 0
+  private unreadCount = 0
+
+  /** Checks the right now, and again whenever the tokens change. */
+  require(message: ApiName, name?: string): void {
+    this.requireThat(() => this.services.admission.rights.enforce(this, rowOf(message), name))
+  }
+
+  requireThat(check: () => void): void {
+    check()
+    this.rightChecks.push(check)
+  }
+
+  checkRights(): void {
+    for (const check of this.rightChecks) check()
+  }
+
+  /** Resolves with the next message in this client's turn, or with undefined when it has closed its side. */
+  async read(): Promise<Uint8Array | undefined> {
+    if (this.reader === undefined) {
+      const maxBytes = this.isAdmitted ? fixedLimits.grpcMessageBytes : fixedLimits.grpcPublicMessageBytes
+      this.reader = new MessageReader(this.exchange.stream, maxBytes, () => this.keep(0))
+      this.onClose(() => this.reader?.close())
+    }
+    const message = await this.reader.next()
+    const sizeBytes = message?.length ?? 0
+    this.traffic.receivedBytes += sizeBytes
+    this.keep(sizeBytes)
+    await this.formats.turn(this)
+    this.keep(-sizeBytes)
+    if (this.isClosed) throw requestEnded()
+    return message
+  }
+
+  /** The first message has a time limit, and counts as held until the call ends. */
+  async readFirst(): Promise<Uint8Array> {
+    const message = await this.within(fixedLimits.httpStallMs, this.read())
+    if (message === undefined) throw invalid('the call has no request')
+    this.keep(message.length)
+    return message
+  }
+
+  /** Counts memory against the budget that all calls share. Negative numbers give it back. */
+  keep(changeBytes: number): void {
+    this.keptBytes += changeBytes
+    // Without a token, messages and windows are small, and the number of calls is limited.
+    if (this.isAdmitted) this.holdBody(this.keptBytes + (this.reader?.heldBytes ?? 0))
+  }
+
+  send<Schema extends DescMessage>(schema: Schema, message: MessageInitShape<Schema>): void {
+    const body = toBinary(schema, create(schema, message))
+    const framed = Buffer.concat([Buffer.from(framing.keepAlive), body])
+    framed.writeUInt32BE(body.length, 1)
+    this.write(framed)
+  }
+
+  /** Takes whole messages with their heads. */
+  override write(piece: Content): void {
+    if (!this.isStreaming) this.begin(200, {}, this.isAdmitted ? framing : undefined)
+    this.unreadCount = this.isFull ? this.unreadCount + 1 : 0
+    if (this.unreadCount > fixedLimits.grpcUnreadMessages && !this.isClosed) this.cutOff()
+    super.write(piece)
+  }
+
+  /** Runs the task until the call closes. */
+  every(intervalMs: number, task: () => void): void {
+    this.onClose(this.services.context.loop.every(intervalMs, () => this.attempt(task)))
+  }
+
+  protected override refuse(thrown: StreamBusError): void {
+    const remedy = 'Check the name with `grpcurl list`. A newer client may need a newer broker.'
+    const error = thrown.name === 'UNKNOWN_ROUTE' ? new StreamBusError(thrown.name, thrown.message, { remedy }) : thrown
+    const isSafe = error.retriable && (this.reader === undefined || harmless.has(error.name))
+    this.exchange.trailers = { ...trailersOf(error), ...(isSafe && { 'streambus-retry': 'safe' }) }
+    this.end()
+    // Behind a load balancer, only a new connection reaches a broker that has a majority.
+    if (error.retriable && this.services.context.cluster.leaders?.minority !== undefined)
+      this.exchange.connection.retire()
+  }
+
+  /** A call with subscriptions has a queue, which decides when they pause and resume. */
+  override hasSpace(): boolean {
+    return !this.isClosed && (this.receiver?.hasSpace?.() ?? !this.isFull)
+  }
+
+  override resumeSubscriptions(): void {}
+
+  override groupChanged(): void {
+    this.attempt(() => this.onGroupChanged?.())
+  }
+
+  override listed(nowMs: number): ListedConnection | undefined {
+    const listed = super.listed(nowMs)
+    return listed && { ...listed, protocol: 'gRPC', lastRequest: this.path.slice(this.path.lastIndexOf('/') + 1) }
+  }
+}

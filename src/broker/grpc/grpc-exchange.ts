@@ -1,0 +1,105 @@
+/**
+ * One call's HTTP/2 stream, as the router sees it: its head, its output, and the trailers that end it.
+ * Runs on: main. Touches: its stream.
+ */
+import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
+import type { Content, Headers } from '#core/frontend/http/call.js'
+import type { Exchange, ExchangeListener } from '#core/frontend/http/exchange.js'
+import { RequestBody } from '#core/frontend/http/request-body.js'
+import type { NodeConnection } from '../gateway/node-connection.js'
+import { headerIn } from '../gateway/node-exchange.js'
+import { lingerMs } from '../gateway/transport.js'
+import type { IncomingCall } from './grpc-listener.js'
+import { Status } from './status.js'
+
+const head = { ':status': 200, 'content-type': 'application/grpc', 'grpc-accept-encoding': 'identity' }
+
+export class GrpcExchange implements Exchange {
+  readonly stream: ServerHttp2Stream
+  readonly connection: NodeConnection
+  readonly method: string
+  readonly path: string
+  readonly query = ''
+  readonly remoteAddress: string
+  readonly certificateName: string | undefined
+  /** Stays empty, because MessageReader reads the stream. */
+  readonly body: RequestBody
+  isOver: boolean
+  listener: ExchangeListener | undefined
+  trailers: Headers = { 'grpc-status': Status.OK }
+  private readonly headers: IncomingHttpHeaders
+  private readonly onStatus: (status: string | undefined) => void
+
+  constructor({ stream, headers, connection }: IncomingCall, onStatus: (status: string | undefined) => void) {
+    this.stream = stream
+    this.headers = headers
+    this.connection = connection
+    this.onStatus = onStatus
+    this.method = headers[':method'] ?? ''
+    this.path = headers[':path'] ?? ''
+    this.remoteAddress = connection.remoteAddress
+    this.certificateName = connection.certificateName
+    this.body = new RequestBody(stream)
+    this.isOver = !this.isWritable
+    if (this.isOver) stream.destroy()
+    // A stream that was reset doesn't close by itself while it has unread data.
+    stream.on('aborted', () => setImmediate(() => stream.destroy()))
+    stream.on('close', () => this.over()).on('drain', () => this.listener?.onDrain())
+  }
+
+  private get isWritable(): boolean {
+    return !this.stream.closed && !this.stream.destroyed
+  }
+
+  header(name: string): string | undefined {
+    return headerIn(this.headers, name)
+  }
+
+  /** For a request that is not gRPC. */
+  answer(status: number, headers: Headers, body: Content): void {
+    if (!this.isWritable) return
+    this.stream.respond({ ':status': status, ...headers })
+    if (!this.stream.writableEnded) this.stream.end(body)
+    this.linger()
+  }
+
+  begin(): void {
+    if (!this.isWritable) return
+    this.stream.respond(head, { waitForTrailers: true })
+    this.stream.once('wantTrailers', () => {
+      this.stream.sendTrailers(this.trailers)
+      this.linger()
+    })
+  }
+
+  write(piece: Content): boolean {
+    return !this.isWritable || this.stream.write(piece)
+  }
+
+  end(): void {
+    if (!this.isWritable) return
+    this.onStatus(this.trailers['grpc-status'])
+    if (this.stream.headersSent) return void this.stream.resume().end()
+    this.stream.respond({ ...head, ...this.trailers }, { endStream: true })
+    this.linger()
+  }
+
+  /** Clients report REFUSED_STREAM as UNAVAILABLE. Before the head, they would take it as a promise that nothing ran. */
+  abort(): void {
+    this.stream.close(this.stream.headersSent ? constants.NGHTTP2_REFUSED_STREAM : constants.NGHTTP2_INTERNAL_ERROR)
+    this.stream.destroy()
+    this.over()
+  }
+
+  /** Discards what arrives for a short time, and then stops a client that is still sending. */
+  private linger(): void {
+    const timer = setTimeout(() => this.stream.close(), lingerMs).unref()
+    this.stream.resume().once('close', () => clearTimeout(timer))
+  }
+
+  private over(): void {
+    if (this.isOver) return
+    this.isOver = true
+    this.listener?.onOver()
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Splits what a client sends into messages. Each begins with a byte that says whether it is compressed, and its length.
+ * Runs on: main. Touches: the flow control of its stream.
+ */
+import type { ServerHttp2Stream } from 'node:http2'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { requestEnded } from '#core/frontend/http/request-body.js'
+import { malformed } from './records/protobuf.js'
+
+export const messageHeadBytes = 5
+
+export class MessageReader {
+  private readonly stream: ServerHttp2Stream
+  private readonly maxBytes: number
+  private readonly onHeld: () => void
+  private readonly head = Buffer.alloc(messageHeadBytes)
+  /** The head, or else the message, that is being filled. */
+  private target: Buffer = this.head
+  private filledBytes = 0
+  /** What has arrived beyond one complete message. The stream is paused meanwhile. */
+  private rest: Buffer | undefined
+  private isEnded = false
+  private failure: StreamBusError | undefined
+  private wake: (() => void) | undefined
+
+  /** `onHeld` is called when `heldBytes` may have changed. */
+  constructor(stream: ServerHttp2Stream, maxBytes: number, onHeld: () => void) {
+    this.stream = stream
+    this.maxBytes = maxBytes
+    this.onHeld = onHeld
+    stream.on('data', (chunk: Buffer) => this.take(chunk))
+    stream.on('end', () => {
+      // Node.js also emits this for a broken stream, which must not pass for a client that has finished.
+      if (stream.aborted || stream.closed || stream.destroyed) this.failure ??= requestEnded()
+      this.isEnded = true
+      this.wake?.()
+    })
+  }
+
+  get heldBytes(): number {
+    return this.target.length + (this.rest === undefined ? 0 : fixedLimits.grpcWindowBytes)
+  }
+
+  private get isComplete(): boolean {
+    return this.target !== this.head && this.filledBytes === this.target.length
+  }
+
+  /** Resolves with undefined when the client has closed its side. */
+  async next(): Promise<Uint8Array | undefined> {
+    while (!this.isComplete) {
+      if (this.failure !== undefined) throw this.failure
+      if (this.isEnded && this.target === this.head && this.filledBytes === 0) return undefined
+      if (this.isEnded) throw malformed('the call ends in the middle of it')
+      await new Promise<void>((resolve) => (this.wake = resolve))
+    }
+    const { target, rest } = this
+    this.reset()
+    if (rest !== undefined) this.take(rest)
+    if (this.rest === undefined) this.stream.resume()
+    this.onHeld()
+    // Views on a Buffer take several times as long to make.
+    return new Uint8Array(target.buffer, target.byteOffset, target.length)
+  }
+
+  close(): void {
+    this.failure = requestEnded()
+    this.reset()
+    this.wake?.()
+  }
+
+  private reset(): void {
+    this.target = this.head
+    this.filledBytes = 0
+    this.rest = undefined
+  }
+
+  private take(chunk: Buffer): void {
+    let at = 0
+    while (at < chunk.length && !this.isComplete && this.failure === undefined) {
+      const copiedBytes = chunk.copy(this.target, this.filledBytes, at)
+      at += copiedBytes
+      this.filledBytes += copiedBytes
+      if (this.target === this.head && this.filledBytes === messageHeadBytes) this.beginMessage()
+    }
+    if (at < chunk.length && this.failure === undefined) {
+      this.rest = chunk.subarray(at)
+      this.stream.pause()
+    }
+    this.onHeld()
+    if (this.isComplete || this.failure !== undefined) this.wake?.()
+  }
+
+  private beginMessage(): void {
+    const sizeBytes = this.head.readUInt32BE(1)
+    this.filledBytes = 0
+    if (this.head[0] !== 0) {
+      const remedy = 'Turn off compression in your gRPC library.'
+      this.failure = new StreamBusError('UNSUPPORTED_COMPRESSION_TYPE', 'the message is compressed', { remedy })
+    } else if (sizeBytes > this.maxBytes) {
+      const what = `the message has ${sizeBytes} bytes; the limit is ${this.maxBytes}`
+      this.failure = new StreamBusError('MESSAGE_TOO_LARGE', what, { remedy: 'Send less in each message.' })
+    } else this.target = Buffer.allocUnsafe(sizeBytes)
+  }
+}

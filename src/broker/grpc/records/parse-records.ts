@@ -1,0 +1,109 @@
+/**
+ * Parses the requests that carry many records. Keys and values stay views on the message.
+ * Runs on: main. Touches: nothing. `npm run fuzz -- grpc` compares it with the protobuf library.
+ */
+import { decodeUtf8, isUtf8 } from '#core/base/bytes/utf8.js'
+import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { invalid } from '#core/frontend/http/problem.js'
+import { type HeaderBytes, noHeaders } from '#core/storage/log/record-batch-builder.js'
+import { bytesTag, malformed, ProtobufReader, tooMany, varintTag } from './protobuf.js'
+
+export interface SentRecord {
+  key: Uint8Array | null
+  value: Uint8Array | null
+  headers: readonly HeaderBytes[]
+  /** -1 if absent, as is `partition`. */
+  timestampMs: number
+  partition: number
+  readonly sizeBytes: number
+}
+
+export interface Append {
+  number: number
+  partitionCount: number
+  readonly records: SentRecord[]
+}
+
+const maxUint32 = 0xffff_ffff
+const empty: Uint8Array = new Uint8Array(0)
+
+export function parseSend(bytes: Uint8Array): { topic: string; records: SentRecord[] } {
+  const reader = new ProtobufReader(bytes, fixedLimits.grpcRecordFields)
+  const end = bytes.length
+  const records: SentRecord[] = []
+  let topic = empty
+  while (reader.at < end) {
+    const tag = reader.tag(end)
+    if (tag === bytesTag(1)) topic = readText(reader, end, 'topic')
+    else if (tag === bytesTag(2)) addRecord(records, reader, reader.fieldEnd(end))
+    else reader.skipUnknown(tag, end, 2)
+  }
+  return { topic: decodeUtf8(topic), records }
+}
+
+/** Parses a ProduceRequest after the first. Returns undefined for an empty one. */
+export function parseAppend(bytes: Uint8Array): Append | undefined {
+  const reader = new ProtobufReader(bytes, fixedLimits.grpcRecordFields)
+  let append: Append | undefined
+  while (reader.at < bytes.length) {
+    const tag = reader.tag(bytes.length)
+    if (tag === bytesTag(1)) throw invalid('`open` came twice; use a call of its own for each topic')
+    if (tag !== bytesTag(2)) reader.skipUnknown(tag, bytes.length, 2)
+    else mergeAppend((append ??= { number: 0, partitionCount: 0, records: [] }), reader, reader.fieldEnd(bytes.length))
+  }
+  return append
+}
+
+function mergeAppend(append: Append, reader: ProtobufReader, end: number): void {
+  while (reader.at < end) {
+    const tag = reader.tag(end)
+    if (tag === bytesTag(3)) addRecord(append.records, reader, reader.fieldEnd(end))
+    else if (tag === varintTag(1)) append.number = readNumber(reader, end, 'number', Number.MAX_SAFE_INTEGER)
+    else if (tag === varintTag(2)) append.partitionCount = readNumber(reader, end, 'partition_count', maxUint32)
+    else reader.skipUnknown(tag, end, 3)
+  }
+}
+
+function addRecord(records: SentRecord[], reader: ProtobufReader, end: number): void {
+  const sizeBytes = end - reader.at
+  const record: SentRecord = { key: null, value: null, headers: noHeaders, timestampMs: -1, partition: -1, sizeBytes }
+  let headers: HeaderBytes[] | undefined
+  if (records.push(record) > fixedLimits.grpcRecords) throw tooMany('records', fixedLimits.grpcRecords)
+  while (reader.at < end) {
+    const tag = reader.tag(end)
+    if (tag === bytesTag(1)) record.key = reader.view(end)
+    else if (tag === bytesTag(2)) record.value = reader.view(end)
+    else if (tag === bytesTag(3)) (headers ??= []).push(readHeader(reader, reader.fieldEnd(end)))
+    else if (tag === varintTag(4)) record.timestampMs = readNumber(reader, end, 'timestamp_ms', Number.MAX_SAFE_INTEGER)
+    else if (tag === varintTag(6)) record.partition = readNumber(reader, end, 'partition', maxUint32)
+    // A program may pass on a record that it has read, with its offset and origin.
+    else if (tag === varintTag(5) || tag === bytesTag(7)) reader.skip(tag, end)
+    else reader.skipUnknown(tag, end, 7)
+  }
+  if (headers !== undefined) record.headers = headers
+}
+
+function readHeader(reader: ProtobufReader, end: number): HeaderBytes {
+  let key = empty
+  let value: Uint8Array | null = null
+  while (reader.at < end) {
+    const tag = reader.tag(end)
+    if (tag === bytesTag(1)) key = readText(reader, end, "a header's key")
+    else if (tag === bytesTag(2)) value = reader.view(end)
+    else reader.skipUnknown(tag, end, 2)
+  }
+  return { key, value }
+}
+
+function readText(reader: ProtobufReader, end: number, name: string): Uint8Array {
+  const text = reader.view(end)
+  if (text.length > fixedLimits.grpcTextBytes) throw tooMany(`bytes in ${name}`, fixedLimits.grpcTextBytes)
+  if (!isUtf8(text, 0, text.length)) throw malformed(`${name} is not UTF-8`)
+  return text
+}
+
+function readNumber(reader: ProtobufReader, end: number, name: string, most: number): number {
+  const value = reader.varint(end)
+  if (value <= most) return value
+  throw invalid(`${name} is ${value >= 2 ** 63 ? 'negative' : value}; expected 0 to ${most}`)
+}
