@@ -1,0 +1,89 @@
+package streambus
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
+)
+
+// GroupInfo describes a consumer group.
+type GroupInfo struct {
+	State      string
+	MemberIDs  []string
+	Partitions []GroupPartition
+}
+
+// A GroupPartition is a group's progress in one partition.
+type GroupPartition struct {
+	Topic           string
+	Partition       int
+	MemberID        string
+	CommittedOffset *int64 // nil if there is none
+	LagRecords      int64
+	Lag             time.Duration
+	StopReason      string // empty unless the partition has stopped at a failed record
+}
+
+// An OffsetReset says where [Admin.ResetOffsets] moves a group. Set either To or Offsets.
+type OffsetReset struct {
+	Topic   string
+	To      string        // "earliest", or any start that [From] accepts
+	Offsets map[int]int64 // by partition
+	DryRun  bool          // only return the offsets
+}
+
+// ListGroups iterates over the names of the groups. An error is the last element.
+func (a *Admin) ListGroups(ctx context.Context) iter.Seq2[string, error] {
+	return pages(func(after string) ([]string, string, error) {
+		response, err := invoke[pb.ListGroupsResponse](ctx, a.conn, pb.AdminService_ListGroups_FullMethodName,
+			&pb.ListGroupsRequest{After: after})
+		return response.GetNames(), response.GetNext(), err
+	})
+}
+
+// DescribeGroup returns a group's members and lag, or [ErrGroupNotFound].
+func (a *Admin) DescribeGroup(ctx context.Context, name string) (GroupInfo, error) {
+	response, err := invoke[pb.DescribeGroupResponse](ctx, a.conn, pb.AdminService_DescribeGroup_FullMethodName,
+		&pb.DescribeGroupRequest{Name: name})
+	info := GroupInfo{State: response.GetState(), MemberIDs: response.GetMemberIds()}
+	for _, p := range response.GetPartitions() {
+		info.Partitions = append(info.Partitions, GroupPartition{
+			Topic: p.Topic, Partition: int(p.Partition), MemberID: p.MemberId, CommittedOffset: p.CommittedOffset,
+			LagRecords: p.LagRecords, Lag: time.Duration(p.LagMs) * time.Millisecond, StopReason: p.StopReason,
+		})
+	}
+	return info, err
+}
+
+// ResetOffsets moves a group that has no members, and returns its new offsets by partition.
+func (a *Admin) ResetOffsets(ctx context.Context, group string, reset OffsetReset) (map[int]int64, error) {
+	if (reset.To == "") == (len(reset.Offsets) == 0) {
+		return nil, usageError("Set exactly one of them.", "To is %q and Offsets is %v", reset.To, reset.Offsets)
+	}
+	to := startFrom(reset.To)
+	if reset.To == "" {
+		var v validator
+		if to = startAt(&v, reset.Offsets); v.err != nil {
+			return nil, v.err
+		}
+	}
+	response, err := invoke[pb.ResetOffsetsResponse](ctx, a.conn, pb.AdminService_ResetOffsets_FullMethodName,
+		&pb.ResetOffsetsRequest{Group: group, Topic: reset.Topic, To: to, DryRun: reset.DryRun})
+	if err != nil {
+		return nil, err
+	}
+	offsets := map[int]int64{}
+	for partition, offset := range response.Offsets.GetNext() {
+		offsets[int(partition)] = offset
+	}
+	return offsets, nil
+}
+
+// DeleteGroup deletes a group that has no members.
+func (a *Admin) DeleteGroup(ctx context.Context, name string) error {
+	_, err := invoke[pb.DeleteGroupResponse](ctx, a.conn, pb.AdminService_DeleteGroup_FullMethodName,
+		&pb.DeleteGroupRequest{Name: name})
+	return err
+}

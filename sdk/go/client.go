@@ -1,0 +1,109 @@
+// Package streambus is a client for the gRPC API of StreamBus.
+//
+// Start with [Connect]. [Client.Send] stores records once and in order, [Client.Consume] processes them in a group, and
+// [Client.Subscribe] reads them without one. The client reconnects and retries by itself.
+//
+// If the program has set OpenTelemetry's global tracer provider and propagator, sending and processing a record
+// creates spans, and the trace travels in the record's headers.
+package streambus
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"os"
+)
+
+// Version is the release of this package.
+const Version = "0.15.0"
+
+// A Client talks to one broker of a cluster at a time. It is safe for concurrent use.
+type Client struct {
+	conn     *connection
+	producer *producer
+}
+
+// An Option configures [Connect].
+type Option func(*config)
+
+type config struct {
+	token                     func(context.Context) (string, error)
+	insecureToken             bool
+	tls                       *tls.Config
+	caFile, certFile, keyFile string
+	logger                    *slog.Logger
+}
+
+// WithToken sets the token. The default is $STREAMBUS_TOKEN.
+func WithToken(token string) Option {
+	return WithTokenFunc(func(context.Context) (string, error) { return token, nil })
+}
+
+// WithTokenFunc sets a function that supplies the token: once at the start, and again whenever the broker refuses it.
+func WithTokenFunc(token func(context.Context) (string, error)) Option {
+	return func(c *config) { c.token = token }
+}
+
+// WithInsecureToken allows sending the token to other machines without TLS.
+func WithInsecureToken() Option { return func(c *config) { c.insecureToken = true } }
+
+// WithTLS turns TLS on with this configuration. Certificate files only fill in what it leaves out.
+func WithTLS(settings *tls.Config) Option {
+	return func(c *config) { c.tls = cmp.Or(settings.Clone(), &tls.Config{}) }
+}
+
+// WithCAFile turns TLS on and trusts only the authorities in a PEM file. The default is $STREAMBUS_TLS_CA.
+func WithCAFile(path string) Option { return func(c *config) { c.caFile = path } }
+
+// WithClientCertificate turns TLS on and presents the certificate in these PEM files. The defaults are
+// $STREAMBUS_TLS_CERT and $STREAMBUS_TLS_KEY.
+func WithClientCertificate(certFile, keyFile string) Option {
+	return func(c *config) { c.certFile, c.keyFile = certFile, keyFile }
+}
+
+// WithLogger sets the logger for warnings, such as retries and dead letters. The default is [slog.Default].
+func WithLogger(logger *slog.Logger) Option { return func(c *config) { c.logger = logger } }
+
+// Connect returns a client once one of the comma-separated addresses is serving. An address is HOST:PORT, or HOST for
+// port 10400; the prefix https:// turns TLS on. The context applies only to connecting.
+func Connect(ctx context.Context, addresses string, options ...Option) (*Client, error) {
+	settings := config{
+		caFile:   os.Getenv("STREAMBUS_TLS_CA"),
+		certFile: os.Getenv("STREAMBUS_TLS_CERT"),
+		keyFile:  os.Getenv("STREAMBUS_TLS_KEY"),
+	}
+	for _, option := range options {
+		option(&settings)
+	}
+	if settings.token == nil {
+		WithToken(os.Getenv("STREAMBUS_TOKEN"))(&settings)
+	}
+	conn, err := dial(ctx, addresses, &settings)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{conn, newProducer(conn, "")}, nil
+}
+
+// Send stores a record and returns its place. It retries for up to two minutes, and concurrent calls share requests.
+// If the context ends or the time runs out, the record may still be stored.
+func (c *Client) Send(ctx context.Context, topic string, record Record) (Place, error) {
+	return c.producer.send(ctx, topic, &record, &Pending{awaited: true}).Wait(ctx)
+}
+
+// SendAsync queues a copy of the record. It blocks only while 32 MiB are unanswered, and the context bounds only that
+// wait. A failure is logged, and returned both by [Pending.Wait] and by the next [Client.Flush] or [Client.Close].
+func (c *Client) SendAsync(ctx context.Context, topic string, record Record) *Pending {
+	return c.producer.send(ctx, topic, &record, &Pending{})
+}
+
+// Flush waits for the records sent so far, and returns the first failure of [Client.SendAsync] since the last Flush.
+// Only one caller gets that failure, so goroutines that share a client should use [Pending.Wait] instead.
+func (c *Client) Flush(ctx context.Context) error { return c.producer.flush(ctx) }
+
+// Close flushes and disconnects. Other calls in progress end with [ErrClosed], so stop consumers first.
+func (c *Client) Close() error {
+	defer c.conn.close()
+	return c.producer.close(context.Background())
+}

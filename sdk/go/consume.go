@@ -1,0 +1,147 @@
+package streambus
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
+)
+
+// turnLength is how long a partition keeps its turn before it acknowledges and lets others run.
+const turnLength = 100 * time.Millisecond
+
+// A Handler processes one record. If it returns an error or panics, the record is tried again; see [WithRetry].
+// Its context ends when the consumer stops.
+type Handler func(ctx context.Context, record *Received) error
+
+// Permanent marks a handler's error as one that another attempt can't fix. Permanent(nil) is nil.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return permanentError{err}
+}
+
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// Consume joins a group and passes each record to the handler: at least once, and in order within a partition.
+// It reconnects for as long as it takes. When the context ends, it waits for running handlers, commits, leaves the
+// group and returns nil.
+func (c *Client) Consume(
+	ctx context.Context, group string, topics []string, handler Handler, options ...ConsumeOption,
+) error {
+	m, err := newMember(c.conn, group, topics, options)
+	if err != nil {
+		return err
+	}
+	if handler == nil {
+		return usageError("Pass a function.", "the handler is nil")
+	}
+	return m.run(ctx, func(ctx context.Context, l *lease, records []*pb.Record) (int, error) {
+		end := uptime() + turnLength
+		for i, record := range records {
+			if l.ctx.Err() != nil || uptime() > end {
+				return i, nil
+			}
+			if err := l.handle(ctx, handler, record); err != nil {
+				return i, err
+			}
+			l.next.Store(record.Offset + 1)
+		}
+		return len(records), nil
+	})
+}
+
+// A turn processes some of the records, and returns how many it has finished. An error belongs to the next one.
+type turn func(ctx context.Context, l *lease, records []*pb.Record) (int, error)
+
+type partitionKey struct {
+	topicID   string
+	partition uint32
+}
+
+// A member is the part of a consumer that outlives its calls. Only the goroutine of run writes its fields.
+type member struct {
+	conn    *connection
+	join    *pb.ConsumeRequest_Join
+	turn    turn
+	turns   semaphore
+	ctx     context.Context // ends when the consumer stops
+	latest  map[partitionKey]*lease
+	workers sync.WaitGroup
+	busy    sync.Map // since when each lease has had its turn; written by the leases of any call
+}
+
+func newMember(conn *connection, group string, topics []string, options []ConsumeOption) (*member, error) {
+	join := &pb.ConsumeRequest_Join{Group: group, Topics: slices.Clone(topics), Retry: &pb.ConsumeRequest_Retry{}}
+	settings := consumeConfig{join: join, concurrency: 1}
+	for _, option := range options {
+		option.applyConsume(&settings)
+	}
+	if settings.err != nil {
+		return nil, settings.err
+	}
+	turns := make(semaphore, settings.concurrency)
+	return &member{conn: conn, join: join, turns: turns, latest: map[partitionKey]*lease{}}, nil
+}
+
+func (m *member) run(ctx context.Context, turn turn) error {
+	defer m.workers.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	m.ctx, m.turn = ctx, turn
+	if err := m.conn.retry(ctx, "consume "+m.join.Group, m.call); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+func (m *member) joinRequest() *pb.ConsumeRequest {
+	join := proto.CloneOf(m.join)
+	for key, l := range m.latest {
+		if !l.forgotten.Load() {
+			join.Finished = append(join.Finished,
+				&pb.ConsumeRequest_Finished{TopicId: key.topicID, Partition: key.partition, NextOffset: l.next.Load()})
+		}
+	}
+	return &pb.ConsumeRequest{Kind: &pb.ConsumeRequest_Join_{Join: join}}
+}
+
+func (m *member) joined(id string) {
+	if id != m.join.MemberId {
+		for _, l := range m.latest {
+			l.forgotten.Store(true)
+		}
+	}
+	m.join.MemberId = id
+}
+
+// start runs a lease once the previous lease of its partition has come to rest.
+func (m *member) start(l *lease) {
+	key := partitionKey{l.grant.TopicId, l.grant.Partition}
+	previous := m.latest[key]
+	m.latest[key] = l
+	m.workers.Go(func() {
+		defer close(l.done)
+		if previous != nil {
+			previous.end()
+			<-previous.done
+		}
+		l.run()
+	})
+}
+
+// busyTime returns how long the oldest record has been in progress.
+func (m *member) busyTime() time.Duration {
+	var longest time.Duration
+	for _, since := range m.busy.Range {
+		longest = max(longest, uptime()-since.(time.Duration))
+	}
+	return longest
+}

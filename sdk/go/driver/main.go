@@ -1,0 +1,174 @@
+// Driver exposes the SDK to the behaviour test. test/sdk/README.md describes its commands.
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"strconv"
+	"time"
+
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	"go.opentelemetry.io/otel/propagation"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+
+	streambus "streambus.example/streambus.git/sdk/go"
+)
+
+var argumentCounts = map[string]int{
+	"produce": 1, "subscribe": 1, "consume": 4, "transform": 5, "bench": 3, "bench-kafka": 3,
+}
+
+func main() {
+	if len(os.Args) < 4 || len(os.Args)-3 != argumentCounts[os.Args[1]] {
+		log.Fatal("usage: driver COMMAND SERVERS ARGUMENT...; see test/sdk/README.md")
+	}
+	if err := run(context.Background(), os.Args[1], os.Args[2], os.Args[3:]); err != nil {
+		fmt.Println("error", nameOf(err))
+		log.Fatal(err)
+	}
+}
+
+func run(ctx context.Context, command, servers string, args []string) error {
+	if command == "bench-kafka" {
+		return benchKafka(ctx, servers, args[0], number(args[1]), number(args[2]))
+	}
+	if endpoint := os.Getenv("DRIVER_OTLP_ENDPOINT"); endpoint != "" {
+		exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(endpoint+"/v1/traces"))
+		if err != nil {
+			return err
+		}
+		provider := sdktrace.NewTracerProvider(
+			sdktrace.WithBatcher(exporter), sdktrace.WithSampler(sdktrace.AlwaysSample()))
+		defer provider.Shutdown(ctx)
+		otel.SetTracerProvider(provider)
+		otel.SetTextMapPropagator(propagation.TraceContext{})
+	}
+	var options []streambus.Option
+	if path := os.Getenv("DRIVER_TOKEN_FILE"); path != "" {
+		options = append(options, streambus.WithTokenFunc(func(context.Context) (string, error) {
+			token, err := os.ReadFile(path)
+			return string(token), err
+		}))
+	}
+	client, err := streambus.Connect(ctx, servers, options...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	switch command {
+	case "produce":
+		return produce(ctx, client, args[0])
+	case "subscribe":
+		return subscribe(untilEndOfInput(ctx), client, args[0])
+	case "consume":
+		work := time.Duration(number(args[3])) * time.Millisecond
+		return client.Consume(untilEndOfInput(ctx), args[0], args[1:2], report(work), retries(args[2])...)
+	case "transform":
+		transactor, err := client.NewTransactor(ctx, args[4])
+		if err != nil {
+			return err
+		}
+		return transactor.Transform(untilEndOfInput(ctx), args[0], args[1:2], copyTo(args[3]), retries(args[2])...)
+	default:
+		return bench(ctx, client, args[0], number(args[1]), number(args[2]))
+	}
+}
+
+func produce(ctx context.Context, client *streambus.Client, topic string) error {
+	input := bufio.NewScanner(os.Stdin)
+	input.Buffer(nil, 32<<20)
+	sent := make(chan *streambus.Pending, 1<<16)
+	go func() {
+		defer close(sent)
+		for input.Scan() {
+			key, value, _ := bytes.Cut(input.Bytes(), []byte(" "))
+			sent <- client.SendAsync(ctx, topic, streambus.Record{Key: key, Value: value})
+		}
+	}()
+	line := 0
+	for pending := range sent {
+		if place, err := pending.Wait(ctx); err != nil {
+			fmt.Println("failed", line, nameOf(err))
+		} else {
+			fmt.Println("stored", line, place.Partition, place.Offset)
+		}
+		line++
+	}
+	return input.Err()
+}
+
+func subscribe(ctx context.Context, client *streambus.Client, topic string) error {
+	for record, err := range client.Subscribe(ctx, topic) {
+		if errors.Is(err, context.Canceled) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		fmt.Println("record", record.Partition, record.Offset, string(record.Value))
+	}
+	return nil
+}
+
+func report(work time.Duration) streambus.Handler {
+	return func(_ context.Context, r *streambus.Received) error {
+		fmt.Println("begin", r.Topic, r.Partition, r.Offset, r.Attempt, string(r.Value))
+		time.Sleep(work)
+		if err := refusePoison(r); err != nil {
+			return err
+		}
+		fmt.Println("end", r.Topic, r.Partition, r.Offset, r.Attempt, string(r.Value))
+		return nil
+	}
+}
+
+func copyTo(topic string) streambus.TransformHandler {
+	return func(ctx context.Context, tx *streambus.Tx, r *streambus.Received) error {
+		tx.SendAsync(ctx, topic, streambus.Record{Key: r.Key, Value: r.Value})
+		return refusePoison(r)
+	}
+}
+
+func refusePoison(r *streambus.Received) error {
+	if string(r.Value) == "poison" {
+		return errors.New("the value is poison")
+	}
+	return nil
+}
+
+func retries(deadLetters string) []streambus.ConsumeOption {
+	return []streambus.ConsumeOption{
+		streambus.WithRetry(3, 10*time.Millisecond, 50*time.Millisecond), streambus.WithDeadLetters(deadLetters),
+	}
+}
+
+func untilEndOfInput(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		_, _ = io.Copy(io.Discard, os.Stdin)
+	}()
+	return ctx
+}
+
+func nameOf(err error) string {
+	if failure, ok := errors.AsType[*streambus.Error](err); ok {
+		return failure.Name
+	}
+	return "UNKNOWN"
+}
+
+func number(text string) int {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 {
+		log.Fatalf("%q must be a whole number, 0 or more", text)
+	}
+	return n
+}

@@ -1,0 +1,189 @@
+package streambus
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
+)
+
+const (
+	maxOpenAppends = 5
+	idleTimeout    = 30 * time.Second
+)
+
+// A topicWriter runs the Produce calls of one topic. Its goroutine owns every field but queue.
+type topicWriter struct {
+	producer *producer
+	topic    string
+	queue    recordQueue
+
+	name     string // of the producer; with marks, it lets partitions recognise a repeated append
+	marks    map[uint32]uint64
+	number   uint64
+	open     []*batch
+	opened   bool        // the latest call has received Opened
+	deadline *time.Timer // ends the retries when the oldest record's time is up
+}
+
+func newTopicWriter(p *producer, topic string) *topicWriter {
+	return &topicWriter{
+		producer: p, topic: topic, name: p.transaction, marks: map[uint32]uint64{}, number: rand.Uint64N(1 << 31),
+		queue: recordQueue{wake: make(chan struct{}, 1), maxAppendBytes: fullAppendBytes},
+	}
+}
+
+func (w *topicWriter) run() {
+	for w.awaitRecords() {
+		ctx, cancel := context.WithCancelCause(w.producer.ctx)
+		w.deadline = time.AfterFunc(deliveryTimeout, func() { cancel(timeoutError(deliveryTimeout)) })
+		w.opened = false
+		w.watchOldest()
+		if err := w.producer.conn.retry(ctx, "produce "+w.topic, w.call); err != nil {
+			w.fail(err)
+		}
+		w.deadline.Stop()
+		cancel(nil)
+	}
+}
+
+// awaitRecords reports whether there is work, and otherwise retires the writer. The writer of a transaction stays to
+// the end, because a new one would lack its marks.
+func (w *topicWriter) awaitRecords() bool {
+	p := w.producer
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(w.queue.records) == 0 {
+		if p.transaction == "" || p.ctx.Err() != nil {
+			delete(p.writers, w.topic)
+			return false
+		}
+		p.mu.Unlock()
+		_ = await(p.ctx, w.queue.wake) // the loop checks the context
+		p.mu.Lock()
+	}
+	return true
+}
+
+// call runs one Produce call. It returns nil if the call ends while no record needs it.
+func (w *topicWriter) call(ctx context.Context, try *attempt) error {
+	w.opened = false
+	stream, err := pb.NewRecordServiceClient(try.channel).Produce(ctx)
+	if err != nil {
+		return callError(err, nil)
+	}
+	// A failed Send ends the call, and the inbox reports why.
+	in := newInbox(ctx, stream)
+	open := &pb.ProduceRequest_Open{Topic: w.topic, Producer: w.name, Marks: maps.Clone(w.marks)}
+	_ = stream.Send(&pb.ProduceRequest{Kind: &pb.ProduceRequest_Open_{Open: open}})
+	idle := time.NewTimer(idleTimeout)
+	for sent := 0; ; {
+		answered := false
+		select {
+		case <-w.queue.wake:
+		case <-idle.C:
+			if !w.watchOldest() {
+				return nil
+			}
+		case response, ok := <-in.responses:
+			if !ok {
+				if !w.watchOldest() {
+					return nil
+				}
+				return in.err
+			}
+			if err := w.accept(response); err != nil {
+				return err
+			}
+			if answered = response.GetAppended() != nil; answered {
+				sent--
+				try.progressed = true
+				idle.Reset(idleTimeout)
+			}
+		}
+		if !w.watchOldest() || !w.opened {
+			continue
+		}
+		w.fill(answered)
+		for ; sent < len(w.open); sent++ {
+			_ = stream.Send(&pb.ProduceRequest{Kind: &pb.ProduceRequest_Append_{Append: w.open[sent].message}})
+		}
+	}
+}
+
+func (w *topicWriter) accept(response *pb.ProduceResponse) error {
+	maps.Copy(w.marks, response.Marks)
+	w.producer.mu.Lock()
+	w.queue.partitionCount = cmp.Or(int(response.PartitionCount), w.queue.partitionCount)
+	w.queue.maxAppendBytes = cmp.Or(int(response.MaxAppendBytes), w.queue.maxAppendBytes)
+	w.producer.mu.Unlock()
+	if opened := response.GetOpened(); opened != nil {
+		w.name, w.opened = opened.Producer, true
+	}
+	answer := response.GetAppended()
+	if answer == nil {
+		return nil
+	}
+	count := min(len(answer.Places.GetPartitions()), len(answer.Places.GetOffsets()))
+	if !w.opened || len(w.open) == 0 || answer.Number != w.open[0].message.Number || count != len(w.open[0].records) {
+		return newError(codes.Internal, "MALFORMED_FRAME", "Report this as a bug.",
+			"the answer to append %d doesn't match the request", answer.Number)
+	}
+	w.producer.settle(w.topic, w.open[0].records, answer.Places, nil)
+	w.open = slices.Delete(w.open, 0, 1)
+	return nil
+}
+
+// fill opens the appends that may go now. While others are open, one that isn't full waits for an answer.
+func (w *topicWriter) fill(answered bool) {
+	w.producer.mu.Lock()
+	defer w.producer.mu.Unlock()
+	for q := &w.queue; len(q.records) > 0 && len(w.open) < maxOpenAppends; w.number++ {
+		if len(w.open) > 0 && (w.open[0].doubtful || q.isDoubtful(q.records[0]) || !answered && !q.isFull()) {
+			return
+		}
+		w.open = append(w.open, q.cut(w.number))
+	}
+}
+
+// watchOldest sets the deadline for the oldest unanswered record, and reports whether there is one.
+func (w *topicWriter) watchOldest() bool {
+	w.producer.mu.Lock()
+	defer w.producer.mu.Unlock()
+	records := w.queue.records
+	if len(w.open) > 0 {
+		records = w.open[0].records
+	}
+	if len(records) == 0 {
+		w.deadline.Stop()
+		return false
+	}
+	w.deadline.Reset(records[0].queuedAt + deliveryTimeout - uptime())
+	return true
+}
+
+// fail gives up the open appends. They may be stored in part, so only a new producer can go on.
+func (w *topicWriter) fail(err error) {
+	var records []*Pending
+	for _, open := range w.open {
+		records = append(records, open.records...)
+	}
+	p := w.producer
+	p.mu.Lock()
+	if p.transaction != "" {
+		p.refusal = cmp.Or(p.refusal, err)
+	}
+	if !w.opened || p.transaction != "" {
+		records = append(records, w.queue.drain()...)
+	}
+	p.mu.Unlock()
+	w.open, w.name = nil, ""
+	clear(w.marks)
+	p.settle(w.topic, records, nil, err)
+}
