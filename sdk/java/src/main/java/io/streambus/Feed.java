@@ -1,0 +1,136 @@
+package io.streambus;
+
+import static java.util.concurrent.TimeUnit.NANOSECONDS;
+
+import io.grpc.MethodDescriptor;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.Map;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.jspecify.annotations.Nullable;
+
+/** A streaming call that is read on demand, and resumes after a break. One thread reads it. */
+abstract class Feed<Q, R, T> {
+  private final Connection connection;
+  private final MethodDescriptor<Q, R> method;
+  private final String label;
+  private final Retry retry;
+
+  /** What has happened to the call. The reading thread runs these, so it alone owns the state. */
+  private final BlockingQueue<Runnable> events = new LinkedBlockingQueue<>();
+
+  private final Deque<T> items = new ArrayDeque<>();
+  private @Nullable Call<Q, R> call;
+  private @Nullable StreamBusException failure;
+  private boolean answered;
+  private volatile boolean ended;
+
+  Feed(Connection connection, MethodDescriptor<Q, R> method, String name) {
+    this.connection = connection;
+    this.method = method;
+    label = "The reader of " + name;
+    retry = new Retry(connection);
+  }
+
+  /** Returns the request that continues after all responses so far. */
+  abstract Q request();
+
+  /** Notes the position of a response, and adds its items. Returns false for a sign of life. */
+  abstract boolean accept(R response, Collection<T> items);
+
+  /** Returns whether the broker is expected to end the call. */
+  abstract boolean mayEnd();
+
+  /** Waits for the first answer, so that the starting point is fixed. */
+  final void open() {
+    connect();
+    while (!answered && !ended) {
+      step(Long.MAX_VALUE);
+    }
+  }
+
+  /** Returns whether an item is there to take within the time. */
+  final boolean await(long timeoutNanos) {
+    if (failure != null) {
+      throw failure.copy();
+    }
+    long startNanos = System.nanoTime();
+    while (items.isEmpty() && !ended) {
+      if (!step(timeoutNanos - (System.nanoTime() - startNanos))) {
+        return false;
+      }
+    }
+    return !ended;
+  }
+
+  final T take() {
+    return items.remove();
+  }
+
+  final boolean hasEnded() {
+    return ended;
+  }
+
+  final synchronized void close() {
+    ended = true;
+    events.add(() -> {});
+    connection.feeds.remove(this);
+    if (call != null) {
+      call.cancel();
+    }
+  }
+
+  private boolean step(long timeoutNanos) {
+    try {
+      Runnable event = events.poll(timeoutNanos, NANOSECONDS);
+      if (event != null && !ended) {
+        event.run();
+      }
+      return event != null;
+    } catch (InterruptedException e) {
+      close();
+      failure = StreamBusException.interrupted(e);
+      throw failure;
+    }
+  }
+
+  private synchronized void connect() {
+    if (!ended) {
+      connection.feeds.add(this);
+      call = new Call<>(connection.route(), method, null);
+      call.start(
+          request(),
+          Map.of(),
+          response -> events.add(() -> receive(response)),
+          error -> events.add(() -> callEnded(error)));
+      call.halfClose();
+    }
+  }
+
+  private void receive(R response) {
+    call.requestNext();
+    boolean news = accept(response, items);
+    answered |= news;
+    // A call that only starts and breaks must not shorten the pause.
+    if (!news || !items.isEmpty()) {
+      retry.reset();
+    }
+  }
+
+  private void callEnded(@Nullable StreamBusException cause) {
+    if (cause == null && mayEnd()) {
+      close();
+      return;
+    }
+    StreamBusException error = cause == null ? StreamBusException.endedEarly() : cause;
+    if (!retry.prepare(call.route, error)) {
+      close();
+      failure = error;
+      throw error.copy();
+    }
+    retry.log(label, error);
+    connection.workers.schedule(retry.nextDelayMs(), () -> events.add(this::connect));
+  }
+}

@@ -1,0 +1,50 @@
+package io.streambus;
+
+import static java.lang.System.Logger.Level.WARNING;
+
+import io.grpc.Status;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** Decides whether and when an operation gets another attempt. */
+final class Retry {
+  private final Connection connection;
+  private final AtomicInteger failures = new AtomicInteger();
+
+  Retry(Connection connection) {
+    this.connection = connection;
+  }
+
+  /** Prepares another attempt, if one can help. It may run the token function, so hold no lock. */
+  boolean prepare(Connection.Route failed, StreamBusException error) {
+    if (connection.isClosed()) {
+      return false;
+    }
+    if (error.code() == Status.Code.UNAVAILABLE) {
+      connection.moveOn(failed);
+      return true;
+    }
+    try {
+      return error.code() == Status.Code.UNAUTHENTICATED && connection.tokens.renew(failed.token());
+    } catch (Throwable e) {
+      Connection.LOG.log(WARNING, "The token function has failed", e);
+      return false;
+    }
+  }
+
+  /** Logs the first failure of a series, and then about two a minute. */
+  void log(String who, StreamBusException error) {
+    if (failures.get() % 32 == 0) {
+      Connection.LOG.log(WARNING, who + " is reconnecting after " + error.getMessage());
+    }
+  }
+
+  long nextDelayMs() {
+    long delayMs = Math.min(1000, 50L << Math.min(5, failures.getAndIncrement()));
+    return delayMs - ThreadLocalRandom.current().nextLong(delayMs / 4);
+  }
+
+  void reset() {
+    failures.set(0);
+  }
+}

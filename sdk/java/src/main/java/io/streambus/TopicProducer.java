@@ -1,0 +1,253 @@
+package io.streambus;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import io.streambus.v1.Places;
+import io.streambus.v1.ProduceRequest;
+import io.streambus.v1.ProduceResponse;
+import io.streambus.v1.RecordServiceGrpc;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Batches the records of one topic, and repeats them after a broken call. The owner is its lock.
+ */
+final class TopicProducer {
+  private static final int MAX_OPEN_APPENDS = 5;
+  private static final int FULL_BYTES = 256 << 10;
+  private static final long TICK_MS = 500;
+  private static final long IDLE_NANOS = SECONDS.toNanos(30);
+
+  private record Append(ProduceRequest request, List<PendingRecord> records, boolean doubtful) {}
+
+  private record Flush(long recordCount, CompletableFuture<Void> done) {}
+
+  private final Producer owner;
+  private final Connection connection;
+  private final String topic;
+  private final Retry retry;
+  private final Deque<PendingRecord> waiting = new ArrayDeque<>();
+  private final Deque<Append> open = new ArrayDeque<>();
+  private final Deque<Flush> flushes = new ArrayDeque<>();
+
+  /** The topic, the producer and its marks, which the next call begins with. */
+  private final ProduceRequest.Open.Builder identity;
+
+  /** A broken call stays here during the pause before the next attempt. */
+  private @Nullable Call<ProduceRequest, ProduceResponse> call;
+
+  /** Completes when the futures of all answered records have. */
+  private CompletableFuture<Void> completed = CompletableFuture.completedFuture(null);
+
+  private @Nullable StreamBusException lastError;
+  private boolean opened;
+  private boolean closed;
+  private long number = ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
+  private int partitionCount;
+  private int maxAppendBytes = FULL_BYTES;
+  private long waitingBytes;
+  private long addedCount;
+  private long answeredCount;
+  private long answeredNanos;
+
+  TopicProducer(Producer owner, Connection connection, String topic, String producer) {
+    this.owner = owner;
+    this.connection = connection;
+    this.topic = topic;
+    retry = new Retry(connection);
+    identity = ProduceRequest.Open.newBuilder().setTopic(topic).setProducer(producer);
+    connection.workers.schedule(TICK_MS, this::tick);
+  }
+
+  void add(PendingRecord pending) {
+    waiting.add(pending);
+    waitingBytes += pending.sizeBytes;
+    addedCount++;
+    if (call == null) {
+      connect();
+    }
+    sendWhile(open.isEmpty() ? 1 : fullBytes());
+  }
+
+  /** Completes when the futures of all records that were added so far have. */
+  CompletableFuture<Void> flush() {
+    if (answeredCount == addedCount) {
+      return completed;
+    }
+    flushes.add(new Flush(addedCount, new CompletableFuture<>()));
+    return flushes.getLast().done();
+  }
+
+  void close() {
+    closed = true;
+    opened = false;
+    if (answeredCount < addedCount) {
+      fail(StreamBusException.unavailable("The client closed before the answer came.", null));
+    } else if (call != null) {
+      call.halfClose();
+      call = null;
+    }
+  }
+
+  /** Opens a call if there is something to send. */
+  private void connect() {
+    call = null;
+    if (answeredCount == addedCount) {
+      return;
+    }
+    var next = new Call<>(connection.route(), RecordServiceGrpc.getProduceMethod(), null);
+    call = next;
+    next.start(
+        ProduceRequest.newBuilder().setOpen(identity).build(),
+        Map.of(),
+        response -> ifCurrent(next, () -> receive(response)),
+        error -> ended(next, error == null ? StreamBusException.endedEarly() : error));
+  }
+
+  private boolean ifCurrent(Call<?, ?> source, Runnable action) {
+    synchronized (owner) {
+      if (source != call) {
+        return false;
+      }
+      action.run();
+      return true;
+    }
+  }
+
+  private void receive(ProduceResponse response) {
+    call.requestNext();
+    identity.putAllMarks(response.getMarksMap());
+    if (response.getPartitionCount() != 0) {
+      partitionCount = response.getPartitionCount();
+    }
+    if (response.getMaxAppendBytes() != 0) {
+      maxAppendBytes = response.getMaxAppendBytes();
+    }
+    if (response.hasOpened()) {
+      identity.setProducer(response.getOpened().getProducer());
+      opened = true;
+      open.forEach(append -> call.send(append.request()));
+    } else if (response.hasAppended()) {
+      retry.reset();
+      lastError = null;
+      Places places = response.getAppended().getPlaces();
+      List<PendingRecord> records = open.remove().records();
+      answer(
+          records,
+          i -> records.get(i).succeed(new Receipt(places.getPartitions(i), places.getOffsets(i))));
+    }
+    sendWhile(1);
+  }
+
+  /** Sends appends for as long as there is room and at least {@code minBytes} are waiting. */
+  private void sendWhile(int minBytes) {
+    while (opened && waitingBytes >= minBytes && open.size() < MAX_OPEN_APPENDS) {
+      boolean doubtful = isDoubtful(waiting.getFirst());
+      if (!open.isEmpty() && (doubtful || open.getFirst().doubtful())) {
+        return;
+      }
+      var append =
+          ProduceRequest.Append.newBuilder().setNumber(number++).setPartitionCount(partitionCount);
+      var records = new ArrayList<PendingRecord>();
+      long sizeBytes = 0;
+      do {
+        PendingRecord pending = waiting.remove();
+        records.add(pending);
+        append.addRecords(pending.record);
+        sizeBytes += pending.sizeBytes;
+      } while (!doubtful && fits(waiting.peek(), sizeBytes));
+      waitingBytes -= sizeBytes;
+      var request = ProduceRequest.newBuilder().setAppend(append).build();
+      open.add(new Append(request, records, doubtful));
+      call.send(request);
+    }
+  }
+
+  private int fullBytes() {
+    return Math.min(FULL_BYTES, maxAppendBytes);
+  }
+
+  private boolean fits(@Nullable PendingRecord next, long sizeBytes) {
+    return next != null && sizeBytes + next.sizeBytes <= fullBytes() && !isDoubtful(next);
+  }
+
+  /** A doubtful record travels alone, so that its refusal fails no other. */
+  private boolean isDoubtful(PendingRecord pending) {
+    return pending.sizeBytes > maxAppendBytes || pending.record.getPartition() >= partitionCount;
+  }
+
+  private void ended(Call<?, ?> source, StreamBusException error) {
+    if (!ifCurrent(source, () -> lastError = error)) {
+      return;
+    }
+    if (!retry.prepare(source.route, error)) {
+      ifCurrent(source, () -> fail(error));
+    } else if (ifCurrent(source, () -> opened = false)) {
+      connection.workers.schedule(retry.nextDelayMs(), () -> ifCurrent(source, this::connect));
+    }
+  }
+
+  private void fail(StreamBusException error) {
+    var records = new ArrayList<PendingRecord>();
+    open.forEach(append -> records.addAll(append.records()));
+    open.clear();
+    if (!opened || owner.isTransactional()) {
+      records.addAll(waiting);
+      waiting.clear();
+      waitingBytes = 0;
+    }
+    if (!records.isEmpty()) {
+      owner.report(topic, records, error);
+      answer(records, i -> records.get(i).fail(error));
+    }
+    // A transaction keeps its producer, or later records would be stored outside it.
+    if (!owner.isTransactional()) {
+      identity.clearProducer().clearMarks();
+    }
+    opened = false;
+    lastError = null;
+    call.cancel();
+    connect();
+  }
+
+  private void answer(List<PendingRecord> records, IntConsumer complete) {
+    owner.release(records);
+    answeredCount += records.size();
+    answeredNanos = System.nanoTime();
+    completed =
+        CompletableFuture.allOf(
+            completed, connection.workers.completeAll(records.size(), complete));
+    while (!flushes.isEmpty() && flushes.getFirst().recordCount() <= answeredCount) {
+      var unused = completed.thenApply(flushes.remove().done()::complete);
+    }
+  }
+
+  private void tick() {
+    synchronized (owner) {
+      if (closed) {
+        return;
+      }
+      long now = System.nanoTime();
+      PendingRecord oldest = open.isEmpty() ? waiting.peek() : open.getFirst().records().get(0);
+      if (oldest != null) {
+        if (now - oldest.createdNanos > MILLISECONDS.toNanos(connection.deliveryTimeoutMs)) {
+          fail(StreamBusException.timedOut(lastError));
+        }
+      } else if (now - answeredNanos > IDLE_NANOS
+          && completed.isDone()
+          && !owner.isTransactional()) {
+        close();
+        owner.forget(topic);
+      }
+      connection.workers.schedule(TICK_MS, this::tick);
+    }
+  }
+}

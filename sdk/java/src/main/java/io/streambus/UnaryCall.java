@@ -1,0 +1,102 @@
+package io.streambus;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import io.grpc.ConnectivityState;
+import io.grpc.Deadline;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/** A call with one request and one answer, and its retries. */
+final class UnaryCall<Q, R> {
+  private final Connection connection;
+  private final MethodDescriptor<Q, R> method;
+  private final Q request;
+  private final Retry retry;
+  private final CompletableFuture<R> result = new CompletableFuture<>();
+  private Deadline deadline;
+  private Map<String, String> metadata = Map.of();
+  private boolean repeatable = true;
+
+  UnaryCall(Connection connection, MethodDescriptor<Q, R> method, Q request) {
+    this.connection = connection;
+    this.method = method;
+    this.request = request;
+    retry = new Retry(connection);
+    deadline = Deadline.after(connection.callTimeoutMs, MILLISECONDS);
+  }
+
+  UnaryCall<Q, R> atMostOnce() {
+    repeatable = false;
+    return this;
+  }
+
+  UnaryCall<Q, R> metadata(Map<String, String> metadata) {
+    this.metadata = metadata;
+    return this;
+  }
+
+  UnaryCall<Q, R> timeoutMs(int timeoutMs) {
+    deadline = Deadline.after(timeoutMs, MILLISECONDS);
+    return this;
+  }
+
+  CompletableFuture<R> start() {
+    attempt();
+    return result;
+  }
+
+  private void attempt() {
+    var route = connection.route();
+    if (repeatable || route.channel().getState(false) == ConnectivityState.READY) {
+      send(route);
+      return;
+    }
+    var unused =
+        Health.check(route, deadline)
+            .thenAccept(
+                problem -> {
+                  if (problem == null) {
+                    send(route);
+                  } else {
+                    retryOrFail(route, problem);
+                  }
+                });
+  }
+
+  private void send(Connection.Route route) {
+    new Call<>(route, method, deadline)
+        .unary(
+            request,
+            metadata,
+            (answer, error) -> {
+              if (error == null) {
+                result.complete(answer);
+              } else if (repeatable
+                  || error.safeToRepeat()
+                  || error.code() != Status.Code.UNAVAILABLE) {
+                retryOrFail(route, error);
+              } else {
+                connection.moveOn(route);
+                result.completeExceptionally(
+                    new StreamBusException(
+                        error.code(),
+                        error.name(),
+                        method.getBareMethodName() + " may or may not have succeeded.",
+                        "Check its effect before you repeat it.",
+                        error));
+              }
+            });
+  }
+
+  private void retryOrFail(Connection.Route route, StreamBusException error) {
+    long delayMs = retry.nextDelayMs();
+    if (retry.prepare(route, error) && delayMs < deadline.timeRemaining(MILLISECONDS)) {
+      connection.workers.schedule(delayMs, this::attempt);
+    } else {
+      result.completeExceptionally(error);
+    }
+  }
+}

@@ -1,0 +1,187 @@
+package io.streambus.driver;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.opentelemetry.api.trace.propagation.W3CTraceContextPropagator;
+import io.opentelemetry.context.propagation.ContextPropagators;
+import io.opentelemetry.exporter.otlp.http.trace.OtlpHttpSpanExporter;
+import io.opentelemetry.sdk.OpenTelemetrySdk;
+import io.opentelemetry.sdk.trace.SdkTracerProvider;
+import io.opentelemetry.sdk.trace.export.BatchSpanProcessor;
+import io.opentelemetry.sdk.trace.samplers.Sampler;
+import io.streambus.ConsumerBuilder;
+import io.streambus.GroupConsumer;
+import io.streambus.NewRecord;
+import io.streambus.ReceivedRecord;
+import io.streambus.StreamBus;
+import io.streambus.StreamBusException;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.Semaphore;
+
+/** The program that the shared behaviour test runs; see test/sdk/README.md. */
+public final class Driver {
+  private static final PrintStream OUT = new PrintStream(System.out, true, UTF_8);
+
+  private Driver() {}
+
+  public static void main(String[] args) throws IOException {
+    if (args[0].equals("bench-kafka")) {
+      OUT.println("seconds " + Bench.of(args).kafka(args[1]));
+      return;
+    }
+    String endpoint = System.getenv("DRIVER_OTLP_ENDPOINT");
+    if (endpoint != null) {
+      exportSpans(endpoint);
+    }
+    var builder = StreamBus.builder(args[1]);
+    String tokenFile = System.getenv("DRIVER_TOKEN_FILE");
+    if (tokenFile != null) {
+      builder.token(() -> read(tokenFile));
+    }
+    try (var client = builder.connect()) {
+      switch (args[0]) {
+        case "produce" -> produce(client, args[2]);
+        case "subscribe" -> subscribe(client, args[2]);
+        case "consume" ->
+            await(consumer(client, args).start(record -> work(record, Long.parseLong(args[5]))));
+        case "transform" -> transform(client, args);
+        case "bench" -> OUT.println("seconds " + Bench.of(args).streamBus(client));
+        default -> throw new IllegalArgumentException("Unknown command " + args[0]);
+      }
+    } catch (StreamBusException e) {
+      System.err.println(e.getMessage());
+      OUT.println("error " + e.name());
+      System.exit(1);
+    }
+    System.exit(0);
+  }
+
+  private static void produce(StreamBus client, String topic) throws IOException {
+    var input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    var printed = new Semaphore(0);
+    int count = 0;
+    for (String line = input.readLine(); line != null; line = input.readLine()) {
+      int number = count++;
+      String[] fields = line.split(" ", 2);
+      var record = NewRecord.of(fields[0], fields.length > 1 ? fields[1] : "");
+      var unused =
+          client
+              .send(topic, record)
+              .whenComplete(
+                  (receipt, error) -> {
+                    OUT.println(
+                        error instanceof StreamBusException e
+                            ? "failed " + number + " " + e.name()
+                            : "stored "
+                                + number
+                                + " "
+                                + receipt.partition()
+                                + " "
+                                + receipt.offset());
+                    printed.release();
+                  });
+    }
+    printed.acquireUninterruptibly(count);
+  }
+
+  private static void subscribe(StreamBus client, String topic) {
+    try (var records = client.subscription(topic).open()) {
+      atEndOfInput(records::close);
+      for (var record : records) {
+        OUT.println("record " + record.partition() + " " + record.offset() + " " + record.text());
+      }
+    }
+  }
+
+  private static ConsumerBuilder consumer(StreamBus client, String[] args) {
+    return client
+        .consumer(args[2], args[3])
+        .deadLetters(args[4])
+        .attempts(3)
+        .backoff(Duration.ofMillis(10), Duration.ofMillis(50));
+  }
+
+  private static void work(ReceivedRecord record, long workMs) throws InterruptedException {
+    String line =
+        "%s %s %s %s %s"
+            .formatted(
+                record.topic(),
+                record.partition(),
+                record.offset(),
+                record.attempt(),
+                record.text());
+    OUT.println("begin " + line);
+    Thread.sleep(workMs);
+    refusePoison(record);
+    OUT.println("end " + line);
+  }
+
+  private static void transform(StreamBus client, String[] args) {
+    await(
+        consumer(client, args)
+            .transform(
+                client.transactions(args[6]),
+                (record, tx) -> {
+                  tx.write(args[5], NewRecord.of(record.key(), record.value()));
+                  refusePoison(record);
+                }));
+  }
+
+  private static void refusePoison(ReceivedRecord record) {
+    if ("poison".equals(record.text())) {
+      throw new IllegalArgumentException("poison");
+    }
+  }
+
+  private static void await(GroupConsumer consumer) {
+    atEndOfInput(consumer::close);
+    consumer.await();
+  }
+
+  private static void atEndOfInput(Runnable stop) {
+    new Thread(
+            () -> {
+              try {
+                System.in.transferTo(OutputStream.nullOutputStream());
+              } catch (IOException e) {
+                throw new UncheckedIOException(e);
+              } finally {
+                stop.run();
+              }
+            })
+        .start();
+  }
+
+  private static String read(String file) {
+    try {
+      return Files.readString(Path.of(file));
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static void exportSpans(String endpoint) {
+    var exporter = OtlpHttpSpanExporter.builder().setEndpoint(endpoint + "/v1/traces").build();
+    var batches =
+        BatchSpanProcessor.builder(exporter).setScheduleDelay(Duration.ofMillis(200)).build();
+    var tracers =
+        SdkTracerProvider.builder()
+            .setSampler(Sampler.alwaysOn())
+            .addSpanProcessor(batches)
+            .build();
+    var sdk =
+        OpenTelemetrySdk.builder()
+            .setTracerProvider(tracers)
+            .setPropagators(ContextPropagators.create(W3CTraceContextPropagator.getInstance()))
+            .buildAndRegisterGlobal();
+    Runtime.getRuntime().addShutdownHook(new Thread(sdk::close));
+  }
+}
