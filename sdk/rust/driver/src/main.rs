@@ -1,0 +1,151 @@
+//! The driver for the behaviour test that all SDKs share; see test/sdk/README.md.
+
+mod telemetry;
+
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+use std::{env, fs, future, io, thread};
+
+use futures_util::{StreamExt, TryStreamExt};
+use streambus::{Bytes, Client, Consumer, HandlerError, Receipt, Received, Record, Result};
+use tokio::sync::mpsc;
+
+#[tokio::main]
+async fn main() -> ExitCode {
+    let provider = telemetry::install();
+    let arguments: Vec<_> = env::args().skip(1).collect();
+    let result = run(&arguments.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    if let Some(Err(error)) = provider.map(|provider| provider.shutdown()) {
+        eprintln!("{error}");
+    }
+    let Err(error) = result else { return ExitCode::SUCCESS };
+    eprintln!("{error}");
+    println!("error {}", error.name());
+    ExitCode::FAILURE
+}
+
+async fn run(arguments: &[&str]) -> Result<()> {
+    let &[command, servers, ref rest @ ..] = arguments else { usage() };
+    let mut builder = Client::builder(servers);
+    if let Some(path) = env::var_os("DRIVER_TOKEN_FILE") {
+        builder = builder.token_with(move || future::ready(fs::read_to_string(&path)));
+    }
+    let client = &builder.connect().await?;
+    match (command, rest) {
+        ("produce", [topic]) => produce(client, topic).await,
+        ("subscribe", [topic]) => subscribe(client, topic).await,
+        ("consume", [group, topic, dead, work_ms]) => {
+            consume(consumer(client, group, topic, dead), number(work_ms)).await
+        }
+        ("transform", [group, topic, dead, to, id]) => {
+            transform(client, consumer(client, group, topic, dead), to, id).await
+        }
+        ("bench", [topic, count, bytes]) => bench(client, topic, number(count), number(bytes)).await,
+        _ => usage(),
+    }
+}
+
+fn usage() -> ! {
+    eprintln!("test/sdk/README.md lists the driver's arguments");
+    std::process::exit(2)
+}
+
+fn number<T: std::str::FromStr>(text: &str) -> T {
+    text.parse().unwrap_or_else(|_| usage())
+}
+
+fn input() -> mpsc::Receiver<String> {
+    let (sender, receiver) = mpsc::channel(64);
+    thread::spawn(move || io::stdin().lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line)));
+    receiver
+}
+
+async fn end_of_input() {
+    let mut lines = input();
+    while lines.recv().await.is_some() {}
+}
+
+async fn produce(client: &Client, topic: &str) -> Result<()> {
+    let (sender, mut receipts) = mpsc::unbounded_channel::<Result<Receipt>>();
+    let send = async move {
+        let mut lines = input();
+        while let Some(line) = lines.recv().await {
+            let (key, value) = line.split_once(' ').unwrap_or((&line, ""));
+            let _ = sender.send(client.enqueue(topic, Record::new(value.to_owned()).key(key.to_owned())).await);
+        }
+    };
+    let print = async {
+        for line in 0.. {
+            let Some(receipt) = receipts.recv().await else { break };
+            match async { receipt?.await }.await {
+                Ok(place) => println!("stored {line} {} {}", place.partition, place.offset),
+                Err(error) => println!("failed {line} {}", error.name()),
+            }
+        }
+    };
+    tokio::join!(send, print);
+    Ok(())
+}
+
+async fn subscribe(client: &Client, topic: &str) -> Result<()> {
+    let records = futures_util::stream::once(client.subscription(topic).open()).try_flatten();
+    let print = async |record: Received| {
+        println!("record {} {} {}", record.partition, record.offset, record.text().unwrap_or("?"));
+        Ok(())
+    };
+    records.take_until(end_of_input()).try_for_each(print).await
+}
+
+fn consumer(client: &Client, group: &str, topic: &str, dead: &str) -> Consumer {
+    client
+        .consumer(group, [topic])
+        .attempts(3)
+        .backoff(Duration::from_millis(10), Duration::from_millis(50))
+        .dead_letters(dead)
+        .shutdown_on(end_of_input())
+}
+
+fn refuse_poison(record: &Received) -> Result<(), HandlerError> {
+    if record.text()? == "poison" { Err("poison".into()) } else { Ok(()) }
+}
+
+async fn consume(consumer: Consumer, work_ms: u64) -> Result<()> {
+    let handler = async |record: Received| {
+        let Received { topic, partition, offset, attempt, .. } = &record;
+        let line = format!("{topic} {partition} {offset} {attempt} {}", record.text()?);
+        println!("begin {line}");
+        if work_ms > 0 {
+            tokio::time::sleep(Duration::from_millis(work_ms)).await;
+        }
+        refuse_poison(&record)?;
+        println!("end {line}");
+        Ok(())
+    };
+    consumer.run(handler).await
+}
+
+async fn transform(client: &Client, consumer: Consumer, to: &str, id: &str) -> Result<()> {
+    consumer
+        .transform(client.transactional_producer(id).await?, async |record, output| {
+            let mut copy = Record::default();
+            (copy.key, copy.value) = (record.key.clone(), record.value.clone());
+            output.enqueue(to, copy).await?;
+            refuse_poison(&record)
+        })
+        .await
+}
+
+async fn bench(client: &Client, topic: &str, count: usize, bytes: usize) -> Result<()> {
+    let keys: Vec<Bytes> = (0..1000).map(|index| format!("key-{index}").into()).collect();
+    let value = Bytes::from(vec![b'x'; bytes]);
+    let round = async || {
+        let began = Instant::now();
+        for key in keys.iter().cycle().take(count) {
+            client.enqueue(topic, Record::new(value.clone()).key(key.clone())).await?;
+        }
+        client.flush().await.map(|()| began.elapsed())
+    };
+    round().await?;
+    println!("seconds {}", round().await?.as_secs_f64());
+    Ok(())
+}

@@ -1,0 +1,65 @@
+//! Calls the program's handler, and describes its failures.
+
+use std::fmt;
+use std::panic::AssertUnwindSafe;
+
+use futures_util::FutureExt;
+
+use super::Shared;
+use crate::error::chain;
+use crate::{BoxError, Received};
+
+/// The failure of a handler. `?` turns any error into one that is worth another attempt.
+///
+/// ```
+/// use streambus::{HandlerError, Received};
+///
+/// fn quantity(record: &Received) -> Result<u32, HandlerError> {
+///     record.text()?.parse().map_err(HandlerError::permanent)
+/// }
+///
+/// assert!(quantity(&Received::default()).unwrap_err().is_permanent());
+/// ```
+#[derive(Debug)]
+pub struct HandlerError {
+    cause: BoxError,
+    permanent: bool,
+}
+
+impl HandlerError {
+    /// A failure that another attempt won't fix. The record becomes a dead letter at once, or stops its partition.
+    pub fn permanent(cause: impl Into<BoxError>) -> Self {
+        Self { cause: cause.into(), permanent: true }
+    }
+
+    /// Whether the remaining attempts are skipped.
+    pub fn is_permanent(&self) -> bool {
+        self.permanent
+    }
+}
+
+impl<E: Into<BoxError>> From<E> for HandlerError {
+    fn from(cause: E) -> Self {
+        Self { cause: cause.into(), permanent: false }
+    }
+}
+
+impl fmt::Display for HandlerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.cause)?;
+        chain(&*self.cause).skip(1).try_for_each(|cause| write!(f, ": {cause}"))
+    }
+}
+
+pub(super) async fn call<F>(shared: &Shared, record: Received, handler: impl FnOnce(Received) -> F) -> F::Output
+where
+    F: Future<Output = Result<(), HandlerError>>,
+{
+    let span = shared.connection.tracer.process(&shared.join.group, &record);
+    let caught = span.around(AssertUnwindSafe(async { handler(record).await }).catch_unwind()).await;
+    let result = caught.unwrap_or_else(|panic| {
+        let message = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+        Err(format!("the handler panicked: {}", message.unwrap_or("no message")).into())
+    });
+    result.inspect_err(|error| span.fail("PROCESSING_FAILED", error))
+}

@@ -1,0 +1,159 @@
+//! The waiting records of one topic, and the rules that divide them into appends.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use prost::Message;
+use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::Instant;
+
+use super::{Report, runtime_ended};
+use crate::connection::WRITE_TIMEOUT;
+use crate::trace::Span;
+use crate::{Place, Result, proto};
+
+const FULL_APPEND_BYTES: u32 = 256 << 10;
+const MAX_OPEN_APPENDS: usize = 5;
+/// The protobuf tags of `ProduceRequest.append` and `Append.records`.
+const APPEND_TAG: u8 = 2 << 3 | 2;
+const RECORD_TAG: u8 = 3 << 3 | 2;
+
+/// A record without an answer.
+pub struct Pending {
+    pub size_bytes: u32,
+    pub answer: oneshot::Sender<Result<Place>>,
+    pub report: Report,
+    pub span: Span,
+}
+
+struct Waiting {
+    pending: Pending,
+    partition: Option<u32>,
+    encoded_bytes: usize,
+}
+
+/// The latest that the broker has reported.
+#[derive(Clone, Copy, Default)]
+pub struct Limits {
+    pub partition_count: u32,
+    pub max_append_bytes: u32,
+}
+
+impl Limits {
+    fn full_bytes(self) -> u32 {
+        self.max_append_bytes.min(FULL_APPEND_BYTES)
+    }
+
+    /// Whether the broker may refuse the record.
+    fn doubts(self, record: &Waiting) -> bool {
+        record.pending.size_bytes > self.max_append_bytes || record.partition >= Some(self.partition_count)
+    }
+}
+
+pub struct Append {
+    pub number: u64,
+    /// An encoded `ProduceRequest`.
+    pub request: Bytes,
+    pub records: Vec<Pending>,
+    /// No other append may be open beside this one.
+    pub doubtful: bool,
+    pub deadline: Instant,
+}
+
+pub struct Queue {
+    waiting: VecDeque<Waiting>,
+    /// The waiting records. Encoding them at once frees their memory on the thread that has allocated it.
+    encoded: BytesMut,
+    size_bytes: u32,
+    full_bytes: u32,
+    number: u64,
+    accepted: u64,
+    answered: watch::Receiver<u64>,
+    wake: Arc<Notify>,
+}
+
+impl Queue {
+    pub fn new(answered: watch::Receiver<u64>, wake: Arc<Notify>) -> Self {
+        let (waiting, encoded) = Default::default();
+        let number = fastrand::u64(..1 << 30);
+        Self { waiting, encoded, size_bytes: 0, full_bytes: FULL_APPEND_BYTES, number, accepted: 0, answered, wake }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    pub fn is_abandoned(&self) -> bool {
+        self.answered.has_changed().is_err()
+    }
+
+    pub fn push(&mut self, record: &proto::Record, pending: Pending) {
+        let (size_before, position) = (self.size_bytes, self.encoded.len());
+        self.encoded.put_u8(RECORD_TAG);
+        record.encode_length_delimited(&mut self.encoded).expect("a BytesMut grows");
+        self.size_bytes += pending.size_bytes;
+        self.accepted += 1;
+        let encoded_bytes = self.encoded.len() - position;
+        self.waiting.push_back(Waiting { pending, partition: record.partition, encoded_bytes });
+        if size_before == 0 || (size_before < self.full_bytes && self.size_bytes >= self.full_bytes) {
+            self.wake.notify_one();
+        }
+    }
+
+    /// Takes the records of the next append, if one is due. It need not be full right after an answer.
+    pub fn take_due(&mut self, limits: Limits, open_appends: usize, after_answer: bool) -> Option<Append> {
+        self.full_bytes = limits.full_bytes();
+        if limits.doubts(self.waiting.front()?) {
+            return (open_appends == 0).then(|| Append { doubtful: true, ..self.take(1, limits.partition_count) });
+        }
+        let due = open_appends == 0 || after_answer || self.size_bytes >= self.full_bytes;
+        if !due || open_appends >= MAX_OPEN_APPENDS {
+            return None;
+        }
+        let mut size_bytes = 0;
+        let fitting = self.waiting.iter().take_while(|record| {
+            size_bytes += record.pending.size_bytes;
+            size_bytes <= self.full_bytes && !limits.doubts(record)
+        });
+        Some(self.take(fitting.count().max(1), limits.partition_count))
+    }
+
+    pub fn take_all(&mut self) -> Vec<Pending> {
+        (self.size_bytes, self.encoded) = Default::default();
+        self.waiting.drain(..).map(|record| record.pending).collect()
+    }
+
+    fn take(&mut self, count: usize, partition_count: u32) -> Append {
+        let mut encoded_bytes = 0;
+        let records = self.waiting.drain(..count).map(|record| {
+            encoded_bytes += record.encoded_bytes;
+            self.size_bytes -= record.pending.size_bytes;
+            record.pending
+        });
+        let records = records.collect();
+        self.number += 1;
+        let number = self.number;
+        let head = proto::produce_request::Append { number, partition_count, records: Vec::new() }.encode_to_vec();
+        let mut prefix = vec![APPEND_TAG];
+        prost::encode_length_delimiter(head.len() + encoded_bytes, &mut prefix).expect("a Vec grows");
+        let request = [&prefix, &head, &self.encoded[..encoded_bytes]].concat().into();
+        self.encoded.advance(encoded_bytes);
+        Append { number, request, records, doubtful: false, deadline: Instant::now() + WRITE_TIMEOUT }
+    }
+
+    /// Completes when the records so far are answered.
+    pub fn flushed(&self) -> impl Future<Output = Result<()>> + use<> {
+        let (accepted, mut answered) = (self.accepted, self.answered.clone());
+        async move { answered.wait_for(|&count| count >= accepted).await.map(drop).map_err(|_| runtime_ended()) }
+    }
+}
+
+impl Drop for Queue {
+    fn drop(&mut self) {
+        let count = self.accepted - *self.answered.borrow();
+        if count > 0 {
+            tracing::error!(count, "records may be lost; await Client::close before the runtime shuts down");
+        }
+    }
+}

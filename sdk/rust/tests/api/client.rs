@@ -1,0 +1,69 @@
+use streambus::{Code, ErrorKind, Pem};
+
+use crate::*;
+
+#[tokio::test]
+async fn skips_a_dead_address_and_names_it_if_there_is_no_other() -> Result<()> {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let dead = socket.local_addr().unwrap().to_string();
+    streambus::connect(format!("{dead}, {}", server())).await?.admin().describe_cluster().await?;
+    let error = streambus::connect(&dead).await.unwrap_err();
+    assert_eq!((error.kind(), error.code()), (ErrorKind::Network, Code::Unavailable));
+    assert!(error.to_string().contains(&dead) && error.remedy().contains("10400"), "{error}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn explains_bad_options() -> Result<()> {
+    let (client, topic) = setup(1).await?;
+    let connect = async |builder: streambus::ClientBuilder| builder.connect().await.unwrap_err();
+    let run = async |consumer: Consumer| consumer.run(async |_| Ok(())).await.unwrap_err();
+    let builder = || Client::builder(server());
+    for (error, expected) in [
+        (connect(builder().tls_ca(Pem::file("missing.pem"))).await, "can't read \"missing.pem\""),
+        (connect(builder().tls_ca(Pem::bytes("hello"))).await, "contains no CERTIFICATE"),
+        (connect(builder().token("a\nb")).await, "not one line"),
+        (connect(builder().token_with(async || Err("vault is down"))).await, "vault is down"),
+        (run(consumer(&client, &topic).concurrency(0)).await, "concurrency is 0"),
+        (run(consumer(&client, &topic).attempts(0)).await, "attempts is 0"),
+        (run(consumer(&client, &topic).session_timeout(Duration::MAX)).await, "session_timeout is 1844"),
+        (run(consumer(&client, &topic).filter("value.a == (")).await, "INVALID_FILTER"),
+    ] {
+        assert!(error.to_string().contains(expected), "{error}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn close_flushes_and_refuses_later_calls() -> Result<()> {
+    let (client, topic) = setup(1).await?;
+    let mut records = client.subscription(&topic).open().await?;
+    client.enqueue(&topic, Record::new("last")).await?;
+    client.clone().close().await?;
+    assert_eq!(all(streambus::connect(server()).await?.subscription(&topic)).await?, ["last"]);
+    for error in [
+        client.send(&topic, Record::new("late")).await.unwrap_err(),
+        client.admin().describe_cluster().await.unwrap_err(),
+        consumer(&client, &topic).run(async |_| Ok(())).await.unwrap_err(),
+        records.try_next().await.unwrap_err(),
+    ] {
+        assert_eq!(error.to_string(), "USAGE: the client is closed. Connect again.");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn futures_can_be_spawned() -> Result<()> {
+    let task = tokio::spawn(async {
+        let (client, topic) = setup(1).await?;
+        let mut producer = client.transactional_producer(&topic).await?;
+        producer.begin().await?.commit().await?;
+        all(client.subscription(&topic)).await?;
+        let stopped = || consumer(&client, &topic).shutdown_on(async {});
+        stopped().run(async |_| Ok(client.send(&topic, Record::new("")).await.map(drop)?)).await?;
+        stopped().transform(producer, async |_, out| Ok(out.send(&topic, Record::new("")).await.map(drop)?)).await?;
+        client.close().await
+    });
+    task.await.unwrap()
+}
