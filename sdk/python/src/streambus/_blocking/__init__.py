@@ -1,0 +1,1 @@
+"""The blocking client, which runs streambus.aio on a background thread."""

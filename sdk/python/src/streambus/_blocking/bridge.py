@@ -1,0 +1,87 @@
+"""The event loop that all blocking clients share, and blocking methods made from those of streambus.aio."""
+
+import asyncio
+import functools
+import os
+import threading
+from collections.abc import Callable, Coroutine
+from concurrent.futures import Future
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+
+from .._errors import StreamBusError, usage
+
+Inner = TypeVar("Inner")
+Result = TypeVar("Result")
+Wrapped = TypeVar("Wrapped")
+Arguments = ParamSpec("Arguments")
+
+_lock = threading.Lock()
+_loop: asyncio.AbstractEventLoop | None = None
+is_forked = False
+
+
+class Facade(Generic[Inner]):
+    def __init__(self, inner: Inner) -> None:
+        self._inner = inner
+
+
+def submit(coroutine: Coroutine[Any, Any, Result]) -> Future[Result]:
+    global _loop
+    if is_forked:
+        coroutine.close()
+        raise forked()
+    with _lock:
+        if _loop is None:
+            _loop = asyncio.new_event_loop()
+            threading.Thread(target=_loop.run_forever, name="streambus", daemon=True).start()
+    return asyncio.run_coroutine_threadsafe(coroutine, _loop)
+
+
+def wait(coroutine: Coroutine[Any, Any, Result]) -> Result:
+    future = submit(coroutine)
+    try:
+        return future.result()
+    finally:
+        # Ctrl-C ends the call too.
+        future.cancel()
+
+
+def blocking(
+    method: Callable[Concatenate[Inner, Arguments], Coroutine[Any, Any, Result]],
+) -> Callable[Concatenate[Facade[Inner], Arguments], Result]:
+    """Return the blocking form of an async method, with its signature and docstring."""
+
+    @functools.wraps(method)
+    def call(self: Facade[Inner], /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Result:
+        return wait(method(self._inner, *args, **kwargs))
+
+    return call
+
+
+def wrapping(
+    method: Callable[Concatenate[Inner, Arguments], Result], wrap: Callable[[Result], Wrapped]
+) -> Callable[Concatenate[Facade[Inner], Arguments], Wrapped]:
+    """Return the blocking form of a method that creates an object of streambus.aio."""
+
+    @functools.wraps(method)
+    def call(self: Facade[Inner], /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Wrapped:
+        async def create() -> Result:
+            return method(self._inner, *args, **kwargs)
+
+        return wrap(wait(create()))
+
+    return call
+
+
+def forked() -> StreamBusError:
+    remedy = "Connect only after the fork, or use multiprocessing's start method 'spawn'."
+    return usage("this process was forked from one that had connected, and lacks gRPC's threads", remedy)
+
+
+def _note_fork() -> None:
+    global is_forked
+    is_forked = _loop is not None
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_note_fork)

@@ -1,0 +1,1 @@
+"""The protocol, on asyncio. The blocking client and streambus.aio share it."""

@@ -1,0 +1,43 @@
+"""Reads the addresses of brokers."""
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from ipaddress import ip_address
+
+from .._errors import usage
+
+DEFAULT_PORT = 10400
+_ADDRESS = re.compile(r"(?:(https?)://)?([\w.-]+|\[[0-9a-f:.]+\])(?::([0-9]{1,5}))?/?")
+
+
+@dataclass(frozen=True)
+class Address:
+    host: str
+    port: int
+    is_https: bool
+
+    def __str__(self) -> str:
+        return f"{self.host}:{self.port}"
+
+    @property
+    def is_loopback(self) -> bool:
+        try:
+            return ip_address(self.host.strip("[]")).is_loopback
+        except ValueError:
+            return self.host == "localhost"
+
+
+def parse_addresses(servers: str | Iterable[str]) -> list[Address]:
+    text = servers if isinstance(servers, str) else ",".join(servers)
+    return [_parse(part.strip()) for part in text.strip().strip(",").split(",")]
+
+
+def _parse(text: str) -> Address:
+    if "@" in text:
+        raise usage("an address has a user name or password", "Remove it, and pass `token`.")
+    match = _ADDRESS.fullmatch(text.lower())
+    if not match or not 0 < (port := int(match[3] or DEFAULT_PORT)) < 65536:
+        remedy = "Use HOST, HOST:PORT, [IPV6]:PORT or https://HOST:PORT, with a port from 1 to 65535."
+        raise usage(f"the address is {text!r}", remedy)
+    return Address(match[2], port, match[1] == "https")

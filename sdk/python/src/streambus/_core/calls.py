@@ -1,0 +1,196 @@
+"""Makes gRPC calls, and decides when to repeat them."""
+
+import asyncio
+import logging
+import random
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager, suppress
+from typing import Any, Generic, TypeVar, cast
+
+from google.protobuf.message import Message
+from grpc import ChannelConnectivity, StatusCode
+from grpc.aio import AioRpcError, StreamStreamCall, UnaryStreamCall
+
+from .._errors import StreamBusError, UnavailableError, broken, closed, from_grpc, trailer
+from .._proto import streambus_pb2 as pb
+from .connection import Connection, check_health
+
+Response = TypeVar("Response", bound=Message)
+
+log = logging.getLogger("streambus")
+
+_FIRST_PAUSE_SECONDS = 0.05
+# Each method has its own type of request.
+_PATHS = {
+    method.input_type.name: f"/{service.full_name}/{method.name}"
+    for service in pb.DESCRIPTOR.services_by_name.values()
+    for method in service.methods
+}
+
+
+class Duplex(Generic[Response]):
+    """A call that streams both ways. Only `receive` reports its failure."""
+
+    def __init__(self, call: "StreamStreamCall[Message, Response]") -> None:
+        self._call = call
+        self._outbox: asyncio.Queue[Message | None] = asyncio.Queue()
+        self._drained = asyncio.Event()
+        self._writer = asyncio.create_task(self._write())
+        self._writer.add_done_callback(lambda _: self._drained.set())
+        self._is_ended = False
+
+    def send(self, request: Message | None) -> None:
+        if not self._writer.done():
+            self._drained.clear()
+            self._outbox.put_nowait(request)
+
+    def end(self) -> None:
+        """Close our side after what was sent."""
+        self._is_ended = True
+        self.send(None)
+
+    async def drain(self) -> None:
+        await self._drained.wait()
+
+    async def receive(self, silence_seconds: float | None = None) -> Response | None:
+        """Return None when the broker has answered `end`."""
+        try:
+            async with asyncio.timeout(silence_seconds):
+                response = await self._call.read()
+        except TimeoutError:
+            raise broken(f"the broker was silent for {silence_seconds:g} seconds") from None
+        if isinstance(response, Message):
+            return cast(Response, response)
+        if not self._is_ended:
+            raise broken("the broker ended the call")
+        return None
+
+    def cancel(self) -> None:
+        self._call.cancel()
+        self._writer.cancel()
+
+    async def _write(self) -> None:
+        with suppress(Exception):
+            while (request := await self._outbox.get()) is not None:
+                await self._call.write(request)
+                if self._outbox.empty():
+                    self._drained.set()
+            await self._call.done_writing()
+
+
+class Retrier:
+    """The attempts at one call. If it has a `label`, it logs the failures."""
+
+    def __init__(self, connection: Connection, label: str = "") -> None:
+        self._connection = connection
+        self._label = label
+        self._call: Any = None
+        self._route = (0, "")
+        self._pause_seconds = _FIRST_PAUSE_SECONDS
+        self._last_error: StreamBusError | None = None
+        self.is_repeatable = True
+
+    @asynccontextmanager
+    async def attempt(self) -> AsyncIterator[None]:
+        """Use it in a loop: it suppresses an error that is worth a retry, and then pauses."""
+        self._begin()
+        try:
+            yield
+            return
+        except AioRpcError as cause:
+            error = from_grpc(cause)
+            self.is_repeatable |= trailer(cause, "streambus-retry") == "safe"
+        except UnavailableError as cause:
+            error = cause
+        except asyncio.CancelledError:
+            # Closing a channel cancels its calls.
+            if self._connection.is_closed and not is_cancelling():
+                raise closed() from None
+            raise
+        finally:
+            if self._call is not None:
+                self._call.cancel()
+        if not await self._prepare_retry(error):
+            raise error from None
+        if self._label and (self._last_error is None or self._last_error.name != error.name):
+            log.warning("%s is interrupted, and keeps trying: %s", self._label, error)
+        self._last_error = error
+        await asyncio.sleep(self._pause_seconds * random.uniform(0.8, 1.2))
+        self._pause_seconds = min(1, 2 * self._pause_seconds)
+
+    def note_progress(self) -> None:
+        self._pause_seconds, self._last_error = _FIRST_PAUSE_SECONDS, None
+
+    def timed_out(self, what: str, seconds: float) -> StreamBusError:
+        cause = f" (last error: {self._last_error})" if self._last_error else ""
+        message = f"{what} got no answer within {seconds:g} seconds{cause}"
+        remedy = "Check whether it took effect before you repeat it."
+        return UnavailableError(StatusCode.DEADLINE_EXCEEDED, "REQUEST_TIMED_OUT", message, remedy)
+
+    async def unary(self, request: Message, response: type[Response], metadata: Iterable[tuple[str, str]]) -> Response:
+        answer: Response = await self._start("unary_unary", request, response, metadata)
+        return answer
+
+    def stream(self, request: Message, response: type[Response]) -> "UnaryStreamCall[Message, Response]":
+        call: UnaryStreamCall[Message, Response] = self._start("unary_stream", request, response)
+        return call
+
+    def duplex(self, first: Message, response: type[Response]) -> Duplex[Response]:
+        call: Duplex[Response] = Duplex(self._start("stream_stream", first, response))
+        call.send(first)
+        self._call = call
+        return call
+
+    def _begin(self) -> None:
+        if self._connection.is_closed:
+            raise closed()
+        self._route = (self._connection.moves, self._connection.token)
+
+    def _start(
+        self, shape: str, request: Message, response: type[Message], metadata: Iterable[tuple[str, str]] = ()
+    ) -> Any:
+        self._begin()
+        if token := self._connection.token:
+            metadata = (*metadata, ("authorization", f"Bearer {token}"))
+        path = _PATHS[request.DESCRIPTOR.name]
+        method = getattr(self._connection.channel, shape)(path, type(request).SerializeToString, response.FromString)
+        self._call = method(None if shape == "stream_stream" else request, metadata=tuple(metadata))
+        return self._call
+
+    async def _prepare_retry(self, error: StreamBusError) -> bool:
+        moves, token = self._route
+        if error.code is StatusCode.UNAVAILABLE:
+            self._connection.move_on(moves)
+            return self.is_repeatable
+        is_refused = error.code is StatusCode.UNAUTHENTICATED
+        return is_refused and await self._connection.replace_token(token) and self.is_repeatable
+
+
+async def call(
+    connection: Connection,
+    request: Message,
+    response: type[Response],
+    *,
+    is_repeatable: bool = True,
+    seconds: float = 30,
+    metadata: Iterable[tuple[str, str]] = (),
+) -> Response:
+    """Make a call with one answer. Unless it `is_repeatable`, it is repeated only if it surely had no effect."""
+    retrier = Retrier(connection)
+    try:
+        async with asyncio.timeout(seconds):
+            while True:
+                async with retrier.attempt():
+                    while not is_repeatable and connection.channel.get_state() is not ChannelConnectivity.READY:
+                        if cause := await check_health(connection.channel):
+                            raise broken(cause)
+                    retrier.is_repeatable = is_repeatable
+                    return await retrier.unary(request, response, metadata)
+    except TimeoutError:
+        raise retrier.timed_out(request.DESCRIPTOR.name.removesuffix("Request"), seconds) from None
+
+
+def is_cancelling() -> bool:
+    """Return whether a CancelledError is meant for this task, and not just the result of something that it awaits."""
+    task = asyncio.current_task()
+    return task is not None and task.cancelling() > 0

@@ -1,0 +1,151 @@
+"""The Produce call of one topic. It stores each record once and in order, through broken calls."""
+
+import asyncio
+import random
+from collections import deque
+from typing import TYPE_CHECKING
+
+from .._errors import StreamBusError, broken
+from .._proto import streambus_pb2 as pb
+from .batch import ANSWER_SECONDS, BATCH_BYTES, Append, Batch
+from .calls import Duplex, Retrier
+
+if TYPE_CHECKING:
+    from .producer import Producer
+
+MAX_OPEN_APPENDS = 5
+IDLE_SECONDS = 30.0
+
+
+class TopicWriter:
+    def __init__(self, owner: "Producer", topic: str) -> None:
+        self.waiting: deque[Batch] = deque()
+        self._owner = owner
+        self._topic = topic
+        self._identity = pb.ProduceRequest.Open(topic=topic, producer=owner.transaction)
+        self._open: deque[Append] = deque()
+        # The program may have seeded the shared generator.
+        self._number = random.SystemRandom().getrandbits(31)
+        self._max_bytes = BATCH_BYTES
+        self._partition_count = 1
+        self._call: Duplex[pb.ProduceResponse] | None = None
+        self._was_opened = False
+        self._limit: asyncio.Timeout | None = None
+        self._task: asyncio.Task[None] | None = None
+
+    def wake(self) -> None:
+        if self._task is None or self._task.done():
+            self._task = asyncio.create_task(self._run())
+        self._send_waiting(is_due=not self._open)
+
+    async def end(self) -> None:
+        """End an idle call in good order, because servers limit how often a client may cancel one."""
+        if self._call and self._task:
+            self._call.end()
+            await asyncio.wait([self._task], timeout=1)
+
+    def abandon(self, error: StreamBusError) -> None:
+        if self._task:
+            self._task.cancel()
+        self._was_opened = False
+        self._fail(error)
+
+    async def _run(self) -> None:
+        while self.waiting:
+            retrier = Retrier(self._owner.connection)
+            try:
+                async with asyncio.timeout(None) as self._limit:
+                    self._move_limit()
+                    await self._deliver(retrier)
+            except TimeoutError:
+                # A record that arrives just as the idle time ends gets a new call.
+                if self._open or self._has_expired():
+                    self._fail(retrier.timed_out(f"a record for the topic {self._topic}", ANSWER_SECONDS))
+            except StreamBusError as error:
+                self._fail(error)
+            except BaseException as error:
+                self._was_opened = False
+                self._fail(broken(f"the call for the topic {self._topic} ended with {error!r}"))
+                raise
+            finally:
+                self._limit = None
+        self._owner.forget_if_idle(self._topic)
+
+    async def _deliver(self, retrier: Retrier) -> None:
+        while True:
+            self._was_opened = False
+            async with retrier.attempt():
+                if self._owner.transaction and self._owner.failure:
+                    return self._fail(self._owner.failure)
+                call = retrier.duplex(pb.ProduceRequest(open=self._identity), pb.ProduceResponse)
+                try:
+                    while response := await call.receive():
+                        self._receive(call, response, retrier)
+                    return None
+                finally:
+                    self._call = None
+
+    def _receive(self, call: Duplex[pb.ProduceResponse], response: pb.ProduceResponse, retrier: Retrier) -> None:
+        self._identity.marks.update(response.marks)
+        self._partition_count = response.partition_count or self._partition_count
+        self._max_bytes = response.max_append_bytes or self._max_bytes
+        match response.WhichOneof("kind"):
+            case "opened":
+                self._identity.producer = response.opened.producer
+                self._call, self._was_opened = call, True
+                for append in self._open:
+                    call.send(append.request)
+            case "appended":
+                if not self._open or self._open[0].request.append.number != response.appended.number:
+                    raise broken(f"the broker answered the append {response.appended.number} out of turn")
+                append = self._open.popleft()
+                self._owner.settle(self._topic, append.batch, append.indexes, response.appended.places)
+                retrier.note_progress()
+            case _:
+                return
+        self._send_waiting(is_due=True)
+
+    def _send_waiting(self, *, is_due: bool) -> None:
+        """Send the full batches. If it `is_due`, also send the last one."""
+        limits = (self._max_bytes, self._partition_count)
+        while self._call and len(self._open) < MAX_OPEN_APPENDS and len(self.waiting) > (0 if is_due else 1):
+            batch = self.waiting[0]
+            self._owner.seal(self._topic, batch)
+            if not batch.sizes:
+                # Ctrl-C interrupted its first record.
+                self._owner.settle(self._topic, self.waiting.popleft(), range(0), pb.Places())
+                continue
+            if self._open and (self._open[0].is_alone or batch.is_doubtful(batch.taken, *limits)):
+                break
+            append = batch.take(*limits)
+            if batch.taken == len(batch.sizes):
+                self.waiting.popleft()
+            append.request.append.number = self._number
+            append.request.append.partition_count = self._partition_count
+            self._number += 1
+            self._open.append(append)
+            self._call.send(append.request)
+        self._move_limit()
+
+    def _move_limit(self) -> None:
+        if self._limit and not self._limit.expired():
+            oldest = self._open[0].batch if self._open else self.waiting[0] if self.waiting else None
+            self._limit.reschedule(oldest.deadline if oldest else asyncio.get_running_loop().time() + IDLE_SECONDS)
+
+    def _has_expired(self) -> bool:
+        return bool(self.waiting) and self.waiting[0].deadline <= asyncio.get_running_loop().time()
+
+    def _fail(self, error: StreamBusError) -> None:
+        # Count first: a thread that sees the failure may add a record, which deserves its own attempt.
+        waiting_count = len(self.waiting)
+        while self._open:
+            append = self._open.popleft()
+            self._owner.settle(self._topic, append.batch, append.indexes, error)
+        for _ in range(waiting_count):
+            if self._was_opened and not self._has_expired():
+                break
+            batch = self.waiting.popleft()
+            self._owner.seal(self._topic, batch)
+            self._owner.settle(self._topic, batch, batch.take_rest(), error)
+        if not self._owner.transaction:
+            self._identity = pb.ProduceRequest.Open(topic=self._topic)

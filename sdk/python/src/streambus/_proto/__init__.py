@@ -1,0 +1,1 @@
+"""The code that `tasks.sh generate` writes."""

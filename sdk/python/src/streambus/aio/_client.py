@@ -1,0 +1,190 @@
+"""The client for asyncio."""
+
+import asyncio
+from collections.abc import Callable, Generator, Iterable
+from typing import Any, Self
+from weakref import WeakSet
+
+from .._core.connection import Connection
+from .._core.convert import milliseconds, set_from, to_start, whole
+from .._core.credentials import TokenSource
+from .._core.lease import current_turn
+from .._core.member import Member
+from .._core.producer import Producer
+from .._core.subscription import deliveries
+from .._core.transactor import Transactor
+from .._errors import closed, usage
+from .._proto import streambus_pb2 as pb
+from .._types import TLS, Record, Retry, Start
+from ._admin import Admin
+from ._consumer import Consumer
+from ._keys import Keys
+from ._reader import Reader
+from ._sender import Sender
+from ._stream import Stream
+from ._transactions import TransactionalProducer
+
+
+class Client(Sender):
+    """A connection to a cluster, from `connect`. The tasks of one event loop can share it.
+
+    Attributes:
+        admin: Manages topics and groups.
+    """
+
+    def __init__(self, connection: Connection) -> None:
+        super().__init__(Producer(connection))
+        self.admin = Admin(connection)
+        self._connection = connection
+        self._members: WeakSet[Member] = WeakSet()
+
+    def subscribe(
+        self,
+        topic: str,
+        *,
+        start: Start = "earliest",
+        partitions: Iterable[int] | None = None,
+        filter: str | None = None,
+        until_end: bool = False,
+    ) -> Reader[Record]:
+        """Read a topic without a group. After a lost connection, the reader resumes where it was.
+
+        Args:
+            topic: The topic.
+            start: `earliest`, `latest`, `-15m`, `-10`, an ISO time, or the next offset of each partition.
+            partitions: The default is all, including those that are added later.
+            filter: The broker sends only records that match, as with `value.total > 100`.
+            until_end: End at the records that are the newest when reading begins.
+        """
+        chosen = None if partitions is None else [whole("a partition", partition) for partition in partitions]
+        if chosen == []:
+            raise usage("partitions is empty", "Name at least one, or leave it out to read all.")
+        request = pb.SubscribeRequest(
+            topic=topic, start=to_start(start), partitions=chosen, filter=filter, until_end=until_end
+        )
+        return Reader(deliveries(self._connection, request))
+
+    def consumer(
+        self,
+        group: str,
+        topics: str | Iterable[str],
+        *,
+        start: str = "earliest",
+        filter: str | None = None,
+        retry: Retry | None = None,
+        dead_letters: str | None = None,
+        concurrency: int = 1,
+        instance_id: str | None = None,
+        session_timeout: float = 10,
+        progress_timeout: float = 300,
+        buffer_bytes: int = 8 << 20,
+    ) -> Consumer:
+        """Return a member of a group, which joins when you run it.
+
+        Args:
+            group: Its members share the partitions.
+            topics: One name, or several.
+            start: For partitions without a committed offset: `earliest`, `latest`, `-15m`, `-10` or an ISO time.
+            filter: The broker sends only records that match, as with `value.total > 100`.
+            retry: The default is five attempts, with pauses from a second to a minute.
+            dead_letters: The topic that gets a record after its last attempt. Without it, the partition stops there.
+            concurrency: How many handlers run at once, each for another partition.
+            instance_id: A name that survives restarts. A newer member with this name replaces the older one.
+            session_timeout: After this many silent seconds, the member loses its partitions.
+            progress_timeout: How many seconds a handler may take for one record.
+            buffer_bytes: How much the broker sends ahead of the handlers.
+        """
+        retry = retry or Retry()
+        join = pb.ConsumeRequest.Join(
+            group=group,
+            topics=[topics] if isinstance(topics, str) else topics,
+            filter=filter,
+            instance_id=instance_id,
+            buffer_bytes=whole("buffer_bytes", buffer_bytes, 1),
+            session_timeout_ms=milliseconds("session_timeout", session_timeout),
+            progress_timeout_ms=milliseconds("progress_timeout", progress_timeout),
+            retry=pb.ConsumeRequest.Retry(
+                attempts=whole("attempts", retry.attempts, 1),
+                min_backoff_ms=milliseconds("min_backoff", retry.min_backoff),
+                max_backoff_ms=milliseconds("max_backoff", retry.max_backoff),
+                dead_letter_topic=dead_letters,
+            ),
+        )
+        set_from(join, start)
+        member = Member(self._connection, join, whole("concurrency", concurrency, 1))
+        self._members.add(member)
+        return Consumer(member)
+
+    async def transactional_producer(self, transactional_id: str, *, timeout: float = 30) -> TransactionalProducer:
+        """Take over a transactional id, which fences older producers and aborts what they have left open.
+
+        Keep the id across restarts, and give each process its own. A transaction may take `timeout` seconds.
+        """
+        transactor = Transactor(self._connection, transactional_id, milliseconds("timeout", timeout))
+        await transactor.prepare()
+        return TransactionalProducer(transactor)
+
+    def keys(self, topic: str) -> Keys:
+        """Return a handle to read and write a topic by key. The topic needs the setting `key.index`."""
+        return Keys(self._connection, topic)
+
+    def stream(self, path: str, *, topic: str = "streams") -> Stream:
+        """Return a handle for a stream, which need not exist yet."""
+        return Stream(self._connection, topic, path)
+
+    async def close(self) -> None:
+        """Stop the consumers, flush, and disconnect. It raises what `flush` raises."""
+        turn = current_turn.get()
+        if turn and turn.is_handling and turn.member in self._members:
+            error = usage("a handler can't close its client, which waits for it", "Call consumer.stop() instead.")
+            turn.member.stop(error)
+            raise error
+        try:
+            for member in self._members:
+                member.stop()
+            if tasks := [member.task for member in self._members if member.task]:
+                await asyncio.wait(tasks)
+            await self._producer.close()
+        finally:
+            self._producer.abandon(closed())
+            await self._connection.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class Connecting:
+    """The result of `connect`. Await it, or use it with `async with`."""
+
+    def __init__(self, create: Callable[[], Connection]) -> None:
+        self._create = create
+
+    def __await__(self) -> Generator[Any, None, Client]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Client:
+        connection = self._create()
+        try:
+            await connection.open()
+        except BaseException:
+            await connection.close()
+            raise
+        self._client = Client(connection)
+        return self._client
+
+    async def __aexit__(self, *_: object) -> None:
+        await self._client.close()
+
+
+def connect(
+    servers: str | Iterable[str] = "localhost",
+    *,
+    token: TokenSource | None = None,
+    tls: TLS | None = None,
+    allow_plaintext_token: bool = False,
+) -> Connecting:
+    """Connect as `streambus.connect` does, with `await` or `async with`. The token function may be async."""
+    return Connecting(lambda: Connection(servers, token, tls, allow_plaintext_token))

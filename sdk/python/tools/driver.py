@@ -1,0 +1,153 @@
+"""The driver of the shared behaviour test and the benchmark; see test/sdk/README.md."""
+
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
+
+import streambus
+from streambus import Client, Record, StreamBusError
+
+
+def say(*words: object) -> None:
+    print(" ".join(map(str, words)) + "\n", end="", flush=True)
+
+
+def at_end_of_input(action: Callable[[], None]) -> None:
+    def watch() -> None:
+        # Reading sys.stdin would hold a lock that the interpreter needs to exit.
+        while os.read(0, 4096):
+            pass
+        action()
+
+    threading.Thread(target=watch, daemon=True).start()
+
+
+def produce(client: Client, topic: str) -> None:
+    def report(number: int, receipt: streambus.Receipt) -> None:
+        try:
+            say("stored", number, *receipt.result())
+        except StreamBusError as error:
+            say("failed", number, error.name)
+
+    with ThreadPoolExecutor(1) as reporter:
+        for number, line in enumerate(sys.stdin.buffer):
+            key, _, value = line.rstrip(b"\n").partition(b" ")
+            try:
+                reporter.submit(report, number, client.write(topic, value, key=key))
+            except StreamBusError as error:
+                reporter.submit(say, "failed", number, error.name)
+    # Each failure has its line already.
+    with suppress(StreamBusError):
+        client.flush()
+
+
+def subscribe(client: Client, topic: str) -> None:
+    with client.subscribe(topic) as records:
+        at_end_of_input(records.close)
+        for record in records:
+            say("record", record.partition, record.offset, record.text)
+
+
+def create_consumer(client: Client, group: str, topic: str, dead: str) -> streambus.Consumer:
+    retry = streambus.Retry(attempts=3, min_backoff=0.01, max_backoff=0.05)
+    consumer = client.consumer(group, topic, retry=retry, dead_letters=dead)
+    at_end_of_input(consumer.stop)
+    return consumer
+
+
+def refuse_poison(record: Record) -> None:
+    if record.value == b"poison":
+        raise ValueError("the record is poison")
+
+
+def consume(client: Client, group: str, topic: str, dead: str, work_ms: str) -> None:
+    def handle(record: Record) -> None:
+        words = (record.topic, record.partition, record.offset, record.attempt, record.text)
+        say("begin", *words)
+        time.sleep(int(work_ms) / 1000)
+        refuse_poison(record)
+        say("end", *words)
+
+    create_consumer(client, group, topic, dead).run(handle)
+
+
+def transform(client: Client, group: str, topic: str, dead: str, to: str, transactional_id: str) -> None:
+    def copy(record: Record, transaction: streambus.Transaction) -> None:
+        transaction.write(to, record.value, key=record.key)
+        refuse_poison(record)
+
+    client.transactional_producer(transactional_id).transform(create_consumer(client, group, topic, dead), copy)
+
+
+def measure(write: Callable[..., object], flush: Callable[[], object], topic: str, count: str, size: str) -> None:
+    keys, value = [f"key-{index}".encode() for index in range(1000)], b"x" * int(size)
+    for _ in ("warm-up", "measured"):
+        start = time.perf_counter()
+        for index in range(int(count)):
+            write(topic, value, key=keys[index % 1000])
+        flush()
+    say("seconds", f"{time.perf_counter() - start:.6f}")
+
+
+def bench(client: Client, *load: str) -> None:
+    measure(client.write, client.flush, *load)
+
+
+def bench_kafka(servers: str, *load: str) -> None:
+    import google_crc32c
+    from kafka import KafkaProducer
+    from kafka.record import default_records
+
+    # kafka-python needs a native checksum to be fast, and the one that it looks for has the LGPL.
+    default_records.calc_crc32c = lambda data: google_crc32c.value(bytes(data))
+    # Its batches may grow as large as ours.
+    producer = KafkaProducer(
+        bootstrap_servers=servers.split(","), enable_idempotence=True, acks="all", batch_size=256 << 10, linger_ms=5
+    )
+    measure(producer.send, producer.flush, *load)
+    producer.close()
+
+
+def export_spans(endpoint: str) -> None:
+    from opentelemetry import trace
+    from opentelemetry.exporter.otlp.proto.http.trace_exporter import OTLPSpanExporter
+    from opentelemetry.sdk.resources import Resource
+    from opentelemetry.sdk.trace import TracerProvider, export, sampling
+
+    provider = TracerProvider(sampling.ALWAYS_ON, Resource({"service.name": "driver-python"}))
+    exporter = OTLPSpanExporter(f"{endpoint.rstrip('/')}/v1/traces")
+    provider.add_span_processor(export.BatchSpanProcessor(exporter, schedule_delay_millis=100))
+    trace.set_tracer_provider(provider)
+
+
+COMMANDS: dict[str, Callable[..., None]] = {
+    "produce": produce,
+    "subscribe": subscribe,
+    "consume": consume,
+    "transform": transform,
+    "bench": bench,
+}
+
+
+def main(command: str, servers: str, *arguments: str) -> None:
+    if command == "bench-kafka":
+        bench_kafka(servers, *arguments)
+        return
+    if endpoint := os.environ.get("DRIVER_OTLP_ENDPOINT"):
+        export_spans(endpoint)
+    token_file = os.environ.get("DRIVER_TOKEN_FILE")
+    try:
+        with streambus.connect(servers, token=Path(token_file).read_text if token_file else None) as client:
+            COMMANDS[command](client, *arguments)
+    except StreamBusError as error:
+        say("error", error.name)
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
