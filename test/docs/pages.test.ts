@@ -13,8 +13,8 @@ const languages = ['sh', 'console', 'js', 'ts', 'json', 'yaml', 'html', 'text', 
 type Language = (typeof languages)[number]
 const needsBroker: readonly string[] = ['sh', 'console', 'js', 'ts'] satisfies Language[]
 
-/** Decision records describe their time; they don't change when commands do. */
-const pages = listFiles(['.md']).filter((path) => !/^(docs\/internals\/decisions|test\/vectors)\//.test(path))
+/** Decision records describe their time; they don't change when commands do. test/sdk runs the SDKs' pages. */
+const pages = listFiles(['.md']).filter((path) => !/^(docs\/internals\/decisions|test\/vectors|sdk\/\w+)\//.test(path))
 
 /** What a newcomer follows one after the other, in this order, on one broker: a page may not trip over another. */
 const firstHour = [

@@ -104,6 +104,7 @@ const lastFoundBy: Readonly<Record<string, number>> = {
   'successor-has-old-metadata': 10,
   'rejoin-recreates-nothing': 3,
   'rejoin-names-no-point': 3,
+  'old-release-counts': 102,
 }
 
 /** Returns `count` seeds from `first` on. The seed that last found the canary leads, if it is among them. */

@@ -7,6 +7,7 @@ import { checkOptions, hasFlag, numberOption } from '../support/options.js'
 import { seedOfRun } from '../../bench/support/random.js'
 import { groupCanaries, withGroupCanary } from './groups/group-canaries.js'
 import { type GroupHistory, runGroupHistory } from './groups/group-history.js'
+import { grpcCanaries } from './groups/grpc-canaries.js'
 import { kafkaCanaries } from './groups/kafka-canaries.js'
 
 checkOptions(`npm run simulate -- groups [options]: the coordinator of consumer groups, once for each seed
@@ -14,10 +15,12 @@ checkOptions(`npm run simulate -- groups [options]: the coordinator of consumer 
   --seeds N       how many (1000)
   --most N        ends after so many failing seeds (5)
   --kafka         with Kafka's members of both protocols beside our own
+  --grpc          with members that brokers host for gRPC clients, often on two brokers at once
   --canaries      puts in each known mistake, and finds a seed that shows it`)
 
 const seedCount = numberOption('--seeds', 1000)
 const maxFailures = numberOption('--most', 5)
+const clients = hasFlag('--kafka') ? 'kafka' : hasFlag('--grpc') ? 'grpc' : 'streambus'
 const startMs = performance.now()
 
 function play(): number {
@@ -27,7 +30,7 @@ function play(): number {
   let slowestMs = 0
   for (let seed = firstSeed; seed < firstSeed + seedCount && failures < maxFailures; seed++) {
     try {
-      const history: GroupHistory = runGroupHistory(seed, '', hasFlag('--kafka') ? 'kafka' : 'streambus')
+      const history: GroupHistory = runGroupHistory(seed, '', clients)
       sum.steps += history.steps
       sum.crashes += history.crashes
       sum.checkpoints += history.checkpoints
@@ -37,7 +40,7 @@ function play(): number {
       failures++
       console.error(error instanceof Error ? error.message : error)
       console.error(
-        `  replay: npm run simulate -- groups --seeds 1 --seed ${seed}${hasFlag('--kafka') ? ' --kafka' : ''}\n`,
+        `  replay: npm run simulate -- groups --seeds 1 --seed ${seed}${clients === 'streambus' ? '' : ` --${clients}`}\n`,
       )
     }
   }
@@ -51,7 +54,7 @@ function play(): number {
 
 function searchCanaries(): number {
   let missing = 0
-  for (const canary of hasFlag('--kafka') ? kafkaCanaries : groupCanaries) {
+  for (const canary of { streambus: groupCanaries, kafka: kafkaCanaries, grpc: grpcCanaries }[clients]) {
     const seed = withGroupCanary(canary, numberOption('--seed', 1), seedCount)
     if (seed === undefined) missing++
     console.log(`${canary.name}: ${seed === undefined ? `not found within ${seedCount} seeds` : `seed ${seed}`}`)

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url'
 /** The repository's folder; this file runs from build/test/tidy. */
 export const root = normalize(join(dirname(fileURLToPath(import.meta.url)), '../../..'))
 
-const skippedFolders = new Set(['node_modules', 'build', 'dist', 'data', '.git', '.cache'])
+const skippedFolders = new Set(['node_modules', 'build', 'dist', 'data', '.git', '.cache', 'target'])
 const skippedPaths = new Set(['test/vectors'])
 
 /** @returns paths relative to the root, with forward slashes, of the files whose name ends with one of `endings` */

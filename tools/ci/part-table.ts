@@ -35,6 +35,19 @@ const product = [...build, 'native-free-core/', 'workers/', 'src/', 'bin/', 'con
 /** Test folders borrow helpers from these. A test of this table checks the paths against the imports. */
 const helpers = ['test/chaos/', 'test/fuzz/', 'test/vectors/', 'test/tidy/source-tree.ts']
 const mocha = ['tools/test.mjs', 'tools/run-mocha.mjs', 'tools/mocha-', '.mocharc.json']
+const grpcApi = ['sdk/proto/', 'src/broker/grpc/', 'test/sdk/']
+
+/** `together` has the tests that need all four. */
+function sdkPart(name: 'go' | 'java' | 'python' | 'rust' | 'together'): Part {
+  const paths = name === 'together' ? grpcApi : [...grpcApi, `sdk/${name}/`]
+  return {
+    name: `sdk-${name}`,
+    job: `sdk-${name}`,
+    when: 'occasional',
+    paths,
+    steps: { busy: [`npm run test:sdk -- --fgrep "(${name})"`] },
+  }
+}
 
 export const parts: readonly Part[] = [
   {
@@ -48,7 +61,15 @@ export const parts: readonly Part[] = [
     name: 'check',
     job: 'checks',
     when: 'always',
-    paths: ['tools/docs/', 'tools/generate-', 'tools/kafka/', 'biome.json', '.oxlintrc.json', '.dependency-cruiser'],
+    paths: [
+      'tools/docs/',
+      'tools/generate-',
+      'tools/grpc/',
+      'tools/kafka/',
+      'biome.json',
+      '.oxlintrc.json',
+      '.dependency-cruiser',
+    ],
     steps: { busy: ['npm run check'] },
   },
   {
@@ -75,6 +96,7 @@ export const parts: readonly Part[] = [
         'npm run simulate -- streams --seeds 2 --seed 1',
         'npm run simulate -- archive --seeds 4 --seed 1',
         'npm run simulate -- groups --kafka --seeds 50 --seed 1',
+        'npm run simulate -- groups --grpc --seeds 50 --seed 1',
       ],
     },
   },
@@ -83,7 +105,7 @@ export const parts: readonly Part[] = [
     name: 'more-seeds',
     job: 'simulations',
     when: 'occasional',
-    paths: ['native-free-core/', 'workers/', 'test/simulation/'],
+    paths: ['native-free-core/', 'workers/', 'src/broker/grpc/groups/', 'test/simulation/'],
     steps: {
       computing: [
         'npm run chaos -- core --histories 750',
@@ -95,6 +117,7 @@ export const parts: readonly Part[] = [
         'npm run simulate -- streams --seeds 3 --seed 3',
         'npm run simulate -- archive --seeds 36 --seed 5',
         'npm run simulate -- groups --kafka --seeds 150 --seed 51',
+        'npm run simulate -- groups --grpc --seeds 150 --seed 51',
       ],
     },
   },
@@ -111,6 +134,7 @@ export const parts: readonly Part[] = [
         'npm run simulate -- cuts --canaries --seeds 40',
         'npm run simulate -- archive --canaries',
         'npm run simulate -- groups --kafka --canaries --seeds 60',
+        'npm run simulate -- groups --grpc --canaries --seeds 300',
       ],
     },
   },
@@ -139,7 +163,7 @@ export const parts: readonly Part[] = [
     paths: [...product, ...helpers],
     steps: {
       waiting: ['npm run fuzz -- frames --frames 6000', 'npm run fuzz -- kafka --rounds 20 --idle 500 --seed 1'],
-      computing: ['npm run fuzz -- decoders --inputs 130000'],
+      computing: ['npm run fuzz -- decoders --inputs 130000', 'npm run fuzz -- grpc --seeds 1000'],
     },
   },
   {
@@ -230,6 +254,7 @@ export const parts: readonly Part[] = [
     paths: [...product, ...helpers, 'test/streams/'],
     steps: { waiting: ['npm run chaos -- streams --only power --rounds 1'], timed: ['npm run test:streams'] },
   },
+  ...(['go', 'java', 'python', 'rust', 'together'] as const).map(sdkPart),
   {
     name: 'nodes',
     job: 'packages',

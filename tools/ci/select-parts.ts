@@ -33,9 +33,9 @@ function reasonToSkip({ when }: Part): string {
   return when === 'ordinary' ? 'no changed file affects it' : 'it runs when its own files change, and with --all'
 }
 
-/** Outside docs/, Markdown is only read by the parts that always run, or shipped in a package. */
+/** Outside docs/ and the SDKs, Markdown is only read by the parts that always run, or shipped in a package. */
 function isPlainPage(path: string): boolean {
-  return path.endsWith('.md') && !/^(docs|packages|examples)\//.test(path)
+  return path.endsWith('.md') && !/^(docs|packages|examples|sdk\/\w+)\//.test(path)
 }
 
 function affects(path: string, { paths }: Part): boolean {

@@ -519,6 +519,46 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       test: 'unit/keys/keys-thread.test.ts > bounds memory and descriptors',
     },
   ],
+  'gRPC': [
+    {
+      what: 'One message',
+      limit: `${bytes(fixedLimits.grpcMessageBytes)}; ${bytes(fixedLimits.grpcPublicMessageBytes)} for health and `
+        + 'reflection',
+      effect: '`MESSAGE_TOO_LARGE` ends the call, before the message is read.',
+      test: 'unit/grpc/limits.test.ts > refuses oversized and malformed messages',
+    },
+    {
+      what: 'The content of one message',
+      limit: `${count(fixedLimits.grpcRecords)} records with ${count(fixedLimits.grpcRecordFields)} fields; otherwise `
+        + `${count(fixedLimits.grpcFields)} fields; ${count(fixedLimits.grpcTextBytes)} bytes in a string`,
+      effect: '`MESSAGE_TOO_LARGE` ends the call.',
+      test: 'unit/grpc/limits.test.ts > refuses oversized and malformed messages',
+    },
+    {
+      what: 'Open calls of one connection',
+      limit: count(fixedLimits.grpcCallsPerSocket),
+      effect: 'Another call fails with `RESOURCE_EXHAUSTED`.',
+      test: 'unit/grpc/limits.test.ts > refuses one call too many',
+    },
+    {
+      what: 'Records that wait for a reader',
+      limit: 'about 3 MiB, or three larger batches',
+      effect: 'The broker stops reading for that call.',
+      test: 'unit/grpc/limits.test.ts > holds little for a reader that has stopped',
+    },
+    {
+      what: 'Other messages that wait for a client',
+      limit: count(fixedLimits.grpcUnreadMessages),
+      effect: 'The broker cuts the call.',
+      test: 'unit/grpc/limits.test.ts > cuts off a client that sends, but never reads',
+    },
+    {
+      what: "A consumer's records without an ack",
+      limit: 'its buffer, by default 8 MiB, and two more deliveries for each partition',
+      effect: 'The broker waits for acks.',
+      test: 'unit/grpc/consume.test.ts > sends little more than the buffer',
+    },
+  ],
   'HTTP': [
     {
       what: 'Open requests, and with `frontEnd: ws` idle sockets that have authenticated',

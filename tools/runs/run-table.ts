@@ -56,6 +56,7 @@ const fuzz: Family = {
   runs: {
     frames: { program: 'test/fuzz/fuzz.js', about: 'hostile WebSocket frames and HTTP against a broker' },
     kafka: { program: 'test/fuzz/fuzz-kafka.js', about: "random and damaged requests in Kafka's protocol" },
+    grpc: { program: 'test/fuzz/fuzz-grpc.js', about: "gRPC's transcoder, against the protobuf library" },
     decoders: { program: 'test/fuzz/fuzz-decoders.js', about: 'damaged input for every decoder, in one process' },
   },
 }

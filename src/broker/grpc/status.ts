@@ -71,7 +71,7 @@ export function trailersOf(error: StreamBusError): Headers {
 
 /** A shard may lack a new topic for a moment. If the topic is really gone, the next call reports that. */
 export function asTemporary(thrown: unknown): unknown {
-  const isUnknown = StreamBusError.is(thrown) && thrown.name === 'UNKNOWN_TOPIC_OR_PARTITION'
+  const isUnknown = StreamBusError.is(thrown) && byName[thrown.name] === 'NOT_FOUND'
   return isUnknown ? new StreamBusError('NOT_LEADER_OR_FOLLOWER', thrown.message) : thrown
 }
 

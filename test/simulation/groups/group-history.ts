@@ -11,6 +11,7 @@ import { GroupJudge, keyOf } from './group-judge.js'
 import { SimClassicMember } from './sim-classic-member.js'
 import { SimConsumerMember } from './sim-consumer-member.js'
 import { type GroupWorld, SimCoordinator } from './sim-coordinator.js'
+import { SimGrpcMember } from './sim-grpc-member.js'
 import { recordsPerPartition, SimMember } from './sim-member.js'
 import { Timeline } from './timeline.js'
 
@@ -23,10 +24,10 @@ export interface GroupHistory {
   readonly settledMs: number
 }
 
-/** Only our own members, or mostly Kafka's. */
-export type Clients = 'streambus' | 'kafka'
+/** Only our own members, mostly Kafka's, or mostly those of the SDKs. */
+export type Clients = 'streambus' | 'kafka' | 'grpc'
 
-type MemberClass = typeof SimMember | typeof SimClassicMember | typeof SimConsumerMember
+type MemberClass = typeof SimMember | typeof SimClassicMember | typeof SimConsumerMember | typeof SimGrpcMember
 type AnyMember = InstanceType<MemberClass>
 
 const kafkaMixes: readonly (readonly MemberClass[])[] = [
@@ -35,11 +36,12 @@ const kafkaMixes: readonly (readonly MemberClass[])[] = [
   [SimClassicMember, SimClassicMember, SimMember],
   [SimClassicMember, SimConsumerMember, SimMember],
 ]
+const grpcMix = [SimGrpcMember, SimGrpcMember, SimGrpcMember, SimMember]
 
 const keptEvents = 60
 const names = ['orders', 'refunds', 'audit']
 /** Sessions, leases and rebalance timeouts of whoever is gone have ended by then. */
-const quietMs = { streambus: 40_000, kafka: 65_000 }
+const quietMs = { streambus: 40_000, kafka: 65_000, grpc: 40_000 }
 const maxMembers = 8
 
 /** Throws what is wrong, with the last events. `mistake`: of the host or the members, for canaries. */
@@ -79,7 +81,7 @@ class History {
     this.world = world
     const { random, topics } = world
     this.clients = clients
-    this.mix = clients === 'kafka' ? random.pick(kafkaMixes) : undefined
+    this.mix = clients === 'kafka' ? random.pick(kafkaMixes) : clients === 'grpc' ? grpcMix : undefined
     for (const name of names.slice(0, random.between(1, 3))) topics.set(name, random.between(1, 5))
     this.coordinator = new SimCoordinator(world, (owner, memberId) => {
       if (world.hasFaults && random.chance(0.3)) return
@@ -148,8 +150,18 @@ class History {
     ]
     // Groups change their kind only when members come and go.
     if (this.clients === 'kafka' && random.chance(0.2)) this.addMember()
+    if (this.clients === 'grpc' && random.chance(0.3)) this.visit()
     random.pick(faults)()
     if (topics.topics.length === 0) topics.set('orders', 2)
+  }
+
+  /** A member comes, goes, and another comes, so that partitions move back and forth while old calls are open. */
+  private visit(): void {
+    const { timeline, random } = this.world
+    this.addMember()
+    const visitor = this.members.at(-1)!
+    timeline.after(random.below(1500), () => this.world.hasFaults && visitor.leave())
+    timeline.after(random.between(1000, 3000), () => this.world.hasFaults && this.addMember())
   }
 
   private changeTopic(): void {

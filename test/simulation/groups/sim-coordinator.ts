@@ -78,6 +78,8 @@ export class SimCoordinator {
   private checkpoint: { readonly start: number; cursor: unknown } | undefined
   /** When the machine last heard from each member, by its steady clock. */
   private readonly contacts = new Map<string, number>()
+  /** Members with an agreed answer. A crash may undo the join of any other. */
+  private readonly admitted = new Set<string>()
   private loadedMs = 0
   private tickNumber = 0
   private crashesSoon = false
@@ -104,6 +106,10 @@ export class SimCoordinator {
     return this.machine !== undefined
   }
 
+  hasMember(memberId: string): boolean {
+    return this.machine?.['store'].get('shop')?.membership.members.has(memberId) === true
+  }
+
   /** A request has arrived. Without a broker nobody answers. */
   receive<Name extends GroupApi>(waiting: Waiting<Name>): void {
     const { name, request, owner } = waiting
@@ -117,6 +123,7 @@ export class SimCoordinator {
         if (!this.replaceable.has(owner)) this.checkLiveness(name, memberId, reply)
       },
       onReply: (reply, step) => {
+        if (reply.code === 0) this.admitted.add(memberId)
         this.showJudge(step, name, request, reply)
         waiting.onReply(reply)
       },
@@ -266,6 +273,7 @@ export class SimCoordinator {
     this.held = []
     this.waiting = []
     this.asked.clear()
+    for (const memberId of this.contacts.keys()) if (!this.admitted.has(memberId)) this.contacts.delete(memberId)
     this.checkpoint = undefined
     this.machine = undefined
     this.isStalled = false

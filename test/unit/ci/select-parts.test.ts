@@ -50,6 +50,13 @@ describe('the selection of CI', () => {
     expect(selected(['package-lock.json'])).to.have.members([...ordinary, 'nodes', 'packages', 'executable'])
   })
 
+  it('has an SDK only when it or the API has changed', () => {
+    const sdks = ['sdk-go', 'sdk-java', 'sdk-python', 'sdk-rust', 'sdk-together']
+    expect(selected(['sdk/go/client.go', 'sdk/rust/README.md'])).to.deep.equal([...always, 'sdk-go', 'sdk-rust'])
+    expect(selected(['sdk/proto/streambus/v1/streambus.proto'])).to.deep.equal([...always, ...sdks])
+    expect(selected(['src/broker/grpc/status.ts'])).to.have.members([...ordinary, ...sdks])
+  })
+
   it('has everything with --all', () => {
     expect(selected('all')).to.have.length(parts.length)
   })

@@ -31,6 +31,7 @@ import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { DeleteRecordsRequest, RequestType } from '#core/threads/mailbox/shard-frames.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { RawClient } from '../../support/gateway-fixture.js'
+import { failureOf, GrpcClient } from '../../support/grpc-client.js'
 import { HttpClient } from '../../support/http-client.js'
 import { JsonSocket } from '../../support/json-socket.js'
 import type { KafkaClient } from '../../support/kafka-client.js'
@@ -67,11 +68,13 @@ describe('a rule for writes', () => {
   let kafka: KafkaClient
   let binary: RawClient
   let json: JsonSocket
+  let grpc: GrpcClient
   let http: HttpClient
   let producer: { producerId: number; producerEpoch: number }
 
   before(async () => {
-    fixture = await KafkaFixture.start()
+    fixture = await KafkaFixture.start({ grpcPort: 0 })
+    grpc = new GrpcClient(fixture.broker.grpcAddress)
     const { port } = fixture.broker
     // The receiving side of a channel needs them, and a broker on its own opens no channel.
     services = fixture.broker['gateway']!['services']
@@ -90,6 +93,7 @@ describe('a rule for writes', () => {
 
   after(async () => {
     json.close()
+    grpc.close()
     binary.ws.terminate()
     await fixture.broker.close()
   })
@@ -108,6 +112,10 @@ describe('a rule for writes', () => {
     const answer = await http.send(`${method} /v1/topics/${name}/${path}`, 'value')
     const text = await answer.text()
     return answer.ok ? accepted : { name: JSON.parse(text).name, message: JSON.parse(text).detail }
+  }
+
+  async function overGrpc(method: string, ...requests: object[]): Promise<Outcome> {
+    return failureOf(grpc.all(method, ...requests))
   }
 
   async function overKafka({ name }: TopicImage, batch: Uint8Array): Promise<Outcome> {
@@ -148,6 +156,25 @@ describe('a rule for writes', () => {
       write: (topic) => overHttp('PUT', topic, 'keys/key'),
     },
     'HTTP streams': { kind: 'stream', reaches: hasStreams, write: (topic) => overHttp('PUT', topic, 'stream/one') },
+    "gRPC's Send": {
+      kind: 'produce',
+      write: ({ name }) => overGrpc('Send', { topic: name, records: [{ key: 'key' }] }),
+    },
+    "gRPC's Produce": {
+      kind: 'produce',
+      write: ({ name }) =>
+        overGrpc('Produce', { open: { topic: name } }, { append: { partitionCount: 1, records: [{ key: 'key' }] } }),
+    },
+    "gRPC's PutKey": {
+      kind: 'putKey',
+      reaches: (topic) => hasIndex(topic) && !hasStreams(topic),
+      write: ({ name }) => overGrpc('PutKey', { topic: name, record: { key: 'key' } }),
+    },
+    "gRPC's streams": {
+      kind: 'stream',
+      reaches: hasStreams,
+      write: ({ name }) => overGrpc('CreateStream', { name: { topic: name, path: 'one' } }),
+    },
     DeleteRecords: {
       kind: 'deleteRecords',
       write: ({ name }) => overJson({ op: 'deleteRecords', topic: name, partition: 0, beforeOffset: 0 }),

@@ -20,6 +20,10 @@ describe('simulation of consumer groups', () => {
     for (let seed = 1; seed <= 10; seed++) runGroupHistory(seed, '', 'kafka')
   })
 
+  it('holds with members that two brokers host at once', () => {
+    for (let seed = 1; seed <= 5; seed++) expect(runGroupHistory(seed, '', 'grpc').steps).to.be.above(0)
+  })
+
   it('gives the same history for the same seed', () => {
     expect(runGroupHistory(7)).to.deep.equal(runGroupHistory(7))
   })

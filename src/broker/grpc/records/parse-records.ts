@@ -77,10 +77,20 @@ function addRecord(records: SentRecord[], reader: ProtobufReader, end: number): 
     else if (tag === varintTag(4)) record.timestampMs = readNumber(reader, end, 'timestamp_ms', Number.MAX_SAFE_INTEGER)
     else if (tag === varintTag(6)) record.partition = readNumber(reader, end, 'partition', maxUint32)
     // A program may pass on a record that it has read, with its offset and origin.
-    else if (tag === varintTag(5) || tag === bytesTag(7)) reader.skip(tag, end)
+    else if (tag === varintTag(5)) reader.varint(end)
+    else if (tag === bytesTag(7)) skipOrigin(reader, reader.fieldEnd(end))
     else reader.skipUnknown(tag, end, 7)
   }
   if (headers !== undefined) record.headers = headers
+}
+
+function skipOrigin(reader: ProtobufReader, end: number): void {
+  while (reader.at < end) {
+    const tag = reader.tag(end)
+    if (tag === bytesTag(1)) readText(reader, end, "the origin's topic")
+    else if (tag === varintTag(2) || tag === varintTag(3)) reader.varint(end)
+    else reader.skipUnknown(tag, end, 3)
+  }
 }
 
 function readHeader(reader: ProtobufReader, end: number): HeaderBytes {
