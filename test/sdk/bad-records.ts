@@ -1,0 +1,82 @@
+/**
+ * Scenarios with a record that the handler or the broker refuses.
+ * Runs on: the test process.
+ */
+import { expect } from 'chai'
+import { runCli } from '../support/run-cli.js'
+import { expectCopiedOnce, expectSame, untilCommitted } from './guarantees.js'
+import type { Driver, Sdk } from './sdk.js'
+import { numbers, Stage } from './stage.js'
+
+export async function poisonInConsume(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  await stage.write(['before', 'poison', 'after'])
+  const consumer = sdk.drive(`consume ${stage.grpc} workers tasks dead 0`)
+  const begun = (): string[] => consumer.lines('begin').map((words) => words.join(' '))
+  const attempts = [1, 2, 3].map((attempt) => `tasks 0 1 ${attempt} poison`)
+  await consumer.untilValues('end', 2)
+  expect(begun(), 'a failed record is tried again').to.deep.equal([
+    'tasks 0 0 1 before',
+    ...attempts,
+    'tasks 0 2 1 after',
+  ])
+  await expectLetterAndRedrive(stage, consumer, 'workers', 1)
+  await consumer.finish()
+  expect(begun().slice(5), 'a letter that is sent back shows its first place').to.deep.equal(attempts)
+  expect(consumer.values('end')).to.deep.equal(['before', 'after'])
+  expect(await stage.committed('workers')).to.equal(3)
+}
+
+export async function poisonInTransform(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  await stage.write([...numbers(0, 13), 'poison', ...numbers(14, 10)])
+  const transformer = sdk.drive(`transform ${stage.grpc} copiers tasks dead results copier`)
+  await untilCommitted(stage, transformer, 'copiers', stage.written)
+  await expectLetterAndRedrive(stage, transformer, 'copiers', 13)
+  await expectCopiedOnce(stage, transformer, 'copiers')
+}
+
+async function expectLetterAndRedrive(stage: Stage, member: Driver, group: string, offset: number): Promise<void> {
+  const names = ['topic', 'partition', 'offset', 'group', 'attempts']
+  const letters = async (): Promise<string[][]> =>
+    (await stage.read('dead'))
+      .filter(({ header }) => header('dead-letter-reason') && !header('dead-letter-again'))
+      .map(({ key, value, header }) => [key, value, ...names.map((name) => header(`dead-letter-${name}`))])
+  const letter = ['key-0', 'poison', 'tasks', '0', `${offset}`, group, '3']
+  expect(await letters()).to.deep.equal([letter])
+
+  const redrive = await runCli(['dead-letters', 'redrive', 'dead', '--server', stage.server])
+  expect(redrive.exitCode, redrive.stderr).to.equal(0)
+  await member.until('the record fails again', async () => (await letters()).length > 1)
+  expect(await letters()).to.deep.equal([letter, letter])
+}
+
+export async function tooLarge(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  const producer = sdk.drive(`produce ${stage.grpc} tasks`)
+  // The topic refuses line 50, and the SDK line 150. Line 100 exceeds a full append, but fits.
+  const sizes: Record<string, number> = { 50: 2 << 20, 100: 900_000, 150: 17 << 20 }
+  producer.send(numbers(0, 200).map((line) => line.padEnd(sizes[line] ?? 0, '.')))
+  await producer.finish()
+  expect(producer.lines('failed')).to.have.deep.members([
+    ['50', 'MESSAGE_TOO_LARGE'],
+    ['150', 'MESSAGE_TOO_LARGE'],
+  ])
+  expect(producer.lines('stored')).to.have.length(198)
+  const brief = (value: string): string => `${value.slice(0, 3)} of ${value.length} bytes`
+  const stored = (await stage.read('tasks')).map(({ value }) => brief(value))
+  expectSame(stored, producer.sent.filter(({ length }) => length < 1 << 20).map(brief), 'the other records')
+}
+
+/** gRPC's libraries refuse to receive more than 4 MiB by default. */
+export async function large(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  await stage.client.admin().alterTopicConfig('tasks', { 'max.message.bytes': 8 << 20 })
+  const producer = sdk.drive(`produce ${stage.grpc} tasks`)
+  const subscriber = sdk.drive(`subscribe ${stage.grpc} tasks`)
+  producer.send(['x'.repeat(5 << 20)])
+  await producer.finish()
+  expect(producer.stdout).to.equal('stored 0 0 0\n')
+  await subscriber.untilValues('record', 1)
+  expect(subscriber.values('record').map(({ length }) => length)).to.deep.equal([5 << 20])
+}

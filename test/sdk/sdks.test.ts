@@ -1,0 +1,70 @@
+/**
+ * The same tasks, scenarios and planted mistakes for each SDK.
+ * Runs on: the test process.
+ */
+import { AssertionError, expect } from 'chai'
+import { expiredToken, mutualTls } from './access.js'
+import { large, poisonInConsume, poisonInTransform, tooLarge } from './bad-records.js'
+import {
+  consumeThroughCuts,
+  killedBroker,
+  produceThroughCuts,
+  subscribeThroughCuts,
+  transformThroughCuts,
+} from './outages.js'
+import { rebalance } from './rebalance.js'
+import { buildTimeoutMs, languages, Sdk } from './sdk.js'
+import { cleanUp, Stage, temporaryFolder } from './stage.js'
+
+const scenarios = {
+  'stores each record once and in order through cut connections': produceThroughCuts,
+  'subscribes without a gap or a repeat through cut connections': subscribeThroughCuts,
+  'consumes every record through cut connections': consumeThroughCuts,
+  'transforms exactly once through cut connections': transformThroughCuts,
+  'keeps these guarantees when its broker is killed': killedBroker,
+  'hands partitions over in a rebalance, without a repeat or two owners': rebalance,
+  'retries a failing record, makes it a dead letter, and takes it back': poisonInConsume,
+  'isolates a failing record in a transform': poisonInTransform,
+  'fails only the record that is too large': tooLarge,
+  'sends and reads a record of 5 MiB': large,
+  'replaces an expired token, and fails without a fresh one': expiredToken,
+  'uses TLS with a client certificate, and checks the broker': mutualTls,
+}
+
+const mistakes = [
+  { name: 'forgets-producer', scenario: produceThroughCuts, assertion: 'each record is stored once' },
+  { name: 'acks-failure', scenario: poisonInConsume, assertion: 'a failed record is tried again' },
+]
+
+for (const language of languages) {
+  describe(`an SDK (${language})`, function () {
+    const sdk = new Sdk(language)
+    this.timeout(buildTimeoutMs)
+    afterEach(cleanUp)
+
+    describe('tasks', () => {
+      it('check', () => sdk.task('check'))
+      for (const task of ['test', 'readme']) {
+        it(task, async () => sdk.task(task, { STREAMBUS_TEST_SERVER: (await Stage.broker(1)).grpc }))
+      }
+    })
+
+    describe('behaviour', () => {
+      before(() => sdk.task('build'))
+      // The limit exceeds that of a driver's waits, which fail with its output.
+      for (const [title, scenario] of Object.entries(scenarios)) it(title, () => scenario(sdk)).timeout(180_000)
+    })
+
+    describe('mistakes', () => {
+      before(() => sdk.task('build'))
+      for (const { name, scenario, assertion } of mistakes) {
+        it(`${name} fails its scenario`, async () => {
+          const faulty = await sdk.withMistake(name, temporaryFolder())
+          const failure = await scenario(faulty).catch((error: unknown) => error)
+          expect(String(failure ?? 'the scenario passed')).to.contain(assertion)
+          expect(failure).to.be.instanceOf(AssertionError)
+        })
+      }
+    })
+  })
+}
