@@ -196,6 +196,14 @@ describe('gRPC', () => {
     const change = grpc.ask('AlterTopic', { name: topic, partitions: 1, configs: { 'retention.ms': '' } })
     expect(await failureOf(change)).to.include({ name: 'INVALID_PARTITIONS' })
     expect((await grpc.ask('DescribeTopic', { name: topic })).configs).to.include({ 'retention.ms': '60000' })
-    expect((await grpc.ask('ListTopics')).names).to.include(topic)
+  })
+
+  it('lists topics in pages, with every change so far', async () => {
+    for (const name of ['z3', 'z1', 'z2', 'z4']) await grpc.ask('CreateTopic', { name })
+    expect((await grpc.ask('ListTopics')).names).to.include('z1')
+    await grpc.ask('DeleteTopic', { name: 'z1' })
+    expect((await grpc.ask('ListTopics')).names).not.to.include('z1')
+    expect(await grpc.ask('ListTopics', { after: 'z', limit: 2 })).to.deep.equal({ names: ['z2', 'z3'], next: 'z3' })
+    expect(await grpc.ask('ListTopics', { after: 'z3' })).to.deep.equal({ names: ['z4'], next: '' })
   })
 })

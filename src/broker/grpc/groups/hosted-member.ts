@@ -98,7 +98,7 @@ export class HostedMember {
     if (nowMs - this.confirmedMs <= sureShare * sessionTimeoutMs) return
     const silentMs = Math.round(nowMs - this.heardMs)
     const remedy = 'Send a heartbeat every heartbeat_ms.'
-    if (silentMs > sessionTimeoutMs / 2)
+    if (this.state !== 'resuming' && silentMs > sessionTimeoutMs / 2)
       this.end(new StreamBusError('IDLE_TIMEOUT', `no heartbeat came for ${silentMs} ms`, { remedy }))
     else this.end(new StreamBusError('COORDINATOR_NOT_AVAILABLE', "the group's coordinator doesn't answer"))
   }

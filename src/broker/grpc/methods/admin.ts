@@ -4,14 +4,13 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import type { NewTopic } from '#core/frontend/admission/topic-admin.js'
 import { rowOf } from '#core/frontend/auth/authorize.js'
-import { invalid, shown } from '#core/frontend/http/problem.js'
 import { placesOf } from '#core/frontend/http/records/partition-ranges.js'
 import { commit } from '#core/frontend/http/routes/groups.js'
 import { run, runJson } from '#core/frontend/http/run-operation.js'
 import { deleteGroup, describeGroup, fetchOffsets, groupLag, listGroups } from '#core/frontend/operations/groups.js'
-import { listTopics } from '#core/frontend/operations/list-topics.js'
 import {
   addPartitions,
   alterTopicConfig,
@@ -63,20 +62,17 @@ export const adminMethods: readonly GrpcMethod[] = [
   }),
 
   unary(rpc.listTopics, async (call, { after, limit }) => {
-    if (!/^\d{0,9}$/.test(after)) throw invalid(`after is ${shown(after)}; expected the last page's next`)
-    const skip = Number(after)
-    const { items, total } = await run(call, listTopics, {
-      query: '',
-      sort: 'name',
-      skip,
-      limit: pageSize(limit),
-      internal: false,
-      points: 0,
-    })
-    return {
-      names: items.map(({ name }) => name),
-      next: skip + items.length < total ? String(skip + items.length) : '',
-    }
+    const { admission, context } = call.services
+    admission.admit(call, 'ListTopics')
+    // The console's list comes from figures that may be a moment old. A program expects to see its own changes.
+    const isListed = ({ name, isInternal }: TopicImage): boolean =>
+      name > after && isInternal !== true && admission.rights.allows(call, rowOf('ListTopics'), name)
+    const all = context.cluster
+      .image()
+      .topics.filter(isListed)
+      .map(({ name }) => name)
+    const names = all.sort().slice(0, pageSize(limit))
+    return { names, next: names.length < all.length ? names.at(-1)! : '' }
   }),
 
   unary(rpc.listGroups, async (call, { after, limit }) => {

@@ -1,0 +1,51 @@
+/**
+ * A gRPC client that moves between the brokers of a cluster. test/sdk does the same with the SDKs and kill -9.
+ * Runs on: the test process, with three brokers in it.
+ */
+import { expect } from 'chai'
+import { TestCluster, until } from '../support/cluster-fixture.js'
+import { failureOf, GrpcClient } from '../support/grpc-client.js'
+
+describe('gRPC in a cluster', () => {
+  const topic = 'orders'
+  const records = [0, 1, 2].map((partition) => ({ partition, value: `${partition}` }))
+  let cluster: TestCluster
+  let clients: GrpcClient[]
+
+  before(async () => {
+    cluster = await TestCluster.start({ config: { grpcPort: 0 } })
+    clients = [0, 1, 2].map((id) => new GrpcClient(cluster.broker(id).grpcAddress))
+    await clients[0]!.ask('CreateTopic', { name: topic, partitions: 3 })
+    for (const client of clients) await until(async () => (await failureOf(client.read(topic))).status === 0)
+  })
+  after(async () => {
+    for (const client of clients) client.close()
+    await cluster.close()
+  })
+
+  const retried = <Result>(call: () => Promise<Result>) =>
+    until(() => call().catch((error) => (error.status === 14 ? undefined : Promise.reject(error))))
+
+  it('stores appends once that reach all three brokers at the same time', async () => {
+    const { opened } = await retried(() => clients[0]!.ask('Produce', { open: { topic } }))
+    const appends = [0, 1, 2, 3, 4].map((number) => ({ append: { number, partitionCount: 3, records } }))
+    const answers = await Promise.all(
+      clients.map((client) => retried(() => client.all('Produce', { open: { topic, ...opened } }, ...appends))),
+    )
+    for (const answer of answers) expect(answer[5].appended.places.offsets).to.deep.equal([4, 4, 4])
+    expect(await retried(() => clients[1]!.read(topic))).to.have.length(15)
+  })
+
+  it('lets a member continue at each broker while its earlier calls are open', async () => {
+    const memberIds: string[] = []
+    for (const client of clients) {
+      const call = client.open('Consume', {
+        join: { group: 'g', topics: [topic], memberId: memberIds[0] ?? '', sessionTimeoutMs: 100_000 },
+      })
+      memberIds.push((await call.take('joined')).memberId)
+      call.send({ heartbeat: {} })
+      for (const { partition } of records) await call.take('lease', (lease) => lease.partition === partition)
+    }
+    expect(new Set(memberIds).size).to.equal(1)
+  })
+})
