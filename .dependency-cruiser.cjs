@@ -95,8 +95,18 @@ module.exports = {
       from: { path: '^(native-free-core|workers|src)/', pathNot: '^src/client/platform/browser-gzip(-writer)?\\.ts$' },
       to: {
         dependencyTypes: ['npm-dev', 'npm-no-pkg', 'npm-unknown'],
-        pathNot: '^node_modules/(@bufbuild/protobuf|@marcbachmann/cel-js|@peculiar/x509|fastest-validator|re2js|reflect-metadata|yaml)/',
+        pathNot: [
+          '^node_modules/(@marcbachmann/cel-js|@peculiar/x509|fastest-validator|re2js|reflect-metadata|yaml)/',
+          '^node_modules/(@bufbuild/protobuf|@opentelemetry)/',
+        ],
       },
+    },
+    {
+      name: 'opentelemetry-in-its-worker',
+      comment: 'Only the tracing worker loads OpenTelemetry, so that nobody else pays for it.',
+      severity: 'error',
+      from: { path: '^(workers|src)/', pathNot: '^workers/tracing/' },
+      to: { path: '^node_modules/@opentelemetry/' },
     },
     {
       name: 'browser-without-node',

@@ -39,6 +39,7 @@ const bundles = {
   'workers/kafka': 'workers/kafka/main.ts',
   'workers/read': 'workers/read/main.ts',
   'workers/filter': 'workers/filter/main.ts',
+  'workers/tracing': 'workers/tracing/main.ts',
   'workers/peer': 'workers/peer/main.ts',
   'workers/metadata': 'workers/metadata/main.ts',
   'workers/jobs': 'workers/jobs/main.ts',
@@ -162,7 +163,7 @@ const errorsOfClient = {
 
 const laterEntries = Object.fromEntries(Object.values(laterParts).map(({ file, source }) => [`client/${file}`, source]))
 
-const forBrowsers = { platform: 'browser', target: 'es2022', mangleProps: markedName }
+const forBrowsers = { platform: 'browser', target: 'es2022', mangleProps: markedName, dropLabels: ['nodeOnly'] }
 const minified = { ...forBrowsers, minify: true, sourcemap: false }
 
 /** The client alone, for the package `streambus-client`. */
@@ -260,6 +261,8 @@ export async function buildDist() {
     ...inOneFile,
     metafile: true,
     plugins: [packagesApart],
+    // OpenTelemetry's default files call require(), which a bundle of modules lacks.
+    mainFields: ['module', 'main'],
     entryPoints: Object.fromEntries(Object.entries(entries).filter(isWorker)),
   })
   const inputs = [main, page, workers].flatMap(({ metafile }) => Object.keys(metafile.inputs))

@@ -17,6 +17,10 @@ export const bundledPackages = [
   ),
   ...['x509', 'x509-attr', 'x509-post-quantum'].map((name) => `@peculiar/asn1-${name}`),
   ...['asn1js', 'pvtsutils', 'pvutils', 'reflect-metadata', 'tslib', 'tsyringe'],
+  // For the tracing worker: OpenTelemetry's SDK and exporter, and all that they need.
+  ...['api', 'api-logs', 'core', 'resources', 'semantic-conventions'].map((name) => `@opentelemetry/${name}`),
+  ...['logs', 'metrics', 'trace'].map((name) => `@opentelemetry/sdk-${name}`),
+  ...['exporter-trace-otlp-proto', 'otlp-exporter-base', 'otlp-transformer'].map((name) => `@opentelemetry/${name}`),
 ]
 
 /** Packages whose code is in the pages of the console. */

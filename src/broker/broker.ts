@@ -55,6 +55,7 @@ import { ClockService } from './jobs/clock-service.js'
 import { type TestHooks, type StartWorker, workersIn } from './test-hooks.js'
 import { type FleetOptions, type FleetStart, WorkerFleet, type WorkerProbe } from './threads/worker-fleet.js'
 import type { BrokerFacts } from './broker-facts.js'
+import type { TracingProxy } from './threads/tracing-proxy.js'
 
 /**
  * The incarnations of this process's brokers whose threads have all ended. The next broker may take over their locks.
@@ -112,6 +113,7 @@ export class Broker implements ClusterAccess {
   private metadata: MetadataProxy | undefined
   private gateway: Gateway | undefined
   private keys: KeysProxy | undefined
+  private tracing: TracingProxy | undefined
   /** The front ends that run in worker threads. */
   private readonly frontEnds: FrontEndProxy[] = []
   private leaderJobs: LeaderJobs | undefined
@@ -216,6 +218,7 @@ export class Broker implements ClusterAccess {
     const fleetStart = await this.startShards(fleet, metadata)
     this.keys = this.startKeys(fleet)
     if (this.config.archiveUrl !== '') await this.startArchive(fleet)
+    if (this.config.tracingEndpoint !== '') await this.startTracing()
     this.gateway = await Gateway.open(this.gatewayOptions(fleet, security, openFiles))
     this.leaderJobs = new LeaderJobs(this.gateway.services, {
       warn: (message) => log.warn(message),
@@ -226,7 +229,7 @@ export class Broker implements ClusterAccess {
     security.start(this.securedWith(this.gateway))
     if (member === undefined) await this.register(metadata)
     else this.gateway.health.catchingUp = () => member.notReady()
-    const sources = [this.clockService, member, this.archive]
+    const sources = [this.clockService, member, this.archive, this.tracing]
     this.gateway.health.clusterSamples = () => sources.flatMap((source) => source?.samples() ?? [])
     this.archive?.serve(this.gateway.services)
     const { gateway } = this
@@ -312,6 +315,7 @@ export class Broker implements ClusterAccess {
       startFilters: (listener, router) => startFilterWorker(fleet, this.config, this.dataFolder, listener, router),
       startWorker: this.startWorker(),
       localKeys: this.keys!,
+      tracer: this.tracing?.tracer,
       startForwarding: (services) => this.member?.startForwarding(services),
       consoleFiles: consolePages(),
       makeTransport: this.around.testHooks?.makeTransport,
@@ -349,6 +353,7 @@ export class Broker implements ClusterAccess {
       fleet: this.fleet!,
       gateway: this.gateway!,
       security: this.security!,
+      tracing: this.tracing,
       control: this.member?.control,
       describeQuorum: () => (this.member ?? this.running()).describeQuorum(),
       log: this.around.log,
@@ -405,6 +410,17 @@ export class Broker implements ClusterAccess {
     const metadata = { image: () => this.image(), change: (command: MetadataCommand) => this.changes!.change(command) }
     this.archive = new ArchiveProxy({ fleet, member, config, dataFolder, log: this.around.log, ...metadata })
     await this.archive.start()
+  }
+
+  private async startTracing(): Promise<void> {
+    const { TracingProxy } = await import('./threads/tracing-proxy.js')
+    const { config, around } = this
+    this.tracing = new TracingProxy({
+      config,
+      log: around.log,
+      startWorker: this.startWorker(),
+      image: () => this.image(),
+    })
   }
 
   /** False for a cluster on one machine, whose brokers would all pin the same cores. */
@@ -554,6 +570,8 @@ export class Broker implements ClusterAccess {
     await Promise.all([this.jobPool.stop(), this.fleet?.stop()])
     await this.gateway?.close()
     await (this.member ?? this.metadata)?.stop()
+    await this.tracing?.flush()
+    await this.tracing?.stop()
     this.clockService.stop()
     await this.around.temporaryFolder?.remove()
   }
@@ -575,6 +593,7 @@ export class Broker implements ClusterAccess {
     this.keys?.stop()
     await Promise.all([this.jobPool.stop(), this.fleet?.terminate()])
     await (this.member ?? this.metadata)?.stop()
+    await this.tracing?.stop()
     this.clockService.stop()
     endedIncarnations.add(this.incarnation)
     await this.around.temporaryFolder?.remove()

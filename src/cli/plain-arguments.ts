@@ -11,17 +11,19 @@ export interface BrokerOptions {
   readonly grpcPort?: number
   readonly dataFolder?: string
   readonly tokensFile?: string
+  readonly tracingEndpoint?: string
 }
 
 /** Returns the `broker` options that map to configuration keys, and override the file and the environment. */
 export function overridesOf(options: BrokerOptions): Partial<BrokerConfig> {
-  const { port, kafkaPort, grpcPort, dataFolder, tokensFile } = options
+  const { port, kafkaPort, grpcPort, dataFolder, tokensFile, tracingEndpoint } = options
   return {
     ...(port === undefined ? {} : { port }),
     ...(kafkaPort === undefined ? {} : { kafkaPort }),
     ...(grpcPort === undefined ? {} : { grpcPort }),
     ...(dataFolder === undefined ? {} : { dataFolder }),
     ...(tokensFile === undefined ? {} : { tokensFile }),
+    ...(tracingEndpoint === undefined ? {} : { tracingEndpoint }),
   }
 }
 

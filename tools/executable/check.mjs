@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { connect as connectHttp2 } from 'node:http2'
 import { join } from 'node:path'
 import { prepare } from '../prepare.mjs'
@@ -44,6 +45,27 @@ async function check(folder) {
   await checkBroker(machine, executable)
   await checkWithoutTemporaryFolder(machine, executable)
   await checkLazyModules(machine, executable)
+  await checkTracing(machine, executable)
+}
+
+async function checkTracing(machine, executable) {
+  const collector = createServer((_, response) => response.end())
+    .listen(0, '127.0.0.1')
+    .unref()
+  await once(collector, 'listening')
+  const args = ['broker', '--tracing-endpoint', `http://127.0.0.1:${collector.address().port}`]
+  const broker = await start(executable, args, /Ctrl-C stops/, machine.environment())
+  try {
+    const headers = { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` }
+    const [[{ url }]] = await Promise.all([
+      once(collector, 'request', { signal: AbortSignal.timeout(60_000) }),
+      fetch(`http://${serverOf(broker.text)}/v1/stream/traced`, { method: 'PUT', headers }),
+    ])
+    expect(url === '/v1/traces', `the span went to ${url}`)
+  } finally {
+    await broker.end('SIGTERM')
+    collector.close()
+  }
 }
 
 /** HTTP/2, a heap flag and a socket thread each load code only when they are used. */

@@ -7,6 +7,11 @@ import type { Replica } from '#core/storage/replica/replica.js'
 import type { ReplyPort } from './reply-port.js'
 import type { ShardMetrics } from './shard-metrics.js'
 
+type CommitClock = Pick<ShardMetrics, 'agreedMs'>
+
+/** A duplicate has no commit of its own, and its reply says so with this time. */
+const noCommit: CommitClock = { agreedMs: () => -1 }
+
 /**
  * Acknowledges a produce request with any `acks` but 0. It waits for agreement, so an acknowledged record is never
  * lost.
@@ -14,10 +19,10 @@ import type { ShardMetrics } from './shard-metrics.js'
 export class ProduceCompletion implements Completion {
   private readonly port: ReplyPort
   /** Set for requests whose stages are timed. It reports when the commit ended. */
-  private readonly metrics: ShardMetrics | undefined
+  private readonly metrics: CommitClock | undefined
   private readonly appendMs: number
 
-  constructor(port: ReplyPort, metrics?: ShardMetrics, appendMs = -1) {
+  constructor(port: ReplyPort, metrics?: CommitClock, appendMs = -1) {
     this.port = port
     this.metrics = metrics
     this.appendMs = appendMs
@@ -25,6 +30,10 @@ export class ProduceCompletion implements Completion {
 
   withAppendTime(appendMs: number): Completion {
     return new ProduceCompletion(this.port, this.metrics, appendMs)
+  }
+
+  asDuplicate(): Completion {
+    return new ProduceCompletion(this.port, noCommit, this.appendMs)
   }
 
   agreed(requestId: number, { visibleStart }: Replica, baseOffset: number): void {

@@ -220,7 +220,7 @@ export class Partition {
           batch.producerId,
           known.baseOffset,
           known.lastOffset,
-          this.withTime(completion, known.timestamp),
+          this.withTime(completion?.asDuplicate?.() ?? completion, known.timestamp),
           requestId,
         )
         return 0

@@ -231,6 +231,15 @@ export const brokerConfigTable = {
     whileRunning),
   peerArchiveUrl: stringRow('',
     'The archiveUrl of the other region, which is only read; see docs/operating/regions.md.'),
+  tracingEndpoint: secret(stringRow('',
+    'An OpenTelemetry collector that takes OTLP over HTTP, such as http://127.0.0.1:4318. Setting it turns tracing '
+    + 'on; see docs/operating/tracing.md.')),
+  tracingSpansPerSecond: integerRow(1000, 1, 50_000, 'count',
+    'How many spans this broker makes per second at most. Further sampled records are stored without one.',
+    whileRunning),
+  tracingLink: stringRow('',
+    'The address of a trace in your tracing tool, such as http://127.0.0.1:16686/trace/{traceId}. The console links '
+    + 'records to it.'),
   shutdownTimeoutMs: integerRow(30_000, 100, 600_000, 'ms',
     'How long a clean shutdown may take. After that, the broker ends at once, and recovers at the next start.',
     whileRunning),

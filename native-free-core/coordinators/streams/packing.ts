@@ -105,6 +105,16 @@ export function optional<Value>(layout: Layout<Value>): Layout<Value | undefined
   }
 }
 
+/** Like `optional`, for the very last field. It takes no bytes if absent, so older brokers can read the rest. */
+export function trailing<Value>(layout: Layout<Value>): Layout<Value | undefined> {
+  return {
+    write(output, value) {
+      if (value !== undefined) layout.write(output, value)
+    },
+    read: (input) => (input.position < input.end ? layout.read(input) : undefined),
+  }
+}
+
 export function list<Value>(name: string, most: number, layout: Layout<Value>): Layout<readonly Value[]> {
   const length = upTo(most, `the number of ${name}`)
   return {

@@ -3,12 +3,15 @@
  * Runs on: every thread. Touches: types only.
  */
 import type { CountedFork, ForkOrigin, ForkSource, Lifetime, ProducerClaim, StreamState } from './stream-state.js'
+import type { TraceHeader } from '#core/storage/log/traced-batch.js'
 
-interface Content {
+export interface Content {
   /** One for each JSON message, otherwise one for the whole body. None may be empty. */
   readonly messages: readonly Uint8Array[]
   /** Closes the stream in the same step. */
   readonly closes: boolean
+  /** Added to the last record, which is the only one that may have headers. */
+  readonly traceHeaders?: readonly TraceHeader[] | undefined
 }
 
 /** Outcomes: created, found, conflict; for a fork also sourceMissing and sourceDeleted. */

@@ -214,7 +214,7 @@ export class StreamMachine implements StreamHolder {
       source: fork && grant && { ...fork, forkId: grant.forkId, depth: grant.depth },
       owner,
     }
-    const state = this.write(hot, { state: first, producers: [], forks: [] }, 'data', messages)
+    const state = this.write(hot, { state: first, producers: [], forks: [] }, 'data', command)
     if (grant !== undefined) this.reserved.delete(grant.forkId)
     hot.usedMs = state.writtenMs
     return this.verdictOf(state, { kind: 'created' })
@@ -231,7 +231,7 @@ export class StreamMachine implements StreamHolder {
   private append(hot: HotStream, stream: Stream, command: commands.AppendToStream): Outcome {
     const refusal = rules.checkAppend(command, stream)
     if (refusal !== undefined) return this.verdictOf(this.touch(hot, stream), refusal)
-    const state = this.write(hot, rules.afterAppend(stream, command, this.context.nowMs), 'data', command.messages)
+    const state = this.write(hot, rules.afterAppend(stream, command, this.context.nowMs), 'data', command)
     hot.usedMs = state.writtenMs
     return this.verdictOf(state, { kind: 'appended', producer: command.producer })
   }
@@ -252,7 +252,8 @@ export class StreamMachine implements StreamHolder {
   }
 
   /** Data and state are one batch, and memory changes only after the log has taken it. */
-  private write(hot: HotStream, changed: Stream, cause: WriteCause, messages: readonly Uint8Array[] = []): StreamState {
+  private write(hot: HotStream, changed: Stream, cause: WriteCause, content?: commands.Content): StreamState {
+    const { messages = [], traceHeaders } = content ?? {}
     const { logEndOffset: baseOffset, config } = this.log
     const key = encodeUtf8(hot.key)
     checkMessages(key, messages, config.maxMessageBytes)
@@ -262,7 +263,9 @@ export class StreamMachine implements StreamHolder {
     const state = { ...changed.state, lastOffset, writtenMs }
     const next = { state, producers: changed.producers, forks: changed.forks }
     const header = hot.headerFor(next)
-    const batch = writeStreamBatch(builder, key, messages, header)
+    let batch = writeStreamBatch(builder, key, messages, header, traceHeaders)
+    // Tracing must not make a write fail.
+    if (traceHeaders && batch.length > config.maxMessageBytes) batch = writeStreamBatch(builder, key, messages, header)
     this.log.append(batch, cause)
     hot.written(next, header, baseOffset, batch.length)
     this.streamCounts.written(state, baseOffset)

@@ -3,13 +3,18 @@
  * Runs on: main, shards. Touches: nothing.
  */
 import { streamLimits } from '#core/base/config/stream-limits.js'
-import { blob, count, flag, list, optional, struct, union } from './packing.js'
+import { blob, count, flag, list, optional, struct, trailing, union } from './packing.js'
 import type * as commands from './stream-commands.js'
 import * as record from './stream-record.js'
 import type { ForkOrigin, ProducerClaim } from './stream-state.js'
+import type { TraceHeader } from '#core/storage/log/traced-batch.js'
 
 const maxItems = 100_000
-const content = { closes: flag, messages: list('messages', streamLimits.messages, blob) }
+const content = {
+  closes: flag,
+  messages: list('messages', streamLimits.messages, blob),
+  traceHeaders: trailing(list('trace headers', 2, struct<TraceHeader>({ key: blob, value: blob }))),
+}
 
 export const requestLayout = struct<commands.StreamRequest>({
   key: record.keyLayout,

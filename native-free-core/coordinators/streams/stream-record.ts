@@ -6,7 +6,7 @@
 import { decodeUtf8, encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { streamLimits } from '#core/base/config/stream-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
+import { noHeaders, type RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { type RecordBatchView, type RecordHeader, RecordReader } from '#core/storage/log/record-batch.js'
 import { count, flag, list, oneOf, optional, pack, struct, text, unpack } from './packing.js'
 import {
@@ -82,12 +82,13 @@ export function writeStreamBatch(
   key: Uint8Array,
   messages: readonly Uint8Array[],
   header: StreamHeader,
+  traceHeaders = noHeaders,
 ): Uint8Array {
   const { life, writtenMs } = header.state
   builder.reset()
   for (let index = 0; index < messages.length - 1; index++) builder.append(key, messages[index]!, writtenMs)
   const value = life === 'gone' ? null : (messages.at(-1) ?? noData)
-  builder.append(key, value, writtenMs, [{ key: headerNameBytes, value: pack(headerLayout, header) }])
+  builder.append(key, value, writtenMs, [{ key: headerNameBytes, value: pack(headerLayout, header) }, ...traceHeaders])
   return builder.finish()
 }
 

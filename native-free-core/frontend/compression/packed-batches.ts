@@ -33,6 +33,7 @@ import {
   waitingOverheadBytes,
 } from '../shards/shard-proxy.js'
 import { UnpackingBudget } from './unpacking-budget.js'
+import type { StoreTracer } from '../tracing/store-tracer.js'
 
 /** Rejects for bytes that can't be unpacked, or that unpack to more than `maxBytes` where the codec has a limit. */
 export type Unpack = (bytes: Uint8Array, maxBytes: number) => Promise<Uint8Array>
@@ -77,6 +78,8 @@ export class PackedBatches {
   private readonly needsKeys: (partitionId: number) => boolean
   /** Shared by everything that unpacks on this thread. */
   readonly unpackingBudget = new UnpackingBudget()
+  /** If set, sampled records are noted while their batch is unpacked. */
+  tracer: StoreTracer | undefined
 
   /** `flushShards` wakes the shards that got batches. */
   constructor(
@@ -113,7 +116,7 @@ export class PackedBatches {
     const own = copyOfBytes(bytes.subarray(start, start + length))
     const batch: WaitingBatch = {
       proxy,
-      produced: { ...produced, bytes: own, start: 0 },
+      produced: { ...produced, bytes: own, start: 0, sampled: this.tracer?.listFor(owner) },
       needsKeys: this.needsKeys(produced.partitionId),
       verdict: undefined,
       record: -1,
@@ -198,16 +201,13 @@ async function checkRecords(
   for (let from = 0; from < recordCount; from = check.index + 1) {
     if (from > 0) await nextTurn()
     check.headersLeft = headersPerTurn
-    const problem = check.walk(
-      records,
-      check.position,
-      records.length,
-      from,
-      Math.min(recordCount, from + recordsPerTurn),
-    )
-    if (problem === 'ok') continue
-    waiting.record = check.index
-    return problem
+    const start = check.position
+    const problem = check.walk(records, start, records.length, from, Math.min(recordCount, from + recordsPerTurn))
+    if (problem !== 'ok') {
+      waiting.record = check.index
+      return problem
+    }
+    waiting.produced.sampled?.scan(records, start, check.position)
   }
   if (check.position !== records.length) return 'records'
   const maxTimestamp = baseTimestamp + check.largestDelta

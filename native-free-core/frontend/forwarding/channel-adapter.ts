@@ -14,7 +14,7 @@ import { batchToWrite } from '../keys/key-query.js'
 import type { Fetch } from '../reads/fetch.js'
 import type { GroupSender } from '../groups/group-proxy.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
-import type { ProduceOutcome, ProduceOwner } from '../shards/shard-proxy.js'
+import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/shard-proxy.js'
 import { streamProxyOf } from '../streams/stream-proxy.js'
 import type { Channel } from './channel.js'
 import { fetchIn } from './fetch-message.js'
@@ -23,6 +23,7 @@ import { answerOf, malformed, type Message, MessageType, type OnAnswer } from '.
 import { queryLocalShard } from './forwarded-queries.js'
 import { queryLocalKeys } from './routed-keys.js'
 import { Grant } from '#core/coordinators/common/grant.js'
+import { nobody } from '../auth/principal.js'
 
 type RemoteCaller = { -readonly [Key in keyof GroupSender]: GroupSender[Key] }
 
@@ -43,6 +44,8 @@ export function relayAnswer(coordinated: Promise<Uint8Array>, onAnswer: OnAnswer
 }
 
 export class ChannelAdapter implements ProduceOwner {
+  /** The other broker has checked the rights, and doesn't say whose batches these are. */
+  readonly principal = nobody
   private readonly channel: Channel
   private readonly services: FrontEndServices
   private readonly fetches = new Map<number, Fetch>()
@@ -108,14 +111,22 @@ export class ChannelAdapter implements ProduceOwner {
   }
 
   private produce(token: number, { subject: partitionId, first: acks, bytes }: Message): void {
-    const { router, loop, cluster } = this.services.context
+    const { loop, cluster } = this.services.context
     const topic = cluster.image().partitionById(partitionId)?.topic
     if (topic?.isInternal === true) throw malformed(`a batch for ${topic.name}`)
     if (acks !== 0 && acks !== 1 && acks !== -1) throw malformed(`a batch with acks ${acks}`)
     const batch = { token, partitionId, acks, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
     const refusal = this.writeRefusal('produce', partitionId, batch)
-    const code = refusal?.code ?? router.shardFor(partitionId).proxy.produce(this, batch)
+    const code = refusal?.code ?? this.store(batch)
     if (code !== 0 && acks !== 0) this.answer(token, answerOf(code))
+  }
+
+  /** The other broker has checked a compressed batch, so only tracing needs it unpacked again. */
+  private store(batch: ProducedBatch): number {
+    const { packed, context } = this.services
+    const { proxy } = context.router.shardFor(batch.partitionId)
+    const mustUnpack = packed.tracer !== undefined && packed.concerns(this, batch)
+    return mustUnpack ? packed.produce(proxy, this, batch) : proxy.produce(this, batch)
   }
 
   /** The shard answers for a partition that this broker doesn't know. */

@@ -31,6 +31,8 @@ export class Cors {
         'cache-control',
         'content-type',
         'if-none-match',
+        'traceparent',
+        'tracestate',
       ]),
       'access-control-max-age': '7200',
     }

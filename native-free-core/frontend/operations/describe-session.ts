@@ -3,6 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
+import { tracingLinkFeature } from '#core/wire/protocol/tracing.js'
 import { everyTopic } from '../auth/principal.js'
 import type { Operation } from './operation.js'
 
@@ -15,15 +16,19 @@ export const describeSession: Operation<codecs.DescribeSessionRequest, codecs.De
   write: codecs.writeDescribeSessionResponse,
   run(services, caller) {
     services.admission.admit(caller, 'DescribeSession')
-    const { authorize, cluster, figures } = services.context
+    const { authorize, cluster, config, figures } = services.context
     const { principal, connectionId } = caller
+    const offered = cluster.leaders === undefined ? [...features] : [...features, 'cluster']
+    // Tickets go to the visitors of web pages, who shouldn't learn internal addresses.
+    if (config.tracingLink !== '' && principal.ticket === undefined)
+      offered.push(tracingLinkFeature + config.tracingLink)
     return {
       principal: principal.name,
       roles: principal.roles,
       topics: principal.isAdmin ? [everyTopic] : principal.topics,
       isAdmin: principal.isAdmin,
       seesBroker: authorize(principal, 'describe', 'cluster', ''),
-      features: cluster.leaders === undefined ? features : [...features, 'cluster'],
+      features: offered,
       connectionId,
       brokerStartedMs: figures.startedMs,
     }

@@ -14,6 +14,9 @@ import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import type { Operation } from './operation.js'
 import { wholeBatch } from '../admission/write-rules.js'
+import { tracedBatch } from '#core/storage/log/traced-batch.js'
+import { maxMessageBytesOf } from '../requests/batch-size.js'
+import { traceHeadersOf } from '../tracing/request-headers.js'
 
 const requestCounts = new WeakMap<Caller, number>()
 
@@ -68,7 +71,10 @@ export const putKey: Operation<codecs.PutKeyRequest, codecs.PutKeyResponse> = {
         throw new StreamBusError('INVALID_REQUEST', `expectedOffset is ${expectedOffset}; expected -3 or more`)
       }
       admission.capacity.requireRunning()
-      const offset = await services.keys.write(partitionId, batch, expectedOffset)
+      const traced = tracedBatch(batch, traceHeadersOf(caller, services.context.config), maxMessageBytesOf(topic))
+      const spans = services.context.router.tracer?.begin(caller, { partitionId, ...wholeBatch(traced) })
+      const offset = await services.keys.write(partitionId, traced, expectedOffset).catch(spans?.fail)
+      spans?.end(0, offset)
       services.context.router.fetches.knownEnds.saw(partitionId, offset + 1)
       caller.traffic.writtenRecords++
       return { offset }

@@ -7,9 +7,10 @@ import type { Principal } from '../auth/principal.js'
 import type { ProduceOwner } from '../shards/shard-proxy.js'
 import type { Subscriber, Subscription } from '../reads/subscriptions.js'
 import type { Usage } from '../connections/usage.js'
+import type { TracedCall } from '../tracing/request-headers.js'
 
 /** The connection that sent the request. */
-export interface Caller extends ProduceOwner, Subscriber, Watcher {
+export interface Caller extends TracedCall, ProduceOwner, Subscriber, Watcher {
   /** Unique on this broker since its start. */
   readonly connectionId: number
   readonly principal: Principal

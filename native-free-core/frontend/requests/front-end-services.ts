@@ -90,6 +90,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     const { loop, router, codecs } = context
     const needsKeys = (id: number) => isCompacted(context.cluster.image().partitionById(id)?.topic.configs ?? {})
     this.packed = new PackedBatches(loop, router.waitingBudget, () => router.flushShards(), codecs, needsKeys)
+    this.packed.tracer = router.tracer
   }
 
   /** Authorizes first, so that the error doesn't reveal whether the topic exists. */

@@ -16,6 +16,7 @@ import { ReadProxy, type ReadRings } from '../reads/read-proxy.js'
 import { ReplyPump } from './reply-pump.js'
 import { ShardProxy, type WaitingBudget } from './shard-proxy.js'
 import { Subscriptions } from '../reads/subscriptions.js'
+import type { StoreTracer } from '../tracing/store-tracer.js'
 
 /** A session that has something to send. */
 export interface Flushable {
@@ -37,6 +38,7 @@ export interface RouterOptions {
   readonly metrics: FrontEndMetrics
   /** If absent, no request is timed. */
   readonly stages?: ProduceStages
+  readonly tracer?: StoreTracer | undefined
   /** Whether the metadata still has the partition. */
   readonly isKnown: (partitionId: number) => boolean
   /** Called at the start of each turn. */
@@ -56,6 +58,8 @@ export class Router {
   readonly waitingBudget: WaitingBudget
   /** In a cluster, requests go through it. Only it knows which partitions the shards here serve. */
   forwarder: Forwarder | undefined
+  /** Undefined while tracing is off. */
+  readonly tracer: StoreTracer | undefined
   private readonly config: RouterOptions['config']
   private readonly shards: readonly FetchShard[]
   private readonly stages: ProduceStages | undefined
@@ -69,6 +73,7 @@ export class Router {
     const { nowMs } = loop
     this.config = config
     this.stages = stages
+    this.tracer = options.tracer
     this.loop = loop
     const budget = { usedBytes: 0, maxBytes: config.maxInFlightBytes }
     this.waitingBudget = budget
@@ -78,6 +83,7 @@ export class Router {
         budget,
         nowMs,
         blocks: this.blocks,
+        tracer: this.tracer,
         ...(stages === undefined ? {} : { stages }),
       }),
       // In the order of FetchRing.

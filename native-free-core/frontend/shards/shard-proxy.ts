@@ -25,6 +25,8 @@ import { ringFrameBytes } from '#core/threads/ring/ring-layout.js'
 import { largestBodyBytes, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
 import type { ProduceStages } from './produce-stages.js'
 import { RoundRobinQueue } from '#core/base/queues/round-robin-queue.js'
+import type { SampledRecords } from '../tracing/sampled-records.js'
+import type { OpenSpans, StoreTracer } from '../tracing/store-tracer.js'
 
 /** A record batch on its way to a shard: bytes[start, start + length). */
 export interface ProducedBatch {
@@ -37,6 +39,8 @@ export interface ProducedBatch {
   length: number
   /** When the request came. */
   startedMs: number
+  /** Set for a compressed batch while tracing is on. */
+  sampled?: SampledRecords | undefined
 }
 
 /**
@@ -52,6 +56,8 @@ export interface ProduceOutcome {
   logStartOffset: number
   /** The time that the broker gave the records, or -1 if they keep their producer's. Only a local shard reports it. */
   appendMs?: number
+  /** True if an earlier request had stored the batch. Only a local shard reports it. */
+  isDuplicate?: boolean
   partitionId: number
   batchBytes: number
   startedMs: number
@@ -90,6 +96,7 @@ export interface ShardProxyOptions {
   readonly stages?: ProduceStages
   /** The thread's pool, for batches that wait. */
   readonly blocks?: BlockPool
+  readonly tracer?: StoreTracer | undefined
 }
 
 interface WaitingRequest {
@@ -153,6 +160,7 @@ export class ShardProxy {
     baseOffset: 0,
     logStartOffset: 0,
     appendMs: -1,
+    isDuplicate: false,
     partitionId: 0,
     batchBytes: 0,
     startedMs: 0,
@@ -160,6 +168,7 @@ export class ShardProxy {
   private readonly stages: ProduceStages | undefined
   private readonly nowMs: () => number
   private readonly blocks: BlockPool
+  private readonly tracer: StoreTracer | undefined
 
   constructor(options: ShardProxyOptions) {
     this.requests = new RingProducer(options.requests)
@@ -167,6 +176,7 @@ export class ShardProxy {
     this.doorbell = new Doorbell(options.doorbell)
     this.budget = options.budget
     this.stages = options.stages
+    this.tracer = options.tracer
     this.nowMs = options.nowMs
     this.blocks = options.blocks ?? new BlockPool()
     this.largestBody = largestBodyBytes(this.requests.bytes.length)
@@ -198,6 +208,23 @@ export class ShardProxy {
 
   /** See ProduceTarget. The batches of one `sender` stay in order. */
   produce(owner: ProduceOwner, batch: ProducedBatch, sender: object = owner): number {
+    const spans = this.tracer?.begin(sender, batch)
+    return spans === undefined ? this.send(owner, batch, sender) : this.sendTraced(owner, batch, sender, spans)
+  }
+
+  /** Spans need the outcome, so the shard is asked for it even if the owner wants none. */
+  private sendTraced(owner: ProduceOwner, batch: ProducedBatch, sender: object, spans: OpenSpans): number {
+    const { acks } = batch
+    const produced = (outcome: ProduceOutcome): void => {
+      if (outcome.isDuplicate !== true) spans.end(outcome.code, outcome.baseOffset)
+      if (acks !== 0) owner.produced(outcome)
+    }
+    const code = this.send({ produced }, acks === 0 ? { ...batch, acks: 1 } : batch, sender)
+    if (code !== 0) spans.end(code, -1)
+    return code
+  }
+
+  private send(owner: ProduceOwner, batch: ProducedBatch, sender: object): number {
     const { acks, length, startedMs } = batch
     const bodyBytes = ProduceRequest.batchAt + length
     if (bodyBytes > this.largestBody) return tooLarge
@@ -393,12 +420,11 @@ export class ShardProxy {
   private takeProduceReply(owner: ProduceOwner, slot: number, at: number): void {
     const { view } = this.replies
     const startedMs = this.startTimes[slot]!
-    if (this.isTimed[slot] === true) {
-      const committedMs = view.getFloat64(at + ProduceReply.committedMsAt, true)
-      // It is 0 if the batch was refused or was a duplicate.
-      if (committedMs > 0) this.stages?.taken(startedMs, committedMs)
-    }
+    // It is 0 if the batch was refused or not timed, and -1 if it was a duplicate.
+    const committedMs = view.getFloat64(at + ProduceReply.committedMsAt, true)
+    if (this.isTimed[slot] === true && committedMs > 0) this.stages?.taken(startedMs, committedMs)
     const { outcome } = this
+    outcome.isDuplicate = committedMs < 0
     outcome.token = this.tokens[slot]!
     outcome.code = view.getInt32(at + errorCodeAt, true)
     outcome.baseOffset = view.getFloat64(at + ProduceReply.baseOffsetAt, true)

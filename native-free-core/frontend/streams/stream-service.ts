@@ -29,6 +29,7 @@ import type {
   StreamSink,
 } from './stream-types.js'
 import { WriteBudget } from './write-budget.js'
+import { writeTraced } from './traced-write.js'
 
 const streamServices = new WeakMap<FrontEndServices, StreamService>()
 
@@ -73,7 +74,12 @@ export class StreamService {
         : await this.forkSettings(this.open(caller, { topic: name.topic, path: fork.path }, 'read'), fork, options)
     const outcome = await this.writes.run(caller, settings.contentType, body, async (messages) => {
       if (name.topic === defaultTopic) await this.ensureDefaultTopic(caller)
-      return this.open(caller, name, 'create').ask({ kind: 'create', ...settings, messages, closes })
+      return writeTraced(this.services, this.open(caller, name, 'create'), {
+        kind: 'create',
+        ...settings,
+        messages,
+        closes,
+      })
     })
     return accepted(fork === undefined || 'state' in outcome ? name.path : fork.path, outcome)
   }
@@ -92,7 +98,15 @@ export class StreamService {
           'Send some data. To close the stream, send Stream-Closed: true and no body.',
         )
       }
-      return stream.ask({ kind: 'append', messages, contentType, closes, seq, producer, firstOffset })
+      return writeTraced(this.services, stream, {
+        kind: 'append',
+        messages,
+        contentType,
+        closes,
+        seq,
+        producer,
+        firstOffset,
+      })
     })
     return accepted(name.path, outcome)
   }

@@ -14,6 +14,7 @@ import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { ShardChannel } from '#core/threads/mailbox/control.js'
+import type { StoreSpan } from '../tracing/tracing-messages.js'
 
 /** The options of a secure context in Node.js. With `ca`, every client needs a certificate. */
 export interface FrontEndTls {
@@ -43,6 +44,8 @@ export interface FrontEndSettings<View extends ClusterView = ClusterView> {
   readonly view: View | undefined
   readonly tokens: readonly TokenEntry[] | undefined
   readonly tls: FrontEndTls | undefined
+  /** The memory of the SpanBudget. Undefined while tracing is off. */
+  readonly spanBudget: SharedArrayBuffer | undefined
 }
 
 /** For a coordinator that may be on another broker, which only main can reach. */
@@ -77,6 +80,7 @@ export type FromFrontEnd<Listening = unknown> =
   | { readonly kind: 'question'; readonly id: number; readonly question: MainCall }
   | { readonly kind: 'log'; readonly level: 'info' | 'warn' | 'error'; readonly message: string }
   | { readonly kind: 'audit'; readonly entry: AuditEntry }
+  | { readonly kind: 'spans'; readonly spans: readonly StoreSpan[] }
   /** Once a second, with the console's figures since the last one. */
   | {
       readonly kind: 'alive'

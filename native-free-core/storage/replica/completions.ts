@@ -28,6 +28,8 @@ export interface Completion {
   refused?(requestId: number, replica: Replica, code: number, detail: number): void
   /** Returns the same completion for a batch that is stamped with the broker's time. */
   withAppendTime?(appendMs: number): Completion
+  /** Returns the same completion for a batch that the log already has. */
+  asDuplicate?(): Completion
 }
 
 /** Delays a refusal until a write is agreed, which proves that this broker was still the leader when it decided. */

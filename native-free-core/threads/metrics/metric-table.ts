@@ -319,6 +319,12 @@ export const metricTable = {
   streambus_archive_cache_reads_total: row('counter', 'count', ['scrape'],
     'Look-ups of tiered chunks in this broker\'s cache: hit, miss, or a failed download.',
     { labels: ['outcome'] }),
+  streambus_tracing_spans_exported_total: row('counter', 'count', ['scrape'],
+    'Spans that this broker has delivered to its collector. Only a broker with tracingEndpoint has it.'),
+  streambus_tracing_spans_dropped_total: row('counter', 'count', ['scrape'],
+    'Spans that were dropped, by reason: rate (beyond tracingSpansPerSecond), queue (too many were waiting for the '
+    + 'collector) or collector (the export failed).',
+    { labels: ['reason'] }),
   streambus_elections_won_total: row('counter', 'count', ['scrape'],
     'How often this broker became the leader of a replica set, including planned handovers.',
     { labels: ['set'] }),

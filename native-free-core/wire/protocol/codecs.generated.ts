@@ -2531,7 +2531,7 @@ export interface DescribeSessionResponse {
   readonly isAdmin: boolean
   /** You may see the figures and the configuration of the broker. */
   readonly seesBroker: boolean
-  /** Features that not every broker has, by name. */
+  /** Features that not every broker has, by name. `tracing-link=URL` carries the setting tracingLink. */
   readonly features: readonly string[]
   /** The connection's number on this broker. */
   readonly connectionId: number

@@ -16,6 +16,7 @@ import { ConfigError, type ConfigProblem } from './config-problems.js'
 import { environmentNameOf, readVariables, type Variables } from './config-variables.js'
 import { FieldCheck, type Fields, type Values } from './field-check.js'
 import { listenHostOf } from './listen-host.js'
+import { checkTracingSettings } from './tracing-settings.js'
 
 export const configKeys = Object.keys(brokerConfigRows) as BrokerConfigKey[]
 const fields: Fields = Object.fromEntries(
@@ -157,6 +158,7 @@ export function checkTogether(
   problems: ConfigProblem[],
 ): void {
   checkArchiveSettings(config, placeOf, problems)
+  checkTracingSettings(config, placeOf, problems)
   if (config.kafkaExternalPort >= 0 && config.kafkaPort < 0) {
     const message = 'kafkaExternalPort is a second port for Kafka clients; set kafkaPort too'
     problems.push({ ...placeOf('kafkaExternalPort'), message })

@@ -42,6 +42,7 @@ import { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
 import type { Principal } from '#core/frontend/auth/principal.js'
 import { ProduceStages } from '#core/frontend/shards/produce-stages.js'
 import type { ReadRings } from '#core/frontend/reads/read-proxy.js'
+import type { StoreTracer } from '#core/frontend/tracing/store-tracer.js'
 import { Router } from '#core/frontend/shards/router.js'
 import type { Session } from './session.js'
 import { endSilentSessions } from './session-timeouts.js'
@@ -77,6 +78,7 @@ export interface GatewayOptions {
   /** Starts the socket threads. */
   readonly startWorker: StartWorker
   readonly localKeys?: KeyTarget
+  readonly tracer?: StoreTracer | undefined
   /** In a cluster, called before the first request. */
   readonly startForwarding?: (services: FrontEndServices) => void
   readonly log: GatewayLog
@@ -212,6 +214,7 @@ export class Gateway {
       metrics: this.metrics,
       stages: new ProduceStages(this.metrics.writer, nowMs, sharedClockOffsetMs(process.hrtime, nowMs)),
       isKnown,
+      tracer: options.tracer,
       onTurn: (turnMs) => this.gauges.lookAtHeap(turnMs),
     })
     const threads: ThreadMetrics[] = [

@@ -15,7 +15,7 @@ import { requestEnded } from '#core/frontend/http/request-body.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type { GrpcExchange } from './grpc-exchange.js'
 import { messageHeadBytes, MessageReader } from './message-reader.js'
-import { trailersOf } from './status.js'
+import { statusOf, trailersOf } from './status.js'
 
 /** Proxies don't pass HTTP/2's pings on, so a quiet call gets an empty message. */
 const framing: Framing = { keepAlive: '\0'.repeat(messageHeadBytes), failure: () => '' }
@@ -99,7 +99,8 @@ export class GrpcCall extends OpenCall {
   protected override refuse(thrown: StreamBusError): void {
     const remedy = 'Check the name with `grpcurl list`. A newer client may need a newer broker.'
     const error = thrown.name === 'UNKNOWN_ROUTE' ? new StreamBusError(thrown.name, thrown.message, { remedy }) : thrown
-    const isSafe = error.retriable && (this.reader === undefined || harmless.has(error.name))
+    const mayPass = error.retriable || statusOf(error) === 'UNAUTHENTICATED'
+    const isSafe = mayPass && (this.reader === undefined || harmless.has(error.name))
     this.exchange.trailers = { ...trailersOf(error), ...(isSafe && { 'streambus-retry': 'safe' }) }
     this.end()
     // Behind a load balancer, only a new connection reaches a broker that has a majority.

@@ -29,6 +29,7 @@ import { secureContextOf } from '../gateway/ws-server.js'
 import type { Log } from '../process/log-sink.js'
 import type { Security } from '../security/security.js'
 import type { FrontEndChannel, FrontEndRings, FrontEndWorker, WorkerFleet } from './worker-fleet.js'
+import type { TracingProxy } from './tracing-proxy.js'
 
 /** What the broker gives to the proxy of each front end. */
 export interface FrontEndHost {
@@ -39,6 +40,7 @@ export interface FrontEndHost {
   /** Undefined for a standalone broker. */
   readonly control: ClusterControl | undefined
   readonly log: Log
+  readonly tracing: TracingProxy | undefined
   describeQuorum(): Promise<QuorumProgress>
   onFatal(error: StreamBusError): void
 }
@@ -165,6 +167,7 @@ export abstract class FrontEndProxy<Listening = unknown> {
       view: control && this.viewOf(control),
       tokens: security.tokens?.entries,
       tls: security.tls && secureContextOf(security.tls),
+      spanBudget: this.host.tracing?.budget.memory,
     }
   }
 
@@ -202,6 +205,8 @@ export abstract class FrontEndProxy<Listening = unknown> {
         return log[message.level](message.message)
       case 'audit':
         return gateway.audited(message.entry)
+      case 'spans':
+        return this.host.tracing?.add(message.spans)
       case 'connections':
         return this.searches.get(message.id)?.(message.found)
       case 'stopped':

@@ -14,11 +14,12 @@ export function addBroker(program: Command, environment: CliEnvironment): void {
     .command('broker')
     .description('run a broker')
     .option('-c, --config <FILE>', 'read this configuration file')
-    .option('--port <N>', 'listen on this port; 0 takes a free one (default: 9400)', asPort)
+    .option('--port <N>', 'listen here; 0 takes a free port (default: 9400)', asPort)
     .option('--kafka-port <N>', 'accept Kafka clients on this port, usually 9092', asPort)
     .option('--grpc-port <N>', 'accept gRPC clients on this port, usually 10400', asPort)
     .option('--data-folder <DIR>', 'keep records in this folder (default: ./data)')
     .option('--tokens-file <FILE>', 'accept only clients with a token from this file')
+    .option('--tracing-endpoint <URL>', 'send spans to this OpenTelemetry collector')
     .action(async (options: BrokerOptions, command: Command) => {
       const { token, tokenFile } = command.optsWithGlobals<GlobalOptions>()
       if ((token ?? tokenFile) !== undefined) {

@@ -89,6 +89,7 @@ describe('the security of gRPC', () => {
     ])
     for (const failure of await Promise.all(guarded.map((method) => failureOf(as().ask(method)))))
       expect(failure).to.include({ status: 16 })
+    expect(await failureOf(grpc.ask('PutKey'))).to.nested.include({ 'trailers.streambus-retry': 'safe' })
     expect(await grpc.ask('Check')).to.deep.equal({ status: 'SERVING' })
     expect(await failureOf(grpc.ask('Check', { service: 'other' }))).to.include({ status: 5 })
     expect(await grpc.open('Watch', { service: 'other' }).take('status')).to.equal('SERVICE_UNKNOWN')

@@ -21,6 +21,8 @@ import type { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.j
 import { BaseServices } from '#core/frontend/requests/front-end-services.js'
 import { InternalTopics } from '#core/frontend/requests/internal-topics.js'
 import { Router } from '#core/frontend/shards/router.js'
+import { SpanBudget } from '#core/frontend/tracing/span-budget.js'
+import { StoreTracer } from '#core/frontend/tracing/store-tracer.js'
 import { TimeSlicer } from '#core/frontend/requests/time-slicer.js'
 import { unpackersWith } from '#core/frontend/compression/unpackers.js'
 import type { FrontEndSettings, FrontEndTls, ToFrontEnd } from '#core/frontend/workers/front-end-messages.js'
@@ -96,6 +98,7 @@ export abstract class FrontEndThread<
       startReader: () => settings.reader,
       dataFolderBytes: Buffer.byteLength(settings.dataFolder),
       metrics,
+      tracer: settings.spanBudget && this.createTracer(new SpanBudget(settings.spanBudget)),
       isKnown: (partitionId) => this.newestImage().partitionById(partitionId) !== undefined,
     })
     const log: AuditSink = { audit: (entry) => main.send({ kind: 'audit', entry }) }
@@ -129,6 +132,15 @@ export abstract class FrontEndThread<
 
   /** Sets the front end's gauges, and publishes its metrics to main. */
   protected abstract publishMetrics(): void
+
+  private createTracer(budget: SpanBudget): StoreTracer {
+    return new StoreTracer({
+      loop: eventLoop,
+      budget,
+      image: () => this.image(),
+      report: (spans) => this.main.send({ kind: 'spans', spans }),
+    })
+  }
 
   private createServices(audit: AuditSink): BaseServices {
     const { config, cluster, router, metrics } = this

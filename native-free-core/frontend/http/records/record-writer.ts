@@ -12,6 +12,8 @@ import { invalid } from '../problem.js'
 import type { NewRecord } from '../record-formats.js'
 import { eachOf } from './partition-ranges.js'
 import { explained, type Producer } from './producer-headers.js'
+import { tracedBatch } from '#core/storage/log/traced-batch.js'
+import { traceHeadersOf } from '../../tracing/request-headers.js'
 
 export interface Stored {
   readonly partition: number
@@ -77,10 +79,11 @@ export class RecordWriter {
   }
 
   private async store(partition: number, builder: RecordBatchBuilder): Promise<StreamBusError | undefined> {
+    const traceHeaders = traceHeadersOf(this.call, this.call.services.context.config)
     try {
       const offset = await this.call.produce(
         this.topic.partitions[partition]!.partitionId,
-        builder.finish(this.producer),
+        tracedBatch(builder.finish(this.producer), traceHeaders, this.maxBatchBytes),
       )
       const stored = this.stored.get(partition) ?? { partition, offset, count: 0 }
       stored.count += builder.recordCount

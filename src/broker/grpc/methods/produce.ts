@@ -11,6 +11,8 @@ import { withNote } from '#core/frontend/http/records/record-writer.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import { initProducerId } from '#core/frontend/operations/cluster.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
+import { traceHeadersOf } from '#core/frontend/tracing/request-headers.js'
+import { tracedBatch } from '#core/storage/log/traced-batch.js'
 import { batchHeaderBytes } from '#core/storage/log/record-batch.js'
 import {
   ProduceRequestSchema,
@@ -41,7 +43,9 @@ export const send = method(RecordService.method.send, async (call) => {
     partitionCount: topic.partitions.length,
     records,
   })
-  await (await new BatchSender(call).send(split)).answered
+  const traceHeaders = traceHeadersOf(call, call.services.context.config)
+  const sender = new BatchSender(call, (batch) => tracedBatch(batch, traceHeaders, maxMessageBytesOf(topic)))
+  await (await sender.send(split)).answered
   const batches = [...split.batches.values()]
   const error = batches.find((batch) => batch.error !== undefined)?.error
   if (error !== undefined) {

@@ -81,10 +81,12 @@ function refuseTooLarge(topic: TopicImage, { partition, builder: { sizeBytes, re
 /** Waits where a connection would be throttled, because a retry would be throttled at the same batch again. */
 export class BatchSender {
   private readonly call: GrpcCall
+  private readonly amend: (batch: Uint8Array) => Uint8Array
   private wake: (() => void) | undefined
 
-  constructor(call: GrpcCall) {
+  constructor(call: GrpcCall, amend = (batch: Uint8Array): Uint8Array => batch) {
     this.call = call
+    this.amend = amend
   }
 
   /** Resolves when all batches are on their way. `answered` resolves when each has its offset or its error. */
@@ -106,7 +108,7 @@ export class BatchSender {
 
   private async store(batch: SplitBatch): Promise<void> {
     try {
-      batch.baseOffset = await this.call.produce(batch.partitionId, batch.builder.finish(batch.options))
+      batch.baseOffset = await this.call.produce(batch.partitionId, this.amend(batch.builder.finish(batch.options)))
     } catch (thrown) {
       const error = StreamBusError.from(thrown)
       if (error.name !== 'DUPLICATE_SEQUENCE_NUMBER') batch.error = error
