@@ -34,8 +34,9 @@ def texts(client: streambus.Client, topic: str, count: int | None = None) -> lis
         return [record.text for record in islice(records, count)]
 
 
-def committed(client: streambus.Client, group: str) -> list[int | None]:
-    return [partition.committed_offset for partition in client.admin.describe_group(group).partitions]
+def committed(client: streambus.Client, name: str) -> list[int | None]:
+    """Return a group's offsets in the topic of the same name. The group also reads its dead letters."""
+    return [one.committed_offset for one in client.admin.describe_group(name).partitions if one.topic == name]
 
 
 @contextmanager

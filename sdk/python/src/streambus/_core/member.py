@@ -237,5 +237,5 @@ class Member:
 
 def _reason(failure: BaseException) -> str:
     """Return at most 1,000 characters as the broker counts them, in UTF-16."""
-    text = f"{type(failure).__name__}: {failure}"
+    text = f"{type(failure).__name__}: {failure}".removesuffix(": ")
     return text.encode("utf-16-le", "replace")[:2000].decode("utf-16-le", "ignore")

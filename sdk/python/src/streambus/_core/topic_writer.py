@@ -51,7 +51,7 @@ class TopicWriter:
         self._fail(error)
 
     async def _run(self) -> None:
-        while self.waiting:
+        while self._oldest():
             retrier = Retrier(self._owner.connection)
             try:
                 async with asyncio.timeout(None) as self._limit:
@@ -59,7 +59,7 @@ class TopicWriter:
                     await self._deliver(retrier)
             except TimeoutError:
                 # A record that arrives just as the idle time ends gets a new call.
-                if self._open or self._has_expired():
+                if self._has_expired():
                     self._fail(retrier.timed_out(f"a record for the topic {self._topic}", ANSWER_SECONDS))
             except StreamBusError as error:
                 self._fail(error)
@@ -129,11 +129,15 @@ class TopicWriter:
 
     def _move_limit(self) -> None:
         if self._limit and not self._limit.expired():
-            oldest = self._open[0].batch if self._open else self.waiting[0] if self.waiting else None
+            oldest = self._oldest()
             self._limit.reschedule(oldest.deadline if oldest else asyncio.get_running_loop().time() + IDLE_SECONDS)
 
+    def _oldest(self) -> Batch | None:
+        return self._open[0].batch if self._open else self.waiting[0] if self.waiting else None
+
     def _has_expired(self) -> bool:
-        return bool(self.waiting) and self.waiting[0].deadline <= asyncio.get_running_loop().time()
+        oldest = self._oldest()
+        return oldest is not None and oldest.deadline <= asyncio.get_running_loop().time()
 
     def _fail(self, error: StreamBusError) -> None:
         # Count first: a thread that sees the failure may add a record, which deserves its own attempt.
