@@ -61,6 +61,8 @@ impl Consumer {
     }
 
     /// Where partitions without a committed offset begin. The default is the oldest record.
+    ///
+    /// The broker refuses [`Start::Last`] and [`Start::Offsets`] here. Pass those to [`crate::Admin::reset_offsets`].
     pub fn start(mut self, start: Start) -> Self {
         self.join.from = start.into_text();
         self

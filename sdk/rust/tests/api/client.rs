@@ -1,4 +1,4 @@
-use streambus::{Code, ErrorKind, Pem};
+use streambus::{Code, ErrorKind, Pem, Start};
 
 use crate::*;
 
@@ -29,6 +29,7 @@ async fn explains_bad_options() -> Result<()> {
         (run(consumer(&client, &topic).attempts(0)).await, "attempts is 0"),
         (run(consumer(&client, &topic).session_timeout(Duration::MAX)).await, "session_timeout is 1844"),
         (run(consumer(&client, &topic).filter("value.a == (")).await, "INVALID_FILTER"),
+        (run(consumer(&client, &topic).start(Start::Offsets([(0, 1)].into()))).await, "0:1"),
     ] {
         assert!(error.to_string().contains(expected), "{error}");
     }

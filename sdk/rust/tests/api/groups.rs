@@ -51,7 +51,7 @@ async fn a_dropped_consumer_hands_over_at_its_unfinished_record() -> Result<()> 
     let seen = RefCell::new(Vec::new());
     for stuck_offset in [2, 3] {
         let stuck = CancellationToken::new();
-        let run = consumer(&client, &topic).start(Start::Offsets([(0, 1)].into())).run(async |record| {
+        let run = consumer(&client, &topic).start(Start::Ago(Duration::from_secs(600))).run(async |record| {
             seen.borrow_mut().push(record.offset);
             if record.offset == stuck_offset {
                 stuck.cancel();
@@ -61,7 +61,7 @@ async fn a_dropped_consumer_hands_over_at_its_unfinished_record() -> Result<()> 
         });
         stuck.run_until_cancelled(run).await.transpose()?;
     }
-    assert_eq!(seen.take(), [1, 2, 2, 3]);
+    assert_eq!(seen.take(), [0, 1, 2, 2, 3]);
     Ok(())
 }
 

@@ -8,6 +8,7 @@ mod resources;
 mod tracing;
 mod transactions;
 
+use std::io::Write;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt};
@@ -22,7 +23,8 @@ async fn setup(partitions: u32) -> Result<(Client, String)> {
     // The test's runtime drops this task, unless the test hangs.
     tokio::spawn(async {
         tokio::time::sleep(Duration::from_secs(120)).await;
-        std::process::abort();
+        let _ = writeln!(std::io::stderr(), "the test {:?} hangs", std::thread::current().name());
+        std::process::exit(1);
     });
     let client = streambus::connect(server()).await?;
     let topic = format!("rust-{:x}", fastrand::u64(..));
@@ -53,6 +55,7 @@ fn consumer(client: &Client, topic: &str) -> Consumer {
     client.consumer(topic, [topic]).attempts(2).backoff(Duration::ZERO, Duration::ZERO)
 }
 
-async fn committed(client: &Client, group: &str) -> Result<Option<i64>> {
-    Ok(client.admin().describe_group(group).await?.partitions[0].committed_offset)
+async fn committed(client: &Client, topic: &str) -> Result<Option<i64>> {
+    let group = client.admin().describe_group(topic).await?;
+    Ok(group.partitions.iter().find(|lag| lag.topic == topic).unwrap().committed_offset)
 }
