@@ -78,7 +78,7 @@ func (c *config) loadTLS() (*tls.Config, error) {
 	key, keyErr := readPEM(c.keyFile)
 	pair, pairErr := tls.X509KeyPair(cert, key)
 	if err := cmp.Or(certErr, keyErr, pairErr); err != nil {
-		return nil, certificateError("the client certificate %s is unusable: %w", c.certFile, err)
+		return nil, certificateError("the certificate %s or its key %s is unusable: %w", c.certFile, c.keyFile, err)
 	}
 	settings.Certificates = []tls.Certificate{pair}
 	return settings, nil

@@ -12,7 +12,7 @@ func TestSubscribeOptions(t *testing.T) {
 	equal(t, f.values(topic, FromOffsets(map[int]int64{0: 1, 1: 2})), []string{`{"n":2}`})
 	equal(t, f.values(topic, WithFilter("value.n > 2")), []string{`{"n":3}`})
 	equal(t, f.values(topic, From("latest")), nil)
-	is(t, lastError(f.Subscribe(ctx, topic, WithFilter("value >"))), &Error{Name: "INVALID_FILTER"})
+	is(t, lastError(f.Subscribe(ctx, topic, WithFilter("value.n > 2 && ("))), &Error{Name: "INVALID_FILTER"})
 }
 
 func TestSubscribeEndsWithItsContext(t *testing.T) {

@@ -2,6 +2,7 @@ package streambus
 
 import (
 	"context"
+	"errors"
 
 	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
 )
@@ -36,13 +37,17 @@ func (t *Transactor) Transform(
 			case err == nil:
 				l.next.Store(records[tried-1].Offset + 1)
 				return tried, nil
-			case t.finished.Load() != nil:
+			case t.finished.Load() != nil, ctx.Err() != nil:
 				stop()
+				return 0, nil
 			case tried == 1:
 				return 0, err
 			case tried == 0:
-				// No transaction could begin, which is not the record's fault.
-				l.call.cancel(networkError(err.Error()))
+				// No transaction could begin, which is not the record's fault. After a timeout, the member reconnects.
+				if errors.Is(err, ErrTimedOut) {
+					err = networkError(err.Error())
+				}
+				l.call.cancel(err)
 				l.end()
 			}
 			records = records[:tried/2]
