@@ -81,18 +81,20 @@ public final class StreamBusException extends RuntimeException {
       return new StreamBusException(status.getCode(), name, what, remedy, null, safe);
     }
     Throwable cause = status.getCause();
-    what = brief(cause == null ? what : Objects.toString(cause.getMessage(), what));
+    boolean tls = false;
     for (Throwable link = cause; link != null; link = link.getCause()) {
-      if (link instanceof SSLException) {
-        what = brief(Objects.toString(link.getCause(), what));
-        return new StreamBusException(
-            Status.Code.UNAVAILABLE,
-            "TLS_HANDSHAKE_FAILED",
-            what,
-            "Check that the broker uses TLS, that tlsCa() names its authority, and whether it needs"
-                + " tlsCertificate().",
-            cause);
-      }
+      tls |= link instanceof SSLException;
+      what = Objects.toString(link.getMessage(), what);
+    }
+    what = brief(what);
+    if (tls) {
+      return new StreamBusException(
+          Status.Code.UNAVAILABLE,
+          "TLS_HANDSHAKE_FAILED",
+          what,
+          "Check that the broker uses TLS under this name, that tlsCa() names its authority, and"
+              + " whether it needs tlsCertificate().",
+          cause);
     }
     return switch (status.getCode()) {
       // The library reports broken connections and streams with all of these.

@@ -74,10 +74,10 @@ final class UnaryCall<Q, R> {
             (answer, error) -> {
               if (error == null) {
                 result.complete(answer);
-              } else if (repeatable
-                  || error.safeToRepeat()
-                  || error.code() != Status.Code.UNAVAILABLE) {
+              } else if (repeatable || error.safeToRepeat()) {
                 retryOrFail(route, error);
+              } else if (error.code() != Status.Code.UNAVAILABLE) {
+                result.completeExceptionally(error);
               } else {
                 connection.moveOn(route);
                 result.completeExceptionally(

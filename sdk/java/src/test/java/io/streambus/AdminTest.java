@@ -30,7 +30,7 @@ class AdminTest extends BrokerFixture {
   void managesGroups() {
     assertEquals(Map.of(0, 2L), admin.resetOffsets(group, topic, Start.latest()).join());
     assertEquals(Map.of(0, 0L), admin.previewReset(group, topic, Start.earliest()).join());
-    assertEquals(2, committed());
+    assertEquals(2, committed(topic));
     assertTrue(admin.listGroups().join().contains(group));
     admin.deleteGroup(group).join();
     assertFails("GROUP_ID_NOT_FOUND", admin.describeGroup(group)::join);

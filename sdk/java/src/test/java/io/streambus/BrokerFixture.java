@@ -64,13 +64,11 @@ abstract class BrokerFixture {
     }
   }
 
-  long committed() {
-    return client
-        .admin()
-        .describeGroup(group)
-        .join()
-        .partitions()
-        .get(0)
+  long committed(String topic) {
+    return client.admin().describeGroup(group).join().partitions().stream()
+        .filter(partition -> partition.topic().equals(topic))
+        .findFirst()
+        .orElseThrow()
         .committedOffset()
         .orElse(0);
   }

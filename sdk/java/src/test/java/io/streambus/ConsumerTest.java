@@ -26,12 +26,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ConsumerTest extends BrokerFixture {
   @Test
   void retriesThenWritesDeadLetters() {
+    String topic = topic(1, "bad", "hopeless", "good");
     String dead = topic(1);
     var seen = new CopyOnWriteArrayList<String>();
     try (var reader = StreamBus.connect(SERVER)) {
       Runnable stop = reader::close;
       reader
-          .consumer(group, topic(1, "bad", "hopeless", "good"))
+          .consumer(group, topic)
           .attempts(2)
           .backoff(PAUSE, PAUSE)
           .deadLetters(dead)
@@ -47,7 +48,7 @@ class ConsumerTest extends BrokerFixture {
     }
     assertEquals(List.of("bad1", "bad2", "hopeless1", "good1"), seen);
     assertEquals(List.of("bad", "hopeless"), texts(dead));
-    assertEquals(3, committed());
+    assertEquals(3, committed(topic));
   }
 
   @Test
@@ -67,7 +68,7 @@ class ConsumerTest extends BrokerFixture {
                   }
                 }));
     consumer.join().await();
-    assertEquals(1, committed());
+    assertEquals(1, committed(topic));
     assertEquals(List.of(), client.admin().describeGroup(group).join().memberIds());
   }
 

@@ -81,10 +81,11 @@ class TransactionsTest extends BrokerFixture {
 
   @Test
   void transformSetsOnlyTheBadRecordAside() {
+    String topic = topic(1, "a", "b", "c", "bad", "d");
     String dead = topic(1);
     var consumer =
         client
-            .consumer(group, topic(1, "a", "b", "c", "bad", "d"))
+            .consumer(group, topic)
             .attempts(1)
             .deadLetters(dead)
             .transform(
@@ -96,6 +97,6 @@ class TransactionsTest extends BrokerFixture {
     assertEquals(List.of("a", "b", "c", "d"), first(output, 4));
     consumer.close();
     assertEquals(List.of("bad"), texts(dead));
-    assertEquals(5, committed());
+    assertEquals(5, committed(topic));
   }
 }

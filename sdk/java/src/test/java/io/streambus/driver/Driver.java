@@ -56,9 +56,9 @@ public final class Driver {
         case "bench" -> OUT.println("seconds " + Bench.of(args).streamBus(client));
         default -> throw new IllegalArgumentException("Unknown command " + args[0]);
       }
-    } catch (StreamBusException e) {
+    } catch (StreamBusException | IllegalArgumentException e) {
       System.err.println(e.getMessage());
-      OUT.println("error " + e.name());
+      OUT.println("error " + (e instanceof StreamBusException known ? known.name() : "USAGE"));
       System.exit(1);
     }
     System.exit(0);
