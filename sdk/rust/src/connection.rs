@@ -62,8 +62,7 @@ impl Connection {
 
     /// Makes a call that is repeated only if it has certainly had no effect.
     pub async fn call_once<M: Method>(self: &Arc<Self>, request: M) -> Result<M::Response> {
-        let repeatable = |error: &Error| error.had_no_effect() || error.code() == Code::Unauthenticated;
-        self.retry().unary(request, CALL_TIMEOUT, repeatable).await
+        self.retry().unary(request, CALL_TIMEOUT, Error::had_no_effect).await
     }
 }
 
