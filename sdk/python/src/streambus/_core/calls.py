@@ -103,7 +103,7 @@ class Retrier:
         except UnavailableError as cause:
             error = cause
         except asyncio.CancelledError:
-            # Closing a channel cancels its calls.
+            # Closing the connection cancels its calls.
             if self._connection.is_closed and not is_cancelling():
                 raise closed() from None
             raise
@@ -155,6 +155,8 @@ class Retrier:
         path = _PATHS[request.DESCRIPTOR.name]
         method = getattr(self._connection.channel, shape)(path, type(request).SerializeToString, response.FromString)
         self._call = method(None if shape == "stream_stream" else request, metadata=tuple(metadata))
+        self._connection.calls.add(self._call)
+        self._call.add_done_callback(self._connection.calls.discard)
         return self._call
 
     async def _prepare_retry(self, error: StreamBusError) -> bool:

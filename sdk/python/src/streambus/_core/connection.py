@@ -52,6 +52,8 @@ class Connection:
         self.token = ""
         self.moves = 0
         self.is_closed = False
+        # Older versions of the library leave calls running when their channel is closed.
+        self.calls: set[grpc.aio.Call] = set()
 
     @property
     def channel(self) -> Channel:
@@ -81,6 +83,8 @@ class Connection:
 
     async def close(self) -> None:
         self.is_closed = True
+        for call in list(self.calls):
+            call.cancel()
         for channel in self._channels:
             await channel.close(None)
 
@@ -98,7 +102,7 @@ class Connection:
         remedy = f"Check that the broker runs, and that this is its gRPC port: usually {DEFAULT_PORT}, not 9400. "
         if not self._credentials:
             remedy += "If it has TLS, use https://."
-        elif re.search(r"(ssl|tls) handshake|SSL_|peer name|verification|security|secure", causes, re.IGNORECASE):
+        elif re.search(r"(ssl|tls) handshake|SSL_|peer name|verification|secur|empty address list", causes, re.I):
             name = "TLS_HANDSHAKE_FAILED"
             remedy = "Check that the broker has TLS, that `ca` and the host fit its certificate, and `key` fits `cert`."
         else:
