@@ -30,6 +30,7 @@ export const catalog: Readonly<Record<string, Entry>> = {
   tail: ["a browser tab's memory under 20,000 records/s", () => import('../console/tail.js')],
   migrate: ["copying a topic from Kafka, beside the disk's rate", () => import('../migrate/benchmark.js')],
   archive: ['backups, tiered reads, restores and a standby', () => import('../archive/benchmark.js')],
+  tracing: ["the broker's CPU for tracing, and latency with a dead collector", () => import('../tracing/benchmark.js')],
   planner: ['the planner and metadata of a modelled large cluster', () => import('../partitions/planner.js')],
   against: ['this broker beside those of other checkouts', () => import('../single/against.js')],
 }

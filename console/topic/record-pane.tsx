@@ -14,6 +14,7 @@ import { isBrokenJson, partsOf } from './json-text.js'
 import { recordPlaceText } from './place.js'
 import type { Field, ShownRecord } from './records.js'
 import { mayProduce } from './rights.js'
+import { Trace } from './trace.js'
 import { Tree } from './tree.js'
 import { PartText } from './value-text.js'
 
@@ -106,6 +107,7 @@ export function RecordPane({ record, close, add }: RecordPaneProps) {
         </dd>
         <dt>Size</dt>
         <dd>{value === null ? 'no value: in a compacted topic, this deletes the key' : sizeText(value.sizeBytes)}</dd>
+        <Trace headers={headers} />
       </dl>
       <div class="looks" role="group" aria-label="Show as">
         {looks.map(([name, words]) => (

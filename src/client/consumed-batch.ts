@@ -101,9 +101,9 @@ export class ConsumedBatch implements Iterable<ConsumedRecord> {
   }
 
   /** @internal Returns a reader that starts at `baseOffset`. */
-  reader(): BatchReader {
+  reader(onError = this.tools.onError): BatchReader {
     const { topic, partition, delivered, tools } = this
-    return new BatchReader(topic, partition, delivered, tools.decompress, tools.onError)
+    return new BatchReader(topic, partition, delivered, tools.decompress, onError)
   }
 
   /** @internal Returns the current record of a reader of this batch. */

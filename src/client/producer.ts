@@ -4,8 +4,9 @@
  * Runs on: main thread of clients, browsers. Touches: the batch sender, what is known of topics.
  *
  * `write` is the fast path: nothing is allocated for a record beyond what the caller made. `send` gives a promise for
- * each record.
+ * each record. The build leaves statements with the label `nodeOnly` out of the bundles for browsers.
  */
+/* oxlint-disable no-unused-labels */
 import { backoffMs, retryBackoff } from '#core/client/backoff.js'
 import { StickyPartitioner } from '#core/client/partitioner.js'
 import type { ProduceBatch } from '#core/client/produce-batch.js'
@@ -37,7 +38,14 @@ import {
 import { SendGroup } from './send-group.js'
 import { bytesOrNull, headersToBytes } from './text-bytes.js'
 import { type Topics, type TopicWatcher, unknownPartition } from './topics.js'
-import { findTracing, type Tracing, withTraceHeaders } from './trace-context.js'
+import {
+  type EndSpan,
+  endSpan,
+  findTracing,
+  type TracedRecord,
+  type Tracing,
+  withTraceHeaders,
+} from './trace-context.js'
 import { abortable, delay, orAborted, type Waiter } from './waiter.js'
 
 interface ProducerTopic {
@@ -55,7 +63,7 @@ interface ProducerTopic {
 type Settle = (batch: ProduceBatch, index: number, partition: number) => void
 
 interface HeldRecord {
-  readonly record: ProducerRecord
+  readonly record: TracedRecord
   /** `settle` and `fail` are set for `send`, and undefined for `write`. */
   readonly settle: Settle | undefined
   readonly fail: ((error: StreamBusError) => void) | undefined
@@ -195,14 +203,16 @@ export class Producer {
     const group = new SendGroup()
     for (const record of records) {
       if (!this.hasBufferSpace()) await this.ready({ signal })
+      let traced: TracedRecord | undefined
       try {
         const isNew = this.isNew(record)
-        const traced = this.checkedAndTraced(record)
+        traced = this.checkedAndTraced(record)
         if (isNew) await this.lookUp(record, signal)
         const { partition } = this.append(this.topicOf(record.topic), traced)
         const batch = this.lastBatch!
         if (group.add(record.topic, partition, batch)) whenDone(batch, () => group.finished(batch))
       } catch (error) {
+        nodeOnly: traced?.[endSpan]?.(error)
         signal?.throwIfAborted()
         group.addFailed(StreamBusError.from(error))
       }
@@ -357,12 +367,24 @@ export class Producer {
     return topic
   }
 
-  private checkedAndTraced(record: ProducerRecord): ProducerRecord {
+  private checkedAndTraced(record: ProducerRecord): TracedRecord {
     checkRecordNames(record, this.isStrict)
-    return this.tracing === undefined ? record : withTraceHeaders(record, this.tracing)
+    if (this.tracing === undefined) return record
+    return (this.connection.platform.withSendSpan ?? withTraceHeaders)(record, this.tracing)
   }
 
-  private append(topic: ProducerTopic, record: ProducerRecord): Slot {
+  private append(topic: ProducerTopic, record: TracedRecord): Slot {
+    nodeOnly: if (record[endSpan] !== undefined) {
+      const end = record[endSpan]
+      try {
+        const slot = this.append(topic, { ...record, [endSpan]: undefined })
+        endWhenDone(this.lastBatch!, slot.partition, end)
+        return slot
+      } catch (error) {
+        end(error)
+        throw error
+      }
+    }
     const key = record.key === undefined ? null : bytesOrNull(record.key, 'key')
     const value = bytesOrNull(record.value)
     const headers = headersToBytes(record.headers)
@@ -556,6 +578,7 @@ export class Producer {
     const held = this.takeHeld(topic, count)
     const writtenCount = held.filter(({ fail }) => fail === undefined).length
     if (writtenCount > 0) this.failRecords(topic, writtenCount, undefined, error)
+    nodeOnly: for (const { record } of held) record[endSpan]?.(error)
     for (const { fail } of held) fail?.(error)
   }
 
@@ -635,6 +658,12 @@ function whenDone(batch: ProduceBatch, listener: (batch: ProduceBatch) => void):
   if (batch.state === 'done') return listener(batch)
   batch.waiting ??= []
   batch.waiting.push(listener)
+}
+
+/** Ends the span of the batch's newest record. */
+function endWhenDone(batch: ProduceBatch, partition: number, end: EndSpan): void {
+  const index = batch.recordCount - 1
+  whenDone(batch, () => end(batch.pieceOf(index).error, partition, batch.offsetOf(index)))
 }
 
 /** Rethrows a callback's error as an uncaught error, so that it doesn't break the connection. */

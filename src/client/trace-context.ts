@@ -24,23 +24,33 @@ interface Setter {
   set(carrier: HeaderPair[], key: string, value: string): void
 }
 
-interface Getter {
-  keys(carrier: ConsumedRecord): string[]
-  get(carrier: ConsumedRecord, key: string): string | undefined
+export interface Getter<Carrier> {
+  keys(carrier: Carrier): string[]
+  get(carrier: Carrier, key: string): string | undefined
 }
 
 /** What the registry holds once a program has set up OpenTelemetry. */
 export interface Tracing {
-  readonly context: { active(): TraceContext }
+  readonly context: { active(): TraceContext; with<Result>(context: TraceContext, task: () => Result): Result }
   readonly propagation: {
     inject(context: TraceContext, carrier: HeaderPair[], setter: Setter): void
-    extract(context: TraceContext, carrier: ConsumedRecord, getter: Getter): TraceContext
+    extract<Carrier>(context: TraceContext, carrier: Carrier, getter: Getter<Carrier>): TraceContext
   }
+}
+
+/** `error` is undefined after a success. Only the first call counts. */
+export type EndSpan = (error: unknown, partition?: number, offset?: number) => void
+
+/** The key under which a record carries the function that ends its `send` span. */
+export const endSpan = /* @__PURE__ */ Symbol()
+
+export interface TracedRecord extends ProducerRecord {
+  readonly [endSpan]?: EndSpan | undefined
 }
 
 const registry = Symbol.for('opentelemetry.js.api.1')
 const setter: Setter = { set: (carrier, key, value) => void carrier.push([key, value]) }
-const getter: Getter = {
+const getter: Getter<ConsumedRecord> = {
   keys: (record) => record.headers.map(({ key }) => key),
   get: (record, name) => {
     const found = record.header(name)
@@ -58,9 +68,10 @@ export function findTracing(): Tracing | undefined {
 export function withTraceHeaders<Record extends Pick<ProducerRecord, 'headers'>>(
   record: Record,
   { context, propagation }: Tracing,
+  active = context.active(),
 ): Record {
   const added: HeaderPair[] = []
-  propagation.inject(context.active(), added, setter)
+  propagation.inject(active, added, setter)
   if (added.length === 0) return record
   const given = headerPairs(record.headers)
   const names = new Set(given.map(([name]) => name.toLowerCase()))

@@ -11,6 +11,7 @@ import { createToken } from '#src/broker/gateway/token-hashing.js'
 import { connect, startBroker } from '#src/index.js'
 import { freePort } from '#src/tools/bench/free-port.js'
 import { BrokerProcess } from '../chaos/broker-process.js'
+import { newTrace } from '../support/tracing.js'
 import { chromiumPath } from './chromium.js'
 import { ConsoleRoom, smallBroker } from './console-room.js'
 
@@ -34,6 +35,37 @@ describe('a topic in the console', () => {
   const rows = (text: string | RegExp) => room.page.locator('.messages .body .row', { hasText: text })
   const pane = () => room.page.locator('.pane')
   const query = () => new URL(room.page.url()).searchParams
+
+  for (const tracingLink of ['', 'http://127.0.0.1:16686/trace/{traceId}']) {
+    it(`shows a record's trace id, ${tracingLink === '' ? 'as text' : 'as a link if it is sampled'}`, async () => {
+      const broker = await startBroker({ ...smallBroker, tracingLink })
+      const client = await connect(broker.url)
+      try {
+        const traces = { sampled: newTrace(), skipped: newTrace('00'), malformed: newTrace('"><b>') }
+        await client.admin().createTopic({ name: 'traced' })
+        for (const [key, { traceparent }] of Object.entries(traces)) {
+          await client.producer().send({ topic: 'traced', key, value: '{"item":"tea"}', headers: { traceparent } })
+        }
+        await room.open('/topics/traced', broker.port)
+        for (const [key, { traceId }] of Object.entries(traces)) {
+          await rows(key).click()
+          await pane().getByText(key, { exact: true }).waitFor()
+          expect(await pane().getByText(traceId).count(), key).to.equal(key === 'malformed' ? 0 : 1)
+          const links = await pane()
+            .locator('dd a')
+            .evaluateAll((all) => all.map((link) => link.getAttribute('href')))
+          expect(links).to.deep.equal(
+            key === 'sampled' && tracingLink ? [`http://127.0.0.1:16686/trace/${traceId}`] : [],
+          )
+          if (links.length > 0) await room.expectAccessible('a record with a trace')
+        }
+        expect(room.complaints).to.deep.equal([])
+      } finally {
+        await client.close()
+        await broker.close()
+      }
+    })
+  }
 
   it('shows markup, control characters, bytes and endless values as what they are', async () => {
     await room.client.admin().createTopic({ name: 'hostile' })

@@ -257,6 +257,7 @@ describe('a key that needs no restart', function () {
     compactionCheckIntervalMs: 'test/scenario/compaction.test.ts',
     compactionBytesPerSecond: 'test/scenario/compaction.test.ts',
     catchUpBytesPerSecond: 'test/cluster/repair.test.ts',
+    tracingSpansPerSecond: 'test/tracing/spans.test.ts',
   }
 
   it('is in this test, each', () => {

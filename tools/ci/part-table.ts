@@ -199,6 +199,21 @@ export const parts: readonly Part[] = [
     steps: { busy: ['npm run test:kafka -- --fgrep "(long)" --invert'] },
   },
   {
+    name: 'tracing',
+    job: 'clients',
+    when: 'occasional',
+    paths: [
+      'tools/bundle',
+      'test/tracing/',
+      'workers/tracing/',
+      'native-free-core/frontend/tracing/',
+      'native-free-core/wire/protocol/tracing.ts',
+      'src/broker/threads/tracing-proxy.ts',
+      'src/client/spans.ts',
+    ],
+    steps: { busy: ['npm run test:tracing'] },
+  },
+  {
     name: 'browser',
     job: 'browser',
     when: 'ordinary',

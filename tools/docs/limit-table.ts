@@ -23,6 +23,7 @@ import { peerLimits } from '#core/base/config/peer-limits.js'
 import { streamLimits } from '#core/base/config/stream-limits.js'
 import { formatQuantity } from '#core/base/config/quantity.js'
 import type { TopicConfigKey } from '#core/base/config/topic-config.js'
+import { tracingLimits } from '#core/base/config/tracing-limits.js'
 
 export interface LimitRow {
   /** What grows. */
@@ -1237,6 +1238,32 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       limit: count(fixedLimits.memberEvents),
       effect: 'The broker drops newer ones. The members learn of the change with their next heartbeat.',
       test: 'unit/shard/member-events.test.ts > are dropped when very many wait',
+    },
+  ],
+  Tracing: [
+    {
+      what: 'Spans of a broker in one second',
+      setting: 'tracingSpansPerSecond',
+      effect: 'Further records get no span. On each listener, one principal gets nine tenths of what the others leave.',
+      test: 'unit/tracing/broker-tracing.test.ts > are limited per second for all threads',
+    },
+    {
+      what: 'Spans that wait for the collector',
+      limit: count(tracingLimits.waitingSpans),
+      effect: 'The broker drops newer ones.',
+      test: 'unit/tracing/broker-tracing.test.ts > wait in a limited queue',
+    },
+    {
+      what: 'A `traceparent` or `tracestate`',
+      limit: bytes(tracingLimits.headerBytes),
+      effect: 'The broker ignores a longer one.',
+      test: 'unit/tracing/broker-tracing.test.ts > are not copied from a request if they are malformed or too long',
+    },
+    {
+      what: 'The wait for the collector at a shutdown',
+      limit: `${formatQuantity(tracingLimits.flushMs, 'ms')}, and at most a tenth of \`shutdownTimeoutMs\``,
+      effect: 'The broker drops the remaining spans.',
+      test: 'tracing/failing-collector.test.ts > holds up neither writes nor the shutdown while it hangs',
     },
   ],
   'The archive': [

@@ -125,7 +125,7 @@ export class ChannelAdapter implements ProduceOwner {
   private store(batch: ProducedBatch): number {
     const { packed, context } = this.services
     const { proxy } = context.router.shardFor(batch.partitionId)
-    const mustUnpack = packed.tracer !== undefined && packed.concerns(this, batch)
+    const mustUnpack = context.router.tracer !== undefined && packed.concerns(this, batch)
     return mustUnpack ? packed.produce(proxy, this, batch) : proxy.produce(this, batch)
   }
 

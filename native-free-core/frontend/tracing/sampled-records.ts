@@ -75,15 +75,17 @@ export class SampledRecords {
       const nameEnd = cursor.position
       const valueStart = skipField(cursor)
       if (cursor.position - valueStart > tracingLimits.headerBytes) continue
-      if (isName(traceParentName, bytes, nameStart, nameEnd)) {
+      const hasFlag = cursor.position - valueStart > flagAt && isOddDigit[bytes[valueStart + flagAt]!] === 1
+      // Most records aren't sampled, and the flag is cheaper to check than the name.
+      if ((hasFlag || parentEnd > 0) && isName(traceParentName, bytes, nameStart, nameEnd)) {
         parentStart = valueStart
-        parentEnd = cursor.position
+        parentEnd = hasFlag ? cursor.position : 0
       } else if (isName(traceStateName, bytes, nameStart, nameEnd)) {
         stateStart = valueStart
         stateEnd = cursor.position
       }
     }
-    if (parentEnd - parentStart <= flagAt || isOddDigit[bytes[parentStart + flagAt]!] === 0) return
+    if (parentEnd === 0) return
     if (this.records.length >= this.maxCount) this.skippedCount++
     else this.add(index, textOf(bytes, parentStart, parentEnd), textOf(bytes, stateStart, stateEnd))
   }

@@ -18,8 +18,9 @@ import type { OptionNames } from '../check-options.js'
 import type { CallOptions } from '../connection.js'
 import type { KeyEntry, PutOptions } from '../key-types.js'
 import { Slots } from '../slots.js'
-import { type BytesLike, bytesOrNull } from '../text-bytes.js'
+import { type BytesLike, bytesOrNull, headersToBytes } from '../text-bytes.js'
 import type { KeySource } from './key-source.js'
+import { endSpan, findTracing } from '../trace-context.js'
 
 export { liveMap } from './live-map.js'
 
@@ -65,11 +66,15 @@ export function put<Value, Key>(
     throw new StreamBusError('USAGE', `ifOffset is ${ifOffset}; use an entry's offset, or null for a new key`)
   }
   const expectedOffset = ifOffset === null ? mustBeAbsent : (ifOffset ?? noCondition)
-  return atKey(source, given, options, (key, { partitionId }) => {
+  return atKey(source, given, options, (key, { partitionId, partition }) => {
+    const { connection } = source.client
+    const record = { topic: source.name, value: bytesOrNull(value) }
+    const tracing = findTracing()
+    const traced = tracing && connection.platform.withSendSpan?.(record, tracing)
     const builder = new RecordBatchBuilder(256)
-    builder.append(key, bytesOrNull(value), Date.now())
+    builder.append(key, record.value, Date.now(), headersToBytes(traced?.headers))
     const request = { partitionId, expectedOffset, batch: builder.finish() }
-    return source.client.connection.request(
+    const stored = connection.request(
       {
         api: Api.PutKey,
         write: (writer) => writePutKeyRequest(writer, request),
@@ -78,6 +83,9 @@ export function put<Value, Key>(
       },
       { signal },
     )
+    const end = traced?.[endSpan]
+    if (end !== undefined) stored.then(({ offset }) => end(undefined, partition, offset), end)
+    return stored
   })
 }
 

@@ -3,6 +3,7 @@
  * Runs on: main thread of clients. Touches: nothing by itself.
  */
 import { setOptionHints } from '../check-options.js'
+import { withProcessSpans, withSendSpan } from '../spans.js'
 import { foreignOptions } from './foreign-options.js'
 import { installNativeCrc32c } from './node-crc32c.js'
 import { nodeCauseOf } from './node-errors.js'
@@ -33,5 +34,7 @@ export const nodePlatform: Platform = {
   packerRemedy: nodePackerRemedy,
   onStopSignal,
   beforeEnd,
+  withSendSpan,
+  withProcessSpans,
   startHeartbeats: async (onReply) => (await import('./node-heartbeat-thread.js')).startHeartbeatThread(onReply),
 }

@@ -82,7 +82,8 @@ export class ConsumerRun {
     this.isAtMostOnce = group !== undefined && consumer.options.commit === 'taken'
     this.feed = consumer.feed
     this.options = options
-    this.callback = (eachRecord ?? eachBatch)!
+    const callback: Callback = (eachRecord ?? eachBatch)!
+    this.callback = consumer.platform.withProcessSpans?.(callback, group) ?? callback
     this.retry = retryPlanOf(retry, group !== undefined && !this.isAtMostOnce)
     this.slots = new Slots(concurrencyOf(options))
     if (deadLetters !== undefined) {

@@ -112,7 +112,8 @@ class Transform {
     this.consumer = consumer
     this.feed = consumer.feed
     this.member = member
-    this.eachRecord = eachRecord
+    const { platform, options } = consumer
+    this.eachRecord = platform.withProcessSpans?.(eachRecord, options.group ?? options.name) ?? eachRecord
   }
 
   async toEnd(): Promise<void> {
