@@ -14,5 +14,5 @@ const [first, count] = [numberOption('--seed', seedOfRun()), numberOption('--see
 let refusedCount = 0
 for (let seed = first; seed < first + count; seed++) refusedCount += compareTranscoder(seed)
 console.log(
-  `fuzz grpc: ${count} seeds from ${first}, no difference; ${refusedCount} of ${30 * count} damaged messages were refused`,
+  `fuzz grpc: ${count} seeds from ${first}, no difference; ${refusedCount} of ${30 * count} damaged ones refused`,
 )

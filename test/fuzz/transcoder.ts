@@ -9,6 +9,8 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import * as api from '#src/broker/grpc/generated/streambus.generated.js'
+import { BatchWriter, recordGrowthBytes } from '#src/broker/grpc/records/batch-writer.js'
+import { memoryOf } from '#src/broker/grpc/records/protobuf.js'
 import { decode } from '#src/broker/grpc/records/decode.js'
 import { parseAppend, parseSend } from '#src/broker/grpc/records/parse-records.js'
 import { appendedMessage, DeliveryWriter } from '#src/broker/grpc/records/write-records.js'
@@ -38,13 +40,36 @@ function recordOf(random: Random) {
   })
 }
 
-/** Gives the records of both parsers one form. */
+/** Gives the records that were stored and those that were delivered one form. */
 function plain({ key, value, headers, timestampMs = -1, partition = -1 }: any) {
   const pairs = headers.map((header) => [
     typeof header.key === 'string' ? header.key : new TextDecoder().decode(header.key),
     hex(header.value),
   ])
   return [hex(key), hex(value), pairs, Number(timestampMs), partition]
+}
+
+/** Our records lie in their message, and go through BatchWriter. The library's go through the usual builder. */
+function batchOf(records: any[], message: Buffer | undefined) {
+  const [identity, nowMs] = [{ producerId: 2 ** 40, producerEpoch: 3, isTransactional: records.length > 2 }, 1.8e12]
+  const partitions = records.map(({ partition = -1 }) => partition)
+  if (records.length === 0) return []
+  if (message !== undefined) {
+    const limit = records.reduce((sum, { sizeBytes }) => sum + sizeBytes + recordGrowthBytes, 70)
+    const writer = new BatchWriter(memoryOf(message), memoryOf(Buffer.alloc(limit, 0xee)), 9, limit)
+    for (const record of records) writer.add(record, nowMs)
+    return [partitions, hex(writer.finish(identity, 7))]
+  }
+  const builder = new RecordBatchBuilder(0)
+  for (const { key = null, value = null, timestampMs = nowMs, headers } of records) {
+    builder.append(
+      key,
+      value,
+      Number(timestampMs),
+      headers.map((one) => ({ key: Buffer.from(one.key), value: one.value ?? null })),
+    )
+  }
+  return [partitions, hex(builder.finish({ ...identity, baseSequence: 7 }))]
 }
 
 /** Encodes as any library may: in parts that are merged, and with fields that we don't know. */
@@ -93,8 +118,9 @@ function compare(
 
 function compareRequests(random: Random): number {
   const records = () => some(random, 4, () => recordOf(random))
-  const ofSend = (request) => [request.topic, request.records.map(plain)]
-  const ofAppend = (append) => append && [Number(append.number), append.partitionCount, append.records.map(plain)]
+  const ofSend = (request, bytes?) => [request.topic, batchOf(request.records, bytes)]
+  const ofAppend = (append, bytes?) =>
+    append && [Number(append.number), append.partitionCount, batchOf(append.records, bytes)]
   const send = encoded(random, api.SendRequestSchema, () => ({ topic: 'orders', records: records() }))
   const append = encoded(random, api.ProduceRequestSchema, () => ({
     kind: {
@@ -112,13 +138,13 @@ function compareRequests(random: Random): number {
     compare(
       random,
       send,
-      (bytes) => ofSend(parseSend(bytes)),
+      (bytes) => ofSend(parseSend(bytes), bytes),
       (bytes) => ofSend(fromBinary(api.SendRequestSchema, bytes)),
     ) +
     compare(
       random,
       append,
-      (bytes) => ofAppend(parseAppend(bytes)),
+      (bytes) => ofAppend(parseAppend(bytes), bytes),
       (bytes) => ofAppend(fromBinary(api.ProduceRequestSchema, bytes).kind.value),
     ) +
     compare(
@@ -150,7 +176,7 @@ function compareDelivery(random: Random): void {
   const [batch, baseOffset] = [Buffer.from(builder.finish()), numberOf(random, 52)]
   batch.writeBigInt64BE(BigInt(baseOffset))
   const [reader, writer] = [new RecordReader().over(new RecordBatchView(batch)), new DeliveryWriter(random.below(500))]
-  while (reader.next()) assert.ok(writer.add(reader))
+  while (reader.next()) assert.ok(writer.add(reader, memoryOf(reader.bytes)))
   const facts = {
     partition: numberOf(random, 32),
     nextOffset: numberOf(random, 53),

@@ -5,6 +5,7 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect } from 'chai'
+import { followedBy } from '../../bench/support/followed-by.js'
 import { blocksOf } from '../docs/page-blocks.js'
 import { KafkaFixture } from '../support/kafka-fixture.js'
 import { readText, root } from '../tidy/source-tree.js'
@@ -24,7 +25,7 @@ describe('grpcurl (together)', () => {
       'localhost:10400',
       broker.grpcAddress,
     )
-    const { stdout } = await run('sh', ['-ec', script], { env }).finally(() => broker.close())
+    const { stdout } = await followedBy(run('sh', ['-ec', script], { env }), () => broker.close())
     for (const text of ['streambus.v1.KeyService', '"status": "SERVING"', '"value": "dGVh"'])
       expect(stdout).to.contain(text)
   })

@@ -21,6 +21,7 @@ checkOptions(`npm run simulate -- groups [options]: the coordinator of consumer 
 const seedCount = numberOption('--seeds', 1000)
 const maxFailures = numberOption('--most', 5)
 const clients = hasFlag('--kafka') ? 'kafka' : hasFlag('--grpc') ? 'grpc' : 'streambus'
+const clientsFlag = clients === 'streambus' ? '' : ` --${clients}`
 const startMs = performance.now()
 
 function play(): number {
@@ -39,9 +40,7 @@ function play(): number {
     } catch (error) {
       failures++
       console.error(error instanceof Error ? error.message : error)
-      console.error(
-        `  replay: npm run simulate -- groups --seeds 1 --seed ${seed}${clients === 'streambus' ? '' : ` --${clients}`}\n`,
-      )
+      console.error(`  replay: npm run simulate -- groups --seeds 1 --seed ${seed}${clientsFlag}\n`)
     }
   }
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1)

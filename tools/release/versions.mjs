@@ -10,6 +10,24 @@ import { root } from '../prepare.mjs'
 const sourceFile = 'native-free-core/version.ts'
 const sourcePattern = /(releaseVersion = ')([^']*)(')/
 const manifests = ['package.json', 'packages/streambus-client/package.json']
+/** In each file, the text that comes before the SDK's version. */
+const sdkFiles = {
+  'sdk/go/README.md': '/go@v',
+  'sdk/go/client.go': 'Version = "',
+  'sdk/go/driver/go.mod': '/sdk/go v',
+  'sdk/java/README.md': 'streambus(-|</artifactId>\\s*<version>)',
+  'sdk/java/pom.xml': '>streambus</artifactId>\\s*<version>',
+  'sdk/java/src/main/java/io/streambus/Connection.java': 'VERSION = "',
+  'sdk/python/src/streambus/_version.py': '__version__ = "',
+  'sdk/rust/Cargo.lock': 'name = "streambus"\\s*version = "',
+  'sdk/rust/Cargo.toml': 'name = "streambus"\\s*version = "',
+  'sdk/rust/README.md': 'streambus-',
+}
+/** @type {[string, RegExp][]} */
+const sdkPatterns = Object.entries(sdkFiles).map(([file, before]) => [
+  file,
+  new RegExp(String.raw`(?<=${before})\d+\.\d+\.\d+(-\w+(\.\d+)*)?`, 'g'),
+])
 const versionPattern = /^\d+\.\d+\.\d+(-[\w.]+)?$/
 
 /** @returns {Record<string, string>} the version in each file of the tree below `folder` */
@@ -19,6 +37,8 @@ export function versionsIn(folder) {
   versions['package-lock.json'] = lock.version
   versions['package-lock.json, first package'] = lock.packages[''].version
   versions[sourceFile] = sourcePattern.exec(readFileSync(join(folder, sourceFile), 'utf8'))?.[2]
+  for (const [file, pattern] of sdkPatterns)
+    versions[file] = readFileSync(join(folder, file), 'utf8').match(pattern)?.[0]
   return versions
 }
 
@@ -51,6 +71,8 @@ function writeVersion(version) {
     const changed = text.replace(/^( {2}"version": ")[^"]*/m, `$1${version}`)
     writeFileSync(join(root, file), json.packages === undefined ? changed : `${JSON.stringify(json, null, 2)}\n`)
   }
+  for (const [file, pattern] of sdkPatterns)
+    writeFileSync(join(root, file), readFileSync(join(root, file), 'utf8').replace(pattern, version))
   const source = readFileSync(join(root, sourceFile), 'utf8')
   writeFileSync(join(root, sourceFile), source.replace(sourcePattern, `$1${version}$3`))
 }

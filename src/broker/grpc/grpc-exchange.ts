@@ -84,7 +84,7 @@ export class GrpcExchange implements Exchange {
     this.linger()
   }
 
-  /** Clients report REFUSED_STREAM as UNAVAILABLE. Before the head, they would take it as a promise that nothing ran. */
+  /** Clients report REFUSED_STREAM as UNAVAILABLE. Before the head, it would be a promise that nothing ran. */
   abort(): void {
     this.stream.close(this.stream.headersSent ? constants.NGHTTP2_REFUSED_STREAM : constants.NGHTTP2_INTERNAL_ERROR)
     this.stream.destroy()

@@ -81,7 +81,7 @@ describe('gRPC', () => {
     expect(call.messages.slice(1).map(({ appended }) => appended.places.offsets[0])).to.deep.equal(numbers)
   })
 
-  it('stores a request that exceeds what a connection may have in flight, and nothing of one that is too large', async () => {
+  it('stores more than a connection may have in flight, and nothing of a request that is too large', async () => {
     await create(4, { 'max.message.bytes': '60000' })
     const records = [0, 1, 2, 3].map((partition) => ({ partition, value: 'x'.repeat(50_000) }))
     const refusal = await failureOf(grpc.ask('Send', { topic, records: [...records, records[3]] }))

@@ -17,17 +17,27 @@ import { KafkaFixture } from '../../support/kafka-fixture.js'
 const [topic, name, stream] = [{ topic: 'secret' }, { name: 'secret' }, { name: { path: 'secret' } }]
 const lists = { ListTopics: {}, ListGroups: {}, DescribeCluster: {} }
 const requests = {
-  ...{
-    Send: topic,
-    Produce: { open: topic },
-    Subscribe: topic,
-    Consume: { join: { group: 'own', topics: ['secret'] } },
-  },
-  ...{ InitTransactions: { transactionalId: 'secret' }, EndTransaction: { transactionalId: 'secret' } },
-  ...{ GetKey: topic, PutKey: topic, ListKeys: topic },
-  ...{ CreateStream: stream, AppendStream: stream, ReadStream: stream, DescribeStream: stream, DeleteStream: stream },
-  ...{ CreateTopic: { ...name, ifNotExists: true }, AlterTopic: name, DeleteTopic: name, DescribeTopic: name },
-  ...{ DescribeGroup: name, ResetOffsets: { group: 'secret', topic: 'own', dryRun: true }, DeleteGroup: name },
+  Send: topic,
+  Produce: { open: topic },
+  Subscribe: topic,
+  Consume: { join: { group: 'own', topics: ['secret'] } },
+  InitTransactions: { transactionalId: 'secret' },
+  EndTransaction: { transactionalId: 'secret' },
+  GetKey: topic,
+  PutKey: topic,
+  ListKeys: topic,
+  CreateStream: stream,
+  AppendStream: stream,
+  ReadStream: stream,
+  DescribeStream: stream,
+  DeleteStream: stream,
+  CreateTopic: { ...name, ifNotExists: true },
+  AlterTopic: name,
+  DeleteTopic: name,
+  DescribeTopic: name,
+  DescribeGroup: name,
+  ResetOffsets: { group: 'secret', topic: 'own', dryRun: true },
+  DeleteGroup: name,
 }
 
 describe('the security of gRPC', () => {

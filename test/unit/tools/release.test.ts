@@ -25,19 +25,13 @@ interface Bill {
   readonly components: readonly { readonly name: string }[]
 }
 
-const files = [
-  'package.json',
-  'package-lock.json',
-  'packages/streambus-client/package.json',
-  'native-free-core/version.ts',
-]
-
 describe('a release', () => {
   const folder = mkdtempSync(join(tmpdir(), 'streambus-release-'))
   let tool: VersionsTool
 
   before(async () => {
     tool = (await import(`${root}/tools/release/versions.mjs`)) as VersionsTool
+    const files = Object.keys(tool.versionsIn(root)).filter((name) => !name.includes(','))
     for (const file of files) cpSync(join(root, file), join(folder, file))
     writeFileSync(join(folder, 'CHANGELOG.md'), `# Changelog\n\n## ${releaseVersion} - 2026-11-24\n\n- News.\n`)
   })
@@ -45,10 +39,10 @@ describe('a release', () => {
   after(() => rmSync(folder, { recursive: true, force: true }))
 
   it('needs one version in all files and an entry in the changelog', () => {
-    expect(Object.values(tool.versionsIn(root))).to.deep.equal(Array(5).fill(releaseVersion))
+    expect(Object.values(tool.versionsIn(root))).to.deep.equal(Array(15).fill(releaseVersion))
     expect(tool.versionProblems(folder, releaseVersion)).to.deep.equal([])
     const problems = tool.versionProblems(folder, '7.8.9')
-    expect(problems).to.have.length(6)
+    expect(problems).to.have.length(16)
     expect(problems.join('\n')).to.contain('package-lock.json').and.to.contain('CHANGELOG.md has no entry "## 7.8.9')
   })
 

@@ -3905,7 +3905,7 @@ type ConsumeRequest_Join struct {
 	MemberId string `protobuf:"bytes,3,opt,name=member_id,json=memberId,proto3" json:"member_id,omitempty"`
 	// A name that survives restarts of the program. A newer member with this name replaces the older one.
 	InstanceId string `protobuf:"bytes,4,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
-	// For partitions without a committed offset. Empty: the oldest record.
+	// For partitions without a committed offset: `latest`, `-15m` or a time. Empty: the oldest record.
 	From   string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
 	Filter string `protobuf:"bytes,6,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Records without an Ack, shared among your leases. Each may have one delivery in any case. 0: 8 MiB.

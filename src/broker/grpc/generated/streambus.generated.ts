@@ -652,7 +652,7 @@ export type ConsumeRequest_Join = Message<"streambus.v1.ConsumeRequest.Join"> & 
   instanceId: string;
 
   /**
-   * For partitions without a committed offset. Empty: the oldest record.
+   * For partitions without a committed offset: `latest`, `-15m` or a time. Empty: the oldest record.
    *
    * @generated from field: string from = 5;
    */

@@ -4,16 +4,18 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf'
 import { encodeUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
+import { trueTimeOr } from '#core/base/chaos/true-time.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { fetchOnce } from '#core/frontend/reads/fetch-once.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { againHeader, deadLetterPrefix, maxLetterBytes } from '#src/client/processing/dead-letters.js'
 import { OriginSchema } from '../generated/streambus.generated.js'
 import type { GrpcCall } from '../grpc-call.js'
 import { ensureTopic, entriesOf } from '../methods/admin.js'
 import { openBatch } from '../records/open-batch.js'
-import { SplitRecords } from '../records/split-records.js'
 import type { SentBack } from '../records/write-records.js'
 import type { Failure } from './member-host.js'
 
@@ -71,14 +73,13 @@ export class DeadLetters {
       ...record.headers.filter(({ key }) => !key.startsWith(deadLetterPrefix)),
       ...facts.map(([name, fact]) => ({ key: deadLetterPrefix + name, value: encodeUtf8(String(fact)) })),
     ].map(({ key, value }) => ({ key: encodeUtf8(key), value }))
-    const topic = call.services.topicNamed(call, this.topic)
-    const records = [{ key: record.key, value: record.value, headers, timestampMs: -1, partition: -1, sizeBytes: 0 }]
-    const [batch] = new SplitRecords(call, topic, {
-      number: partition,
-      partitionCount: topic.partitions.length,
-      records,
-    }).batches.values()
-    await call.produce(batch!.partitionId, batch!.builder.finish())
+    const { partitions } = call.services.topicNamed(call, this.topic)
+    const { key, value } = record
+    const { partitionId } =
+      partitions[key === null ? partition % partitions.length : partitionForKey(key, partitions.length)]!
+    const builder = new RecordBatchBuilder(0)
+    builder.append(key, value, trueTimeOr(call.services.context.loop.timeMs()), headers)
+    await call.produce(partitionId, builder.finish())
     return true
   }
 

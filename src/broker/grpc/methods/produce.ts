@@ -35,10 +35,11 @@ const maxMark = 32_768 * epochUnit - 1
 let keylessTurn = 0
 
 export const send = method(RecordService.method.send, async (call) => {
-  const { topic: name, records } = parseSend(await call.readFirst())
+  const message = await call.readFirst()
+  const { topic: name, records } = parseSend(message)
   call.require('Produce', name)
   const topic = call.services.topicNamed(call, name)
-  const split = new SplitRecords(call, topic, {
+  const split = new SplitRecords(call, topic, message, {
     number: keylessTurn++,
     partitionCount: topic.partitions.length,
     records,
@@ -46,7 +47,7 @@ export const send = method(RecordService.method.send, async (call) => {
   const traceHeaders = traceHeadersOf(call, call.services.context.config)
   const sender = new BatchSender(call, (batch) => tracedBatch(batch, traceHeaders, maxMessageBytesOf(topic)))
   await (await sender.send(split)).answered
-  const batches = [...split.batches.values()]
+  const { batches } = split
   const error = batches.find((batch) => batch.error !== undefined)?.error
   if (error !== undefined) {
     const done = batches.flatMap((batch) => (batch.error === undefined ? batch.partition : []))
@@ -116,7 +117,7 @@ class Appender {
         const append = parseAppend(message)
         if (append === undefined) continue
         call.keep(length)
-        const open = await this.start(append)
+        const open = await this.start(message, append)
         answers.push(this.answerAfter(answers.at(-1), open).then(() => call.keep(-length)))
         if (answers.length === maxBatchesInFlight) await answers.shift()
       }
@@ -127,21 +128,22 @@ class Appender {
     call.end()
   }
 
-  private async start(append: Append): Promise<OpenAppend> {
+  private async start(message: Uint8Array, append: Append): Promise<OpenAppend> {
     const { call } = this
     const { producerId, producerEpoch: ownEpoch, isTransactional = false } = this.identity
     const topic = call.services.topicNamed(call, this.topicName)
     if (append.partitionCount === 0)
       throw invalid(`partition_count is 0; send the ${topic.partitions.length} that you received`)
-    const split = new SplitRecords(call, topic, append)
+    const split = new SplitRecords(call, topic, message, append)
     const [marks, oldest] = [new Map<number, number>(), new Set<SplitBatch>()]
-    for (const batch of split.batches.values()) {
+    for (const batch of split.batches) {
       const { partitionId, builder } = batch
       const mark = this.sentMarks.get(partitionId) ?? 0
       const baseSequence = mark % epochUnit
       const producerEpoch = isTransactional ? ownEpoch : Math.floor(mark / epochUnit)
       const next = mark - baseSequence + sequenceAfter(baseSequence, builder.recordCount)
-      batch.options = { producerId, producerEpoch, baseSequence, isTransactional }
+      batch.identity = { producerId, producerEpoch, isTransactional }
+      batch.baseSequence = baseSequence
       if (mark === (this.answeredMarks.get(partitionId) ?? 0)) oldest.add(batch)
       marks.set(partitionId, next)
       this.sentMarks.set(partitionId, next)
@@ -155,7 +157,7 @@ class Appender {
     await open.answered
     this.call.attempt(() => {
       const { number, topic, split, marks } = open
-      const failed = [...split.batches.values()].filter(({ error }) => error !== undefined)
+      const failed = split.batches.filter(({ error }) => error !== undefined)
       if (failed.length > 0) return this.call.fail(this.failureOf(failed, open))
       for (const [partitionId, mark] of marks) this.answeredMarks.set(partitionId, mark)
       this.call.write(appendedMessage(number, split.places(), { marks, ...limitsOf(topic) }))

@@ -17,6 +17,7 @@ import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import { RecordBatchView, type RecordReader } from '#core/storage/log/record-batch.js'
 import type { GrpcCall } from '../grpc-call.js'
 import { openBatch } from './open-batch.js'
+import { memoryOf } from './protobuf.js'
 import { DeliveryWriter, type SentBack } from './write-records.js'
 
 /** One partition that a call reads. Deliveries writes `nextOffset`. */
@@ -229,7 +230,8 @@ export class Deliveries implements Receiver {
     if (!this.isWanted(from) || nextOffset <= feed.nextOffset) return
     const message = writer.finish({ partition: feed.partition, lease: feed.lease, nextOffset, endOffset })
     if (message.length > fixedLimits.grpcMessageBytes) {
-      const what = `the record before offset ${nextOffset} of ${feed.topic.name}-${feed.partition} unpacks to ${message.length} bytes`
+      const where = `${feed.topic.name}-${feed.partition}`
+      const what = `the record before offset ${nextOffset} of ${where} unpacks to ${message.length} bytes`
       throw new StreamBusError('MESSAGE_TOO_LARGE', what, { remedy: 'Read it with a Kafka client, or skip it.' })
     }
     feed.nextOffset = nextOffset
@@ -240,10 +242,11 @@ export class Deliveries implements Receiver {
 
 /** Adds records from the reader's current one on. Returns true if it has stopped at one that doesn't fit. */
 function fill(writer: DeliveryWriter, reader: RecordReader, { nextOffset, untilOffset, select }: Feed): boolean {
+  const from = memoryOf(reader.bytes)
   do {
     if (reader.offset < nextOffset || reader.offset >= untilOffset) continue
     const sentBack = select?.(reader)
-    if ((select === undefined || sentBack !== undefined) && !writer.add(reader, sentBack)) return true
+    if ((select === undefined || sentBack !== undefined) && !writer.add(reader, from, sentBack)) return true
   } while (reader.next())
   return false
 }

@@ -1,17 +1,22 @@
 /**
- * Parses the requests that carry many records. Keys and values stay views on the message.
+ * Parses the requests that carry many records. Keys and values stay in the message.
  * Runs on: main. Touches: nothing. `npm run fuzz -- grpc` compares it with the protobuf library.
  */
 import { decodeUtf8, isUtf8 } from '#core/base/bytes/utf8.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { invalid } from '#core/frontend/http/problem.js'
-import { type HeaderBytes, noHeaders } from '#core/storage/log/record-batch-builder.js'
 import { bytesTag, malformed, ProtobufReader, tooMany, varintTag } from './protobuf.js'
 
-export interface SentRecord {
-  key: Uint8Array | null
-  value: Uint8Array | null
-  headers: readonly HeaderBytes[]
+/** Where a key and a value end in the message, and their lengths. -1 means null. */
+export interface SentPair {
+  keyEnd: number
+  keyBytes: number
+  valueEnd: number
+  valueBytes: number
+}
+
+export interface SentRecord extends SentPair {
+  headers: SentPair[] | undefined
   /** -1 if absent, as is `partition`. */
   timestampMs: number
   partition: number
@@ -25,20 +30,19 @@ export interface Append {
 }
 
 const maxUint32 = 0xffff_ffff
-const empty: Uint8Array = new Uint8Array(0)
 
 export function parseSend(bytes: Uint8Array): { topic: string; records: SentRecord[] } {
   const reader = new ProtobufReader(bytes, fixedLimits.grpcRecordFields)
   const end = bytes.length
   const records: SentRecord[] = []
-  let topic = empty
+  let [topicBytes, topicEnd] = [0, 0]
   while (reader.at < end) {
     const tag = reader.tag(end)
-    if (tag === bytesTag(1)) topic = readText(reader, end, 'topic')
+    if (tag === bytesTag(1)) [topicBytes, topicEnd] = [passText(reader, end, 'topic'), reader.at]
     else if (tag === bytesTag(2)) addRecord(records, reader, reader.fieldEnd(end))
     else reader.skipUnknown(tag, end, 2)
   }
-  return { topic: decodeUtf8(topic), records }
+  return { topic: decodeUtf8(bytes, topicEnd - topicBytes, topicEnd), records }
 }
 
 /** Parses a ProduceRequest after the first. Returns undefined for an empty one. */
@@ -66,14 +70,26 @@ function mergeAppend(append: Append, reader: ProtobufReader, end: number): void 
 
 function addRecord(records: SentRecord[], reader: ProtobufReader, end: number): void {
   const sizeBytes = end - reader.at
-  const record: SentRecord = { key: null, value: null, headers: noHeaders, timestampMs: -1, partition: -1, sizeBytes }
-  let headers: HeaderBytes[] | undefined
+  const record: SentRecord = {
+    keyEnd: 0,
+    keyBytes: -1,
+    valueEnd: 0,
+    valueBytes: -1,
+    headers: undefined,
+    timestampMs: -1,
+    partition: -1,
+    sizeBytes,
+  }
   if (records.push(record) > fixedLimits.grpcRecords) throw tooMany('records', fixedLimits.grpcRecords)
   while (reader.at < end) {
     const tag = reader.tag(end)
-    if (tag === bytesTag(1)) record.key = reader.view(end)
-    else if (tag === bytesTag(2)) record.value = reader.view(end)
-    else if (tag === bytesTag(3)) (headers ??= []).push(readHeader(reader, reader.fieldEnd(end)))
+    if (tag === bytesTag(1)) {
+      record.keyBytes = reader.pass(end)
+      record.keyEnd = reader.at
+    } else if (tag === bytesTag(2)) {
+      record.valueBytes = reader.pass(end)
+      record.valueEnd = reader.at
+    } else if (tag === bytesTag(3)) (record.headers ??= []).push(readHeader(reader, reader.fieldEnd(end)))
     else if (tag === varintTag(4)) record.timestampMs = readNumber(reader, end, 'timestamp_ms', Number.MAX_SAFE_INTEGER)
     else if (tag === varintTag(6)) record.partition = readNumber(reader, end, 'partition', maxUint32)
     // A program may pass on a record that it has read, with its offset and origin.
@@ -81,35 +97,37 @@ function addRecord(records: SentRecord[], reader: ProtobufReader, end: number): 
     else if (tag === bytesTag(7)) skipOrigin(reader, reader.fieldEnd(end))
     else reader.skipUnknown(tag, end, 7)
   }
-  if (headers !== undefined) record.headers = headers
 }
 
 function skipOrigin(reader: ProtobufReader, end: number): void {
   while (reader.at < end) {
     const tag = reader.tag(end)
-    if (tag === bytesTag(1)) readText(reader, end, "the origin's topic")
+    if (tag === bytesTag(1)) passText(reader, end, "the origin's topic")
     else if (tag === varintTag(2) || tag === varintTag(3)) reader.varint(end)
     else reader.skipUnknown(tag, end, 3)
   }
 }
 
-function readHeader(reader: ProtobufReader, end: number): HeaderBytes {
-  let key = empty
-  let value: Uint8Array | null = null
+function readHeader(reader: ProtobufReader, end: number): SentPair {
+  const header = { keyEnd: 0, keyBytes: 0, valueEnd: 0, valueBytes: -1 }
   while (reader.at < end) {
     const tag = reader.tag(end)
-    if (tag === bytesTag(1)) key = readText(reader, end, "a header's key")
-    else if (tag === bytesTag(2)) value = reader.view(end)
-    else reader.skipUnknown(tag, end, 2)
+    if (tag === bytesTag(1)) {
+      header.keyBytes = passText(reader, end, "a header's key")
+      header.keyEnd = reader.at
+    } else if (tag === bytesTag(2)) {
+      header.valueBytes = reader.pass(end)
+      header.valueEnd = reader.at
+    } else reader.skipUnknown(tag, end, 2)
   }
-  return { key, value }
+  return header
 }
 
-function readText(reader: ProtobufReader, end: number, name: string): Uint8Array {
-  const text = reader.view(end)
-  if (text.length > fixedLimits.grpcTextBytes) throw tooMany(`bytes in ${name}`, fixedLimits.grpcTextBytes)
-  if (!isUtf8(text, 0, text.length)) throw malformed(`${name} is not UTF-8`)
-  return text
+function passText(reader: ProtobufReader, end: number, name: string): number {
+  const sizeBytes = reader.pass(end)
+  if (sizeBytes > fixedLimits.grpcTextBytes) throw tooMany(`bytes in ${name}`, fixedLimits.grpcTextBytes)
+  if (!isUtf8(reader.bytes, reader.at - sizeBytes, reader.at)) throw malformed(`${name} is not UTF-8`)
+  return sizeBytes
 }
 
 function readNumber(reader: ProtobufReader, end: number, name: string, most: number): number {

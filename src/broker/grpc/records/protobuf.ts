@@ -19,6 +19,37 @@ export function tooMany(what: string, most: number): StreamBusError {
   return new StreamBusError('MESSAGE_TOO_LARGE', `the message has more than ${most} ${what}`, { remedy })
 }
 
+export interface Memory {
+  readonly bytes: Uint8Array
+  readonly view: DataView
+  readonly buffer: ArrayBufferLike
+  readonly byteOffset: number
+}
+
+export function memoryOf({ buffer, byteOffset, length }: Uint8Array): Memory {
+  return {
+    bytes: new Uint8Array(buffer, byteOffset, length),
+    view: new DataView(buffer, byteOffset, length),
+    buffer,
+    byteOffset,
+  }
+}
+
+/** Returns the position after the copy. The loop takes 6 ns for 8 bytes; `set` takes 37, or 55 with `subarray`. */
+export function copyRange(from: Memory, start: number, end: number, into: Memory, position: number): number {
+  if (end - start > 32) {
+    into.bytes.set(new Uint8Array(from.buffer, from.byteOffset + start, end - start), position)
+    return position + end - start
+  }
+  const source = from.view
+  const target = into.view
+  let at = position
+  let next = start
+  for (; next + 4 <= end; next += 4, at += 4) target.setInt32(at, source.getInt32(next, true), true)
+  while (next < end) target.setUint8(at++, source.getUint8(next++))
+  return at
+}
+
 /** Every method takes the end of the enclosing message, and throws rather than read past it. */
 export class ProtobufReader {
   readonly bytes: Uint8Array
@@ -46,6 +77,10 @@ export class ProtobufReader {
 
   /** The result is exact below 2^53. Negative numbers come out above that. */
   varint(end: number): number {
+    return this.at < end && this.bytes[this.at]! < 128 ? this.bytes[this.at++]! : this.longVarint(end)
+  }
+
+  private longVarint(end: number): number {
     const { bytes } = this
     const last = Math.min(end, this.at + 10)
     for (let value = 0, factor = 1; this.at < last; factor *= 128) {
@@ -61,9 +96,11 @@ export class ProtobufReader {
     return this.after(this.varint(end), end)
   }
 
-  view(end: number): Uint8Array {
-    const fieldEnd = this.fieldEnd(end)
-    return this.bytes.subarray(this.at, (this.at = fieldEnd))
+  /** Steps over a field of bytes, and returns its length. */
+  pass(end: number): number {
+    const sizeBytes = this.fieldEnd(end) - this.at
+    this.at += sizeBytes
+    return sizeBytes
   }
 
   /** Groups are refused, because proto3 has none. */
@@ -83,7 +120,7 @@ export class ProtobufReader {
   }
 
   private after(sizeBytes: number, end: number): number {
-    if (sizeBytes <= end - this.at) return this.at + sizeBytes
+    if (sizeBytes <= end - this.at) return (this.at + sizeBytes) | 0
     throw malformed(`the field at byte ${this.at} has ${sizeBytes} bytes, but only ${end - this.at} are left`)
   }
 }
@@ -93,10 +130,9 @@ export function wrongType(tag: number): StreamBusError {
 }
 
 export function varintBytes(value: number): number {
-  if (value < 0) return 10
-  let size = 1
-  for (let limit = 128; value >= limit; limit *= 128) size++
-  return size
+  if (value < 128) return value < 0 ? 10 : 1
+  const bits = value < 2 ** 32 ? 32 - Math.clz32(value) : 64 - Math.clz32(value / 2 ** 32)
+  return ((bits + 6) / 7) | 0
 }
 
 /** The size of a field with this much content, and a number below 16. */
@@ -106,49 +142,48 @@ export function fieldBytes(contentBytes: number): number {
 
 /** The caller reserves space first. */
 export class ProtobufWriter {
-  bytes: Buffer
+  memory: Memory
   at = 0
 
   constructor(sizeBytes: number) {
-    this.bytes = Buffer.allocUnsafe(sizeBytes)
+    this.memory = memoryOf(Buffer.allocUnsafe(sizeBytes))
   }
 
   reserve(sizeBytes: number): void {
-    if (this.at + sizeBytes <= this.bytes.length) return
-    const larger = Buffer.allocUnsafe(2 * this.at + sizeBytes)
-    this.bytes.copy(larger, 0, 0, this.at)
-    this.bytes = larger
+    const { bytes } = this.memory
+    if (this.at + sizeBytes <= bytes.length) return
+    this.memory = memoryOf(Buffer.allocUnsafe(2 * this.at + sizeBytes))
+    this.memory.bytes.set(bytes.subarray(0, this.at))
   }
 
   varint(value: number): void {
     if (value < 0) return this.negative(value)
-    const { bytes } = this
+    const { bytes } = this.memory
     let { at } = this
-    let rest = value
-    for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 128)) bytes[at++] = rest | 128
-    for (; rest > 127; rest >>>= 7) bytes[at++] = rest | 128
+    let rest = value | 0
+    if (rest !== value) {
+      for (let shift = 0; shift < 28; shift += 7) bytes[at++] = (rest >> shift) | 128
+      rest = (value / 2 ** 28) | 0
+    }
+    for (; rest > 127; rest >>= 7) bytes[at++] = rest | 128
     bytes[at] = rest
     this.at = at + 1
   }
 
   /** Writes a number, or the length of a field whose content follows. */
   field(tag: number, value: number): void {
-    this.bytes[this.at++] = tag
+    this.memory.bytes[this.at++] = tag
     this.varint(value)
   }
 
-  copy(tag: number, from: Uint8Array, start = 0, end = from.length): void {
+  copy(tag: number, from: Memory, start = 0, end = from.bytes.length): void {
     this.field(tag, end - start)
-    const { bytes, at } = this
-    // For a short key, the loop is cheaper than the view.
-    if (end - start > 24) bytes.set(from.subarray(start, end), at)
-    else for (let index = start; index < end; index++) bytes[at + index - start] = from[index]!
-    this.at += end - start
+    this.at = copyRange(from, start, end, this.memory, this.at)
   }
 
   private negative(value: number): void {
-    for (let rest = BigInt(value), count = 0; count < 9; count++, rest >>= 7n)
-      this.bytes[this.at++] = Number(rest & 127n) | 128
-    this.bytes[this.at++] = 1
+    const { bytes } = this.memory
+    for (let shift = 0n; shift < 63n; shift += 7n) bytes[this.at++] = Number((BigInt(value) >> shift) & 127n) | 128
+    bytes[this.at++] = 1
   }
 }

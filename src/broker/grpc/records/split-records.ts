@@ -3,22 +3,26 @@
  * alone, so a retry at any broker gives the same batches.
  * Runs on: main. Touches: the shards through the call.
  */
+import type { Block } from '#core/base/bytes/block-pool.js'
+import { noIdentity, type ProducerIdentity } from '#core/client/partition-producer.js'
 import { trueTimeOr } from '#core/base/chaos/true-time.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
-import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { murmur2 } from '#core/storage/log/murmur2.js'
 import { batchHeaderBytes } from '#core/storage/log/record-batch.js'
-import { type BatchOptions, RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import type { GrpcCall } from '../grpc-call.js'
+import { BatchWriter, recordGrowthBytes } from './batch-writer.js'
+import { memoryOf } from './protobuf.js'
 import type { Append } from './parse-records.js'
 import type { Places } from './write-records.js'
 
 export interface SplitBatch {
   readonly partition: number
   readonly partitionId: number
-  readonly builder: RecordBatchBuilder
-  options?: BatchOptions
+  readonly builder: BatchWriter
+  identity: ProducerIdentity
+  baseSequence: number
   /** -1 if the batch was stored earlier, and its offset is no longer known. */
   baseOffset: number
   error?: StreamBusError
@@ -28,40 +32,44 @@ export interface SplitBatch {
 const batchesAtOnce = 1024
 
 export class SplitRecords {
-  readonly batches = new Map<number, SplitBatch>()
+  readonly batches: SplitBatch[] = []
+  /** Holds the batches until they are answered. */
+  readonly block: Block
   private readonly partitions: number[]
 
   /** Throws before anything is stored. */
-  constructor(call: GrpcCall, topic: TopicImage, { number, partitionCount, records }: Append) {
-    const sizes = new Map<number, number>()
-    this.partitions = records.map(({ key, partition: named, sizeBytes }) => {
-      const partition =
-        named >= 0 ? named : key === null ? number % partitionCount : partitionForKey(key, partitionCount)
-      sizes.set(partition, (sizes.get(partition) ?? 2 * batchHeaderBytes) + sizeBytes + 8)
-      return partition
+  constructor(call: GrpcCall, topic: TopicImage, message: Uint8Array, { number, partitionCount, records }: Append) {
+    const { loop, router } = call.services.context
+    const sizes: number[] = []
+    const used: number[] = []
+    this.partitions = records.map(({ keyEnd, keyBytes, partition: named, sizeBytes }) => {
+      const hash = keyBytes < 0 ? number : murmur2(message, keyEnd - keyBytes, keyEnd) & 0x7fff_ffff
+      const partition = named >= 0 ? named : hash % partitionCount
+      // This throws the usual error for a missing partition.
+      if (partition >= topic.partitions.length) call.services.partitionNamed(call, topic.name, partition)
+      const index = partition | 0
+      if (sizes[index] === undefined) used.push(index)
+      sizes[index] = (sizes[index] ?? batchHeaderBytes) + sizeBytes + recordGrowthBytes
+      return index
     })
-    for (const [partition, sizeBytes] of sizes) {
-      const { partitionId } = topic.partitions[partition] ?? call.services.partitionNamed(call, topic.name, partition)
-      this.batches.set(partition, {
-        partition,
-        partitionId,
-        builder: new RecordBatchBuilder(sizeBytes),
-        baseOffset: -1,
-      })
+    this.block = router.blocks.take(used.reduce((sum, partition) => sum + sizes[partition]!, 0))
+    const [from, into] = [memoryOf(message), memoryOf(this.block.bytes)]
+    const builders: BatchWriter[] = []
+    let { start } = this.block
+    for (const partition of used) {
+      const { partitionId } = topic.partitions[partition]!
+      const builder = (builders[partition] = new BatchWriter(from, into, start, (start += sizes[partition]!)))
+      this.batches.push({ partition, partitionId, builder, identity: noIdentity, baseSequence: -1, baseOffset: -1 })
     }
-    const nowMs = trueTimeOr(call.services.context.loop.timeMs())
-    records.forEach(({ key, value, timestampMs, headers }, index) => {
-      this.batches
-        .get(this.partitions[index]!)!
-        .builder.append(key, value, timestampMs < 0 ? nowMs : timestampMs, headers)
-    })
-    for (const batch of this.batches.values()) refuseTooLarge(topic, batch)
+    const nowMs = trueTimeOr(loop.timeMs())
+    this.partitions.forEach((partition, index) => builders[partition]!.add(records[index]!, nowMs))
+    for (const batch of this.batches) refuseTooLarge(topic, batch)
   }
 
   /** Call it when all batches are stored. */
   places(): Places {
     const next: number[] = []
-    for (const { partition, baseOffset } of this.batches.values()) next[partition] = baseOffset
+    for (const { partition, baseOffset } of this.batches) next[partition] = baseOffset
     return { partitions: this.partitions, offsets: this.partitions.map((one) => (next[one]! < 0 ? -1 : next[one]!++)) }
   }
 }
@@ -90,13 +98,13 @@ export class BatchSender {
   }
 
   /** Resolves when all batches are on their way. `answered` resolves when each has its offset or its error. */
-  async send({ batches }: SplitRecords): Promise<{ readonly answered: Promise<unknown> }> {
+  async send({ batches, block }: SplitRecords): Promise<{ readonly answered: Promise<unknown> }> {
     const answers: Promise<void>[] = []
-    for (const batch of batches.values()) {
+    for (const batch of batches) {
       while (this.isFullFor(batch.builder.sizeBytes)) await new Promise<void>((resolve) => (this.wake = resolve))
       answers.push(this.store(batch))
     }
-    return { answered: Promise.all(answers) }
+    return { answered: Promise.all(answers).then(() => this.call.services.context.router.blocks.release(block)) }
   }
 
   private isFullFor(sizeBytes: number): boolean {
@@ -108,7 +116,10 @@ export class BatchSender {
 
   private async store(batch: SplitBatch): Promise<void> {
     try {
-      batch.baseOffset = await this.call.produce(batch.partitionId, this.amend(batch.builder.finish(batch.options)))
+      batch.baseOffset = await this.call.produce(
+        batch.partitionId,
+        this.amend(batch.builder.finish(batch.identity, batch.baseSequence)),
+      )
     } catch (thrown) {
       const error = StreamBusError.from(thrown)
       if (error.name !== 'DUPLICATE_SEQUENCE_NUMBER') batch.error = error

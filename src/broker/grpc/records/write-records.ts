@@ -6,7 +6,7 @@ import { encodeUtf8, isUtf8, textOfUtf8 } from '#core/base/bytes/utf8.js'
 import type { RecordReader } from '#core/storage/log/record-batch.js'
 import { VarintCursor } from '#core/storage/log/varint.js'
 import { messageHeadBytes } from '../message-reader.js'
-import { bytesTag, fieldBytes, ProtobufWriter, varintBytes, varintTag } from './protobuf.js'
+import { bytesTag, fieldBytes, type Memory, memoryOf, ProtobufWriter, varintBytes, varintTag } from './protobuf.js'
 
 export const deliveryBytes = 256 * 1024
 /** Space for the message's head, and for the tag and length of its one field. */
@@ -37,26 +37,26 @@ export class DeliveryWriter {
     this.writer.at = frontBytes
   }
 
-  /** Adds the reader's current record. Returns false if the delivery is too full for it. */
-  add(record: RecordReader, sentBack?: SentBack): boolean {
+  /** Adds the reader's current record, which lies in `from`. Returns false if the delivery is too full for it. */
+  add(record: RecordReader, from: Memory, sentBack?: SentBack): boolean {
     const { writer } = this
-    const { bytes, keyStart, keyEnd, valueStart, valueEnd, offset } = record
+    const { keyStart, keyEnd, valueStart, valueEnd, offset } = record
     const timestampMs = sentBack?.timestampMs ?? record.timestamp
     let sizeBytes = 2 + varintBytes(timestampMs) + varintBytes(offset)
     if (keyStart >= 0) sizeBytes += fieldBytes(keyEnd - keyStart)
     if (valueStart >= 0) sizeBytes += fieldBytes(valueEnd - valueStart)
-    if (record.headerCount > 0) sizeBytes += writeHeaders(record, undefined)
+    if (record.headerCount > 0) sizeBytes += writeHeaders(record, from, undefined)
     if (sentBack !== undefined) sizeBytes += fieldBytes(sentBack.origin.length)
     const neededBytes = fieldBytes(sizeBytes) + backBytes
     if (writer.at > frontBytes && writer.at + neededBytes > deliveryBytes) return false
     writer.reserve(neededBytes)
     writer.field(bytesTag(2), sizeBytes)
-    if (keyStart >= 0) writer.copy(bytesTag(1), bytes, keyStart, keyEnd)
-    if (valueStart >= 0) writer.copy(bytesTag(2), bytes, valueStart, valueEnd)
-    if (record.headerCount > 0) writeHeaders(record, writer)
+    if (keyStart >= 0) writer.copy(bytesTag(1), from, keyStart, keyEnd)
+    if (valueStart >= 0) writer.copy(bytesTag(2), from, valueStart, valueEnd)
+    if (record.headerCount > 0) writeHeaders(record, from, writer)
     writer.field(varintTag(4), timestampMs)
     writer.field(varintTag(5), offset)
-    if (sentBack !== undefined) writer.copy(bytesTag(7), sentBack.origin)
+    if (sentBack !== undefined) writer.copy(bytesTag(7), memoryOf(sentBack.origin))
     return true
   }
 
@@ -71,12 +71,16 @@ export class DeliveryWriter {
     const start = end - fieldBytes(end - frontBytes) - messageHeadBytes
     writer.at = start + messageHeadBytes
     writer.field(bytesTag(lease === 0 ? 2 : 3), end - frontBytes)
-    return framed(writer.bytes, start, end)
+    return framed(writer.memory, start, end)
   }
 }
 
 /** Returns their size. Without a writer, it only measures. */
-function writeHeaders({ bytes, headersStart, headerCount }: RecordReader, writer: ProtobufWriter | undefined): number {
+function writeHeaders(
+  { bytes, headersStart, headerCount }: RecordReader,
+  from: Memory,
+  writer: ProtobufWriter | undefined,
+): number {
   let totalBytes = 0
   cursor.over(bytes, headersStart, bytes.length)
   for (let index = 0; index < headerCount; index++) {
@@ -90,9 +94,9 @@ function writeHeaders({ bytes, headersStart, headerCount }: RecordReader, writer
     totalBytes += fieldBytes(sizeBytes)
     if (writer === undefined) continue
     writer.field(bytesTag(3), sizeBytes)
-    if (repaired === undefined) writer.copy(bytesTag(1), bytes, keyStart, keyEnd)
-    else writer.copy(bytesTag(1), repaired)
-    if (valueBytes >= 0) writer.copy(bytesTag(2), bytes, valueStart, cursor.position)
+    if (repaired === undefined) writer.copy(bytesTag(1), from, keyStart, keyEnd)
+    else writer.copy(bytesTag(1), memoryOf(repaired))
+    if (valueBytes >= 0) writer.copy(bytesTag(2), from, valueStart, cursor.position)
   }
   return totalBytes
 }
@@ -128,15 +132,15 @@ export function appendedMessage(number: number, { partitions, offsets }: Places,
   }
   writer.field(varintTag(4), news.partitionCount)
   writer.field(varintTag(5), news.maxAppendBytes)
-  return framed(writer.bytes, 0, writer.at)
+  return framed(writer.memory, 0, writer.at)
 }
 
 function packedBytes(numbers: readonly number[]): number {
   return numbers.reduce((sum, number) => sum + varintBytes(number), 0)
 }
 
-function framed(bytes: Buffer, start: number, end: number): Uint8Array {
+function framed({ bytes, view }: Memory, start: number, end: number): Uint8Array {
   bytes[start] = 0
-  bytes.writeUInt32BE(end - start - messageHeadBytes, start + 1)
+  view.setUint32(start + 1, end - start - messageHeadBytes)
   return bytes.subarray(start, end)
 }
