@@ -36,6 +36,16 @@ describe('gRPC in a cluster', () => {
     expect(await retried(() => clients[1]!.read(topic))).to.have.length(15)
   })
 
+  it('asks for a retry if the client knows of more partitions than the broker', async () => {
+    const [client] = clients
+    const { topicId } = await retried(() => client.ask('DescribeTopic', { name: topic }))
+    const append = { number: 3, partitionCount: 4, records: [{}] }
+    expect(await failureOf(client.all('Produce', { open: { topic } }, { append }))).to.include({ status: 14 })
+    expect(await failureOf(client.read(topic, { start: { offsets: { topicId, next: { 3: 0 } } } }))).to.include({
+      status: 14,
+    })
+  })
+
   it('lets a member continue at each broker while its earlier calls are open', async () => {
     const memberIds: string[] = []
     for (const client of clients) {

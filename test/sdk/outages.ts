@@ -2,6 +2,8 @@
  * Scenarios in which connections are cut and brokers die.
  * Runs on: the test process.
  */
+import { expect } from 'chai'
+import { until } from '../support/until.js'
 import type { ConnectionPlan } from '../support/tcp-proxy.js'
 import { expectCopiedOnce, expectProcessed, expectReadOnce, expectStoredOnce, untilCommitted } from './guarantees.js'
 import type { Sdk } from './sdk.js'
@@ -84,4 +86,23 @@ export async function killedBroker(sdk: Sdk): Promise<void> {
   await expectReadOnce(stage, subscriber)
   await expectProcessed(stage, consumer, 'workers')
   await expectCopiedOnce(stage, transformer, 'copiers')
+}
+
+/** What the program sent on its old call arrives late. That must not end the member, which has moved on. */
+export async function frozenConnection(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  const proxy = await stage.proxy(0, () => ({}))
+  const consumer = sdk.drive(`consume ${proxy.address},${stage.grpc} workers tasks dead 0`)
+  const memberIds = async () => (await stage.client.admin().describeGroup('workers')).members.map((one) => one.memberId)
+  const metrics = async () => (await fetch(`${stage.server.replace(/^ws/, 'http')}/metrics`)).text()
+  await stage.writeNumbers(1)
+  await untilCommitted(stage, consumer, 'workers', 1)
+  const before = await memberIds()
+  proxy.freeze()
+  await stage.writeNumbers(1)
+  await consumer.untilValues('end', 2)
+  proxy.thaw()
+  await until('the old call has ended', async () => (await metrics()).includes('grpc_open_calls 1\n'))
+  expect(await memberIds(), 'the member keeps its place').to.deep.equal(before)
+  await expectProcessed(stage, consumer, 'workers')
 }

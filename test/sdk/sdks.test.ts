@@ -7,6 +7,7 @@ import { expiredToken, mutualTls } from './access.js'
 import { large, poisonInConsume, poisonInTransform, tooLarge } from './bad-records.js'
 import {
   consumeThroughCuts,
+  frozenConnection,
   killedBroker,
   produceThroughCuts,
   subscribeThroughCuts,
@@ -22,6 +23,7 @@ const scenarios = {
   'consumes every record through cut connections': consumeThroughCuts,
   'transforms exactly once through cut connections': transformThroughCuts,
   'keeps these guarantees when its broker is killed': killedBroker,
+  'keeps its place in the group when its connection freezes': frozenConnection,
   'hands partitions over in a rebalance, without a repeat or two owners': rebalance,
   'retries a failing record, makes it a dead letter, and takes it back': poisonInConsume,
   'isolates a failing record in a transform': poisonInTransform,

@@ -8,6 +8,7 @@ use bytes::{Buf, BufMut, Bytes};
 use futures_util::Stream;
 use prost::Message;
 use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::metadata::MetadataMap;
 use tonic::transport::Channel;
@@ -26,6 +27,12 @@ impl Requests {
     /// A broken call reports its error through [`Responses`].
     pub fn send(&self, message: impl Into<Bytes>) {
         let _ = self.0.send(message.into());
+    }
+
+    /// Keeps our side open even if this is dropped, until the call ends or `until` is cancelled.
+    pub fn hold_open(&self, until: CancellationToken) {
+        let sender = self.0.clone();
+        tokio::spawn(async move { until.run_until_cancelled(sender.closed()).await });
     }
 }
 

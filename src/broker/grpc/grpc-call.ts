@@ -15,7 +15,7 @@ import { requestEnded } from '#core/frontend/http/request-body.js'
 import type { ApiName } from '#core/wire/protocol/codecs.generated.js'
 import type { GrpcExchange } from './grpc-exchange.js'
 import { messageHeadBytes, MessageReader } from './message-reader.js'
-import { statusOf, trailersOf } from './status.js'
+import { asTemporary, statusOf, trailersOf } from './status.js'
 
 /** Proxies don't pass HTTP/2's pings on, so a quiet call gets an empty message. */
 const framing: Framing = { keepAlive: '\0'.repeat(messageHeadBytes), failure: () => '' }
@@ -97,15 +97,17 @@ export class GrpcCall extends OpenCall {
   }
 
   protected override refuse(thrown: StreamBusError): void {
+    const isCutOff = this.services.context.cluster.leaders?.minority !== undefined
+    // Without a majority, this broker may not have heard of a topic.
+    let error = isCutOff ? StreamBusError.from(asTemporary(thrown)) : thrown
     const remedy = 'Check the name with `grpcurl list`. A newer client may need a newer broker.'
-    const error = thrown.name === 'UNKNOWN_ROUTE' ? new StreamBusError(thrown.name, thrown.message, { remedy }) : thrown
+    if (error.name === 'UNKNOWN_ROUTE') error = new StreamBusError(error.name, error.message, { remedy })
     const mayPass = error.retriable || statusOf(error) === 'UNAUTHENTICATED'
     const isSafe = mayPass && (this.reader === undefined || harmless.has(error.name))
     this.exchange.trailers = { ...trailersOf(error), ...(isSafe && { 'streambus-retry': 'safe' }) }
     this.end()
     // Behind a load balancer, only a new connection reaches a broker that has a majority.
-    if (error.retriable && this.services.context.cluster.leaders?.minority !== undefined)
-      this.exchange.connection.retire()
+    if (error.retriable && isCutOff) this.exchange.connection.retire()
   }
 
   /** A call with subscriptions has a queue, which decides when they pause and resume. */

@@ -4,6 +4,8 @@
  */
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf'
 import { ByteReader } from '#core/base/bytes/byte-reader.js'
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { invalid } from '#core/frontend/http/problem.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import type { Operation } from '#core/frontend/operations/operation.js'
@@ -37,6 +39,12 @@ export function unary<Input extends DescMessage, Output extends DescMessage>(
 export function numberOf(name: string, value: bigint | number, most = Number.MAX_SAFE_INTEGER): number {
   if (value >= 0 && value <= most) return Number(value)
   throw invalid(`${name} is ${value}; expected 0 to ${most}`)
+}
+
+/** The client may have heard of new partitions from another broker. */
+export function requireCurrent(call: GrpcCall, { name, partitions }: TopicImage, partitionCount: number): void {
+  if (partitionCount <= partitions.length || call.services.context.cluster.leaders === undefined) return
+  throw new StreamBusError('NOT_LEADER_OR_FOLLOWER', `this broker doesn't know ${name}-${partitionCount - 1} yet`)
 }
 
 /** Runs an operation whose request and answer travel to a group's coordinator in wire format. */

@@ -5,6 +5,7 @@
 import { expect } from 'chai'
 import { connect } from '#src/client/index.js'
 import { type BareCall, failureOf, type GrpcClient } from '../../support/grpc-client.js'
+import { JsonSocket } from '../../support/json-socket.js'
 import type { KafkaFixture } from '../../support/kafka-fixture.js'
 import { until } from '../../support/until.js'
 import { useBroker } from './fixture.js'
@@ -58,6 +59,51 @@ describe('a group member over gRPC', () => {
   it('commits where it starts, before it reads', async () => {
     expect(await (await join({ from: 'latest' })).take('lease')).to.include({ offset: 3 })
     expect(await lag()).to.include({ committedOffset: 3 })
+  })
+
+  it('applies `from` to all partitions of a new topic, but not to those that are added later', async () => {
+    const startsWith = async (partitions: number) => {
+      await grpc.ask('AlterTopic', { name: topic, partitions })
+      await grpc.fill(topic, ['new'], partitions - 1)
+      const call = await join({ from: 'latest' })
+      const leases = await Promise.all(
+        Array.from({ length: partitions }, (_, index) => call.take('lease', (one) => one.partition === index)),
+      )
+      await call.finish()
+      return leases.map(({ offset }) => offset)
+    }
+    expect(await startsWith(2)).to.deep.equal([3, 1])
+    expect(await startsWith(3)).to.deep.equal([3, 1, 0])
+  })
+
+  it('skips the records that our own client has finished ahead of its offset, and so does the next member', async () => {
+    const socket = await JsonSocket.open(`127.0.0.1:${fixture.broker.port}`)
+    await socket.ask({
+      op: 'commitOffsets',
+      group: topic,
+      topic,
+      partition: 0,
+      offset: 0,
+      metadata: '{"ahead":"Ag=="}',
+    })
+    socket.close()
+    for (const expected of [['a', 'b'], ['b']]) {
+      const call = await join()
+      expect((await leased(call)).records.map(({ value }) => value)).to.deep.equal(expected)
+      await call.send({ ack: { lease: 1, nextOffset: 1 } }).finish()
+    }
+  })
+
+  it('lets a transform go on when its topic is deleted under it', async () => {
+    const call = await join()
+    const { id } = await leased(call)
+    const producer = await grpc.ask('InitTransactions', { transactionalId: topic })
+    // The member must not hear of the deletion first.
+    for (const served of fixture.broker['gateway']!['grpc']!.api!['calls']) served.groupChanged = () => undefined
+    await grpc.ask('DeleteTopic', { name: topic })
+    expect(await failureOf(call.send({ enlist: { ...producer, lease: id, nextOffset: 1 } }).ended)).to.include({
+      status: 14,
+    })
   })
 
   it('hands a partition over at the offset of its release', async () => {

@@ -484,7 +484,7 @@ type ProduceResponse struct {
 	// 0: no news.
 	PartitionCount uint32 `protobuf:"varint,4,opt,name=partition_count,json=partitionCount,proto3" json:"partition_count,omitempty"`
 	// An append of this size always fits. Count keys, values and headers, 32 bytes more for each record, and 10 for each
-	// header. 0: no news.
+	// header. It may have up to 10,000 records, with 50,000 headers in all. 0: no news.
 	MaxAppendBytes uint32 `protobuf:"varint,5,opt,name=max_append_bytes,json=maxAppendBytes,proto3" json:"max_append_bytes,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -3905,7 +3905,7 @@ type ConsumeRequest_Join struct {
 	MemberId string `protobuf:"bytes,3,opt,name=member_id,json=memberId,proto3" json:"member_id,omitempty"`
 	// A name that survives restarts of the program. A newer member with this name replaces the older one.
 	InstanceId string `protobuf:"bytes,4,opt,name=instance_id,json=instanceId,proto3" json:"instance_id,omitempty"`
-	// For partitions without a committed offset: `latest`, `-15m` or a time. Empty: the oldest record.
+	// For topics that the group has never read: `latest`, `-15m` or a time. Empty: the oldest record.
 	From   string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
 	Filter string `protobuf:"bytes,6,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Records without an Ack, shared among your leases. Each may have one delivery in any case. 0: 8 MiB.

@@ -44,7 +44,7 @@ pub async fn run(shared: Arc<Shared>, leave: CancellationToken) -> Result<()> {
 }
 
 async fn serve(shared: &Shared, retry: &mut Retry, leave: &CancellationToken) -> Result<()> {
-    let (mut responses, period) = join(shared, retry).await?;
+    let (mut responses, period) = join(shared, retry, leave).await?;
     let mut heartbeats = interval(period);
     heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut heard_at = Instant::now();
@@ -68,8 +68,14 @@ async fn serve(shared: &Shared, retry: &mut Retry, leave: &CancellationToken) ->
 }
 
 /// Returns the call, and the time between heartbeats.
-async fn join(shared: &Shared, retry: &mut Retry) -> Result<(Responses<ConsumeRequest>, Duration)> {
+async fn join(
+    shared: &Shared,
+    retry: &mut Retry,
+    leave: &CancellationToken,
+) -> Result<(Responses<ConsumeRequest>, Duration)> {
     let (requests, body) = Body::streaming(&lock(&shared.member).join(&shared.join));
+    // Closing our side of a silent call would make the member leave, although it goes on at another broker.
+    requests.hold_open(leave.clone());
     let mut responses = timeout(JOIN_TIMEOUT, retry.start(body)).await.map_err(|_| silent(JOIN_TIMEOUT))??;
     loop {
         let response = timeout(JOIN_TIMEOUT, responses.require()).await.map_err(|_| silent(JOIN_TIMEOUT))??;

@@ -31,6 +31,7 @@ struct Waiting {
     pending: Pending,
     partition: Option<u32>,
     encoded_bytes: usize,
+    accepted_at: Instant,
 }
 
 /// The latest that the broker has reported.
@@ -95,7 +96,12 @@ impl Queue {
         self.size_bytes += pending.size_bytes;
         self.accepted += 1;
         let encoded_bytes = self.encoded.len() - position;
-        self.waiting.push_back(Waiting { pending, partition: record.partition, encoded_bytes });
+        self.waiting.push_back(Waiting {
+            pending,
+            partition: record.partition,
+            encoded_bytes,
+            accepted_at: Instant::now(),
+        });
         if size_before == 0 || (size_before < self.full_bytes && self.size_bytes >= self.full_bytes) {
             self.wake.notify_one();
         }
@@ -125,6 +131,7 @@ impl Queue {
     }
 
     fn take(&mut self, count: usize, partition_count: u32) -> Append {
+        let deadline = self.waiting[0].accepted_at + WRITE_TIMEOUT;
         let mut encoded_bytes = 0;
         let records = self.waiting.drain(..count).map(|record| {
             encoded_bytes += record.encoded_bytes;
@@ -139,7 +146,7 @@ impl Queue {
         prost::encode_length_delimiter(head.len() + encoded_bytes, &mut prefix).expect("a Vec grows");
         let request = [&prefix, &head, &self.encoded[..encoded_bytes]].concat().into();
         self.encoded.advance(encoded_bytes);
-        Append { number, request, records, doubtful: false, deadline: Instant::now() + WRITE_TIMEOUT }
+        Append { number, request, records, doubtful: false, deadline }
     }
 
     /// Completes when the records so far are answered.
@@ -155,5 +162,22 @@ impl Drop for Queue {
         if count > 0 {
             tracing::error!(count, "records may be lost; await Client::close before the runtime shuts down");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Record;
+    use crate::trace::Tracer;
+
+    #[test]
+    fn the_time_in_the_queue_counts_towards_the_deadline() {
+        let mut queue = Queue::new(watch::channel(1).1, Arc::default());
+        let span = Tracer::global().send("orders", &mut Record::new("tea"));
+        let pending = Pending { size_bytes: 1, answer: oneshot::channel().0, report: Report::Caller, span };
+        queue.push(&proto::Record::default(), pending);
+        let latest = Instant::now() + WRITE_TIMEOUT;
+        assert!(queue.take(1, 1).deadline <= latest);
     }
 }

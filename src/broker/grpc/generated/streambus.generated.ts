@@ -321,7 +321,7 @@ export type ProduceResponse = Message<"streambus.v1.ProduceResponse"> & {
 
   /**
    * An append of this size always fits. Count keys, values and headers, 32 bytes more for each record, and 10 for each
-   * header. 0: no news.
+   * header. It may have up to 10,000 records, with 50,000 headers in all. 0: no news.
    *
    * @generated from field: uint32 max_append_bytes = 5;
    */
@@ -652,7 +652,7 @@ export type ConsumeRequest_Join = Message<"streambus.v1.ConsumeRequest.Join"> & 
   instanceId: string;
 
   /**
-   * For partitions without a committed offset: `latest`, `-15m` or a time. Empty: the oldest record.
+   * For topics that the group has never read: `latest`, `-15m` or a time. Empty: the oldest record.
    *
    * @generated from field: string from = 5;
    */

@@ -6,7 +6,6 @@ import type { MessageInitShape } from '@bufbuild/protobuf'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
 import { invalid } from '#core/frontend/http/problem.js'
-import { placesOf, readStart } from '#core/frontend/http/records/partition-ranges.js'
 import { run } from '#core/frontend/http/run-operation.js'
 import * as groups from '#core/frontend/operations/groups.js'
 import { commitInTransaction } from '#core/frontend/operations/transactions.js'
@@ -24,6 +23,7 @@ import type { GrpcCall } from '../grpc-call.js'
 import { askGroup } from '../method.js'
 import { identityOf } from '../methods/transactions.js'
 import { Deliveries } from '../records/deliveries.js'
+import { asTemporary } from '../status.js'
 import type { DeadLetters } from './dead-letters.js'
 import { HostedMember } from './hosted-member.js'
 import { LeaseFeed, type LeaseOwner } from './lease-feed.js'
@@ -37,6 +37,7 @@ import type {
   RequestOf,
   ResponseOf,
 } from './member-host.js'
+import { StartFinder } from './start-finder.js'
 
 type Response = NonNullable<MessageInitShape<typeof ConsumeResponseSchema>['kind']>
 
@@ -59,12 +60,14 @@ export class CallHost implements MemberHost, LeaseOwner {
   private readonly join: ConsumeRequest_Join
   private readonly letters: DeadLetters | undefined
   private readonly feeds = new Map<number, LeaseFeed>()
+  private readonly starts: StartFinder
   private isEnlisting = false
 
   constructor(call: GrpcCall, join: ConsumeRequest_Join, options: MemberOptions, letters: DeadLetters | undefined) {
     this.call = call
     this.join = join
     this.letters = letters
+    this.starts = new StartFinder(call, join.group)
     this.deliveries = new Deliveries(call)
     this.storeLetter = letters && ((failure, done) => this.settle(this.storeAndWarn(letters, failure), done))
     this.member = new HostedMember(this, options)
@@ -152,11 +155,7 @@ export class CallHost implements MemberHost, LeaseOwner {
   findStart(place: GroupPartition, done: Done<number>): void {
     const topic = this.topicOf(place)!
     const from = (topic.name !== this.letters?.topic && this.join.from) || 'earliest'
-    const found = placesOf(this.call, topic, [place.partition], readStart(this.call, topic, 'from', from))
-    this.settle(
-      found.then(([start]) => start!.offset),
-      done,
-    )
+    this.settle(this.starts.find(topic, place.partition, from), done)
   }
 
   joined(memberId: string, heartbeatMs: number): void {
@@ -200,7 +199,7 @@ export class CallHost implements MemberHost, LeaseOwner {
 
   end(error?: StreamBusError): void {
     if (error === undefined) this.call.end()
-    else this.call.fail(error)
+    else this.call.fail(asTemporary(error))
   }
 
   // ---- for the feeds

@@ -8,7 +8,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { backoffMs } from '#core/client/backoff.js'
 import type { GroupPartition, OffsetToCommit, SyncGroupResponse } from '#core/wire/protocol/codecs.generated.js'
-import { metadataOf } from '#src/client/processing/offset-metadata.js'
+import { finishedAhead, metadataOf } from '#src/client/processing/offset-metadata.js'
 import type { Done, Failure, Lease, MemberHost, MemberOptions } from './member-host.js'
 
 export interface HeldPartition extends GroupPartition {
@@ -19,7 +19,8 @@ export interface HeldPartition extends GroupPartition {
   leaseId: number
   /** Everything below it is finished. -1 until the start is known. */
   position: number
-  metadata: string
+  ahead: Lease['ahead']
+  stopReason?: string
   stored: { readonly offset: number; readonly metadata: string }
   failure?: Failure & { readonly isFinal: boolean }
   isRevoked: boolean
@@ -31,8 +32,13 @@ const retryMs = 500
 /** So many fit into one request, however long the group's name is. */
 const offsetsPerCommit = 200
 const keyOf = ({ topicId, partition }: GroupPartition): string => `${topicId} ${partition}`
-const isStored = ({ position, metadata, stored }: HeldPartition): boolean =>
-  position === stored.offset && metadata === stored.metadata
+const isStored = (held: HeldPartition): boolean =>
+  held.position === held.stored.offset && textOf(held) === held.stored.metadata
+
+function textOf({ position, ahead, stopReason }: Pick<HeldPartition, 'position' | 'ahead' | 'stopReason'>): string {
+  const stillAhead = ahead.size === 0 ? ahead : new Set([...ahead].filter((offset) => offset > position))
+  return metadataOf(position, stillAhead, stopReason)
+}
 
 export class HeldPartitions {
   /** The member's epoch in the last sync. */
@@ -87,6 +93,7 @@ export class HeldPartitions {
     if (held === undefined) return
     this.host.revoke(leaseId)
     held.position = offset
+    held.ahead = new Set()
     this.wait(held, 0)
   }
 
@@ -101,8 +108,8 @@ export class HeldPartitions {
     const [kept, leaving] = [new Set(assigned.map(keyOf)), new Set(revoked.map(keyOf))]
     let isComplete = true
     this.epoch = memberEpoch
-    for (const one of assigned) this.adopt(one, one.offset)
-    for (const one of revoked) this.adopt(one, -1).isRevoked = true
+    for (const one of assigned) this.adopt(one, one.offset, one.metadata)
+    for (const one of revoked) this.adopt(one, -1, '').isRevoked = true
     for (const [key, held] of this.byKey) {
       if ((held.isRevoked ? leaving : kept).has(key)) continue
       // It went and came back. Its offset is final only in the answer to a sync that doesn't list it.
@@ -141,13 +148,10 @@ export class HeldPartitions {
   uncommitted(): { offsets: OffsetToCommit[]; goesBack: boolean } {
     const back = this.all.filter(({ position, stored }) => position < stored.offset)
     const due = (back.length > 0 ? back : this.all.filter((held) => !isStored(held))).slice(0, offsetsPerCommit)
-    const offsets = due.map(({ topicId, partition, position, metadata }) => ({
-      topicId,
-      partition,
-      offset: position,
-      leaderEpoch: -1,
-      metadata,
-    }))
+    const offsets = due.map((held) => {
+      const { topicId, partition, position: offset } = held
+      return { topicId, partition, offset, leaderEpoch: -1, metadata: textOf(held) }
+    })
     return { offsets, goesBack: back.length > 0 }
   }
 
@@ -170,8 +174,9 @@ export class HeldPartitions {
     return held.state === 'released' && held.askedEpoch === this.epoch && isStored(held)
   }
 
-  private adopt({ topicId, partition }: GroupPartition, offset: number): HeldPartition {
+  private adopt({ topicId, partition }: GroupPartition, offset: number, metadata: string): HeldPartition {
     const key = keyOf({ topicId, partition })
+    const ahead = metadata === '' ? new Set<number>() : finishedAhead(offset, metadata)
     const held = this.byKey.get(key) ?? {
       topicId,
       partition,
@@ -180,8 +185,8 @@ export class HeldPartitions {
       dueMs: 0,
       leaseId: 0,
       position: Math.max(offset, this.finished.get(key) || -1),
-      metadata: '',
-      stored: { offset: Math.max(offset, -1), metadata: '' },
+      ahead,
+      stored: { offset: Math.max(offset, -1), metadata: textOf({ position: offset, ahead }) },
       isRevoked: false,
       askedEpoch: -1,
     }
@@ -220,7 +225,7 @@ export class HeldPartitions {
   private giveUp(held: HeldPartition, failure: Failure): void {
     const stop = (reason: string): void => {
       held.state = 'stopped'
-      held.metadata = metadataOf(held.position, new Set(), reason)
+      held.stopReason = reason
       this.host.stopped({ ...failure, reason })
     }
     if (this.host.storeLetter === undefined) return stop(failure.reason)
@@ -255,7 +260,14 @@ export class HeldPartitions {
   private grant(held: HeldPartition): Lease {
     const { topicId, partition, position, failure } = held
     const attempt = failure?.offset === position ? failure.attempts + 1 : 1
-    const lease = { id: ++this.lastLeaseId, topicId, partition, offset: Math.max(position, 0), attempt }
+    const lease = {
+      id: ++this.lastLeaseId,
+      topicId,
+      partition,
+      offset: Math.max(position, 0),
+      attempt,
+      ahead: held.ahead,
+    }
     held.state = 'leased'
     held.leaseId = lease.id
     this.byLease.set(lease.id, held)

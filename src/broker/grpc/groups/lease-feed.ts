@@ -28,6 +28,7 @@ export class LeaseFeed implements Feed {
   readonly partition: number
   readonly filter: string
   readonly select: Feed['select']
+  readonly skipped: Feed['skipped']
   readonly lease: number
   readonly untilOffset = Number.POSITIVE_INFINITY
   nextOffset: number
@@ -41,6 +42,7 @@ export class LeaseFeed implements Feed {
     this.topic = topic
     this.filter = filter
     this.select = select
+    this.skipped = lease.ahead.size > 0 ? lease.ahead : undefined
     this.partition = lease.partition
     this.lease = lease.id
     this.nextOffset = lease.offset

@@ -26,6 +26,8 @@ export interface Lease extends GroupPartition {
   readonly id: number
   readonly offset: number
   readonly attempt: number
+  /** Later offsets that an earlier member has already finished. */
+  readonly ahead: ReadonlySet<number>
 }
 
 export interface Failure extends GroupPartition {

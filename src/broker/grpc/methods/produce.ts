@@ -21,7 +21,7 @@ import {
   SendResponseSchema,
 } from '../generated/streambus.generated.js'
 import type { GrpcCall } from '../grpc-call.js'
-import { method, numberOf } from '../method.js'
+import { method, numberOf, requireCurrent } from '../method.js'
 import { decode } from '../records/decode.js'
 import { type Append, parseAppend, parseSend } from '../records/parse-records.js'
 import { BatchSender, type SplitBatch, SplitRecords } from '../records/split-records.js'
@@ -134,6 +134,7 @@ class Appender {
     const topic = call.services.topicNamed(call, this.topicName)
     if (append.partitionCount === 0)
       throw invalid(`partition_count is 0; send the ${topic.partitions.length} that you received`)
+    requireCurrent(call, topic, append.partitionCount)
     const split = new SplitRecords(call, topic, message, append)
     const [marks, oldest] = [new Map<number, number>(), new Set<SplitBatch>()]
     for (const batch of split.batches) {

@@ -14,7 +14,7 @@ import {
   SubscribeResponseSchema,
 } from '../generated/streambus.generated.js'
 import type { GrpcCall } from '../grpc-call.js'
-import { method, numberOf } from '../method.js'
+import { method, numberOf, requireCurrent } from '../method.js'
 import { decode } from '../records/decode.js'
 import { Deliveries, type Feed } from '../records/deliveries.js'
 import { asTemporary } from '../status.js'
@@ -84,7 +84,10 @@ export function startOf(call: GrpcCall, topic: TopicImage, start: Start | undefi
     const remedy = 'The topic was deleted and created again. Start without these offsets.'
     throw new StreamBusError('UNKNOWN_TOPIC_ID', `the offsets belong to another topic called ${topic.name}`, { remedy })
   }
-  for (const partition in next) call.services.partitionNamed(call, topic.name, Number(partition))
+  for (const partition of Object.keys(next).map(Number)) {
+    if (topicId !== '') requireCurrent(call, topic, partition + 1)
+    call.services.partitionNamed(call, topic.name, partition)
+  }
   return {
     offsets: Object.fromEntries(Object.entries(next).map(([one, offset]) => [one, numberOf('an offset', offset)])),
   }

@@ -31,6 +31,7 @@ export interface Feed {
   nextOffset: number
   /** Records from here on are left out. */
   readonly untilOffset: number
+  readonly skipped?: ReadonlySet<number> | undefined
   /** For a topic of dead letters. Records for which it returns undefined are left out. */
   readonly select?: ((record: RecordReader) => SentBack | undefined) | undefined
   /** How much more the client may get before it acknowledges. Call `resume` when that has grown. */
@@ -241,10 +242,14 @@ export class Deliveries implements Receiver {
 }
 
 /** Adds records from the reader's current one on. Returns true if it has stopped at one that doesn't fit. */
-function fill(writer: DeliveryWriter, reader: RecordReader, { nextOffset, untilOffset, select }: Feed): boolean {
+function fill(
+  writer: DeliveryWriter,
+  reader: RecordReader,
+  { nextOffset, untilOffset, skipped, select }: Feed,
+): boolean {
   const from = memoryOf(reader.bytes)
   do {
-    if (reader.offset < nextOffset || reader.offset >= untilOffset) continue
+    if (reader.offset < nextOffset || reader.offset >= untilOffset || skipped?.has(reader.offset)) continue
     const sentBack = select?.(reader)
     if ((select === undefined || sentBack !== undefined) && !writer.add(reader, from, sentBack)) return true
   } while (reader.next())
