@@ -111,8 +111,8 @@ func checkHealth(ctx context.Context, channel *grpc.ClientConn) error {
 
 func connectError(causes string) error {
 	name := "NETWORK_EXCEPTION"
-	remedy := "Check that the broker runs, and use its gRPC port: usually 10400, not 9400. If it has TLS, use " +
-		"https://, and WithClientCertificate if it requires one."
+	remedy := "Check that the broker runs with --grpc-port, and use that port: usually 10400, not 9400. " +
+		"If it has TLS, use https://, and WithClientCertificate if it requires one."
 	if strings.Contains(causes, "tls:") || strings.Contains(causes, "handshake failed") {
 		name = "TLS_HANDSHAKE_FAILED"
 		remedy = "Use TLS only if the broker has it. Trust its authority with WithCAFile, and use " +

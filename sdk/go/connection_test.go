@@ -29,7 +29,7 @@ func TestConnectExplainsFailures(t *testing.T) {
 	cluster, err := f.Admin().DescribeCluster(ctx)
 	is(t, err, nil)
 	mainPort := cluster.Brokers[0]
-	is(t, errorOf(Connect(ctx, mainPort)), ErrNetwork, mainPort, "gRPC port")
+	is(t, errorOf(Connect(ctx, mainPort)), ErrNetwork, mainPort, "--grpc-port")
 	is(t, errorOf(Connect(ctx, "https://"+server(t))), &Error{Name: "TLS_HANDSHAKE_FAILED"}, server(t))
 	is(t, errorOf(Connect(ctx, server(t), WithToken("Bearer x"))), ErrUsage, "spaces")
 	is(t, errorOf(Connect(ctx, server(t), WithCAFile("missing.pem"))), os.ErrNotExist, "missing.pem")

@@ -14,6 +14,9 @@ import (
 	pb "streambus.example/streambus.git/sdk/go/internal/streambusv1"
 )
 
+// Waiting deliveries are joined until they have this many records, so that they can share a transaction.
+const fullDeliveryRecords = 1000
+
 // A lease is the member's right to read one partition. It has a goroutine of its own.
 type lease struct {
 	call  *consumeCall
@@ -45,10 +48,16 @@ func newLease(call *consumeCall, grant *pb.ConsumeResponse_Lease) *lease {
 func (l *lease) push(delivery *pb.Delivery) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.ctx.Err() == nil {
-		l.deliveries = append(l.deliveries, delivery)
-		notify(l.wake, struct{}{})
+	if l.ctx.Err() != nil {
+		return
 	}
+	if n := len(l.deliveries); n > 0 && len(l.deliveries[n-1].Records) < fullDeliveryRecords {
+		last := l.deliveries[n-1]
+		last.Records, last.NextOffset = append(last.Records, delivery.Records...), delivery.NextOffset
+	} else {
+		l.deliveries = append(l.deliveries, delivery)
+	}
+	notify(l.wake, struct{}{})
 }
 
 func (l *lease) take() []*pb.Delivery {
@@ -105,6 +114,9 @@ func (l *lease) nack(record *pb.Record, err error) *pb.ConsumeRequest_Nack {
 	if l.call.member.ctx.Err() != nil {
 		return nil
 	}
+	m := l.call.member
+	m.conn.logger.WarnContext(m.ctx, "streambus: a record has failed", "group", m.join.Group,
+		"topic", l.grant.Topic, "partition", l.grant.Partition, "offset", record.Offset, "error", err)
 	_, permanent := errors.AsType[permanentError](err)
 	reason := strings.ToValidUTF8(fmt.Sprintf("%.1000s", fmt.Sprint(err)), "?")
 	return &pb.ConsumeRequest_Nack{Lease: l.grant.Id, Offset: record.Offset, Reason: reason, Permanent: permanent}

@@ -106,3 +106,18 @@ export async function frozenConnection(sdk: Sdk): Promise<void> {
   expect(await memberIds(), 'the member keeps its place').to.deep.equal(before)
   await expectProcessed(stage, consumer, 'workers')
 }
+
+/** With a transaction for each delivery, a transform would fall behind records that arrive one by one. */
+export async function transformBacklog(sdk: Sdk): Promise<void> {
+  const stage = await Stage.broker(1)
+  const proxy = await stage.proxy(0, () => ({}))
+  const transformer = sdk.drive(`transform ${proxy.address} copiers tasks dead results copier`)
+  await stage.writeNumbers(1)
+  await untilCommitted(stage, transformer, 'copiers', 1)
+  proxy.freeze()
+  while (stage.written < 200) await stage.writeNumbers(1)
+  proxy.thaw()
+  await expectCopiedOnce(stage, transformer, 'copiers')
+  // Each transaction takes one more offset, for its marker.
+  expect((await stage.read('results')).at(-1)!.offset - stage.written, 'transactions').to.be.below(50)
+}

@@ -11,6 +11,7 @@ import {
   killedBroker,
   produceThroughCuts,
   subscribeThroughCuts,
+  transformBacklog,
   transformThroughCuts,
 } from './outages.js'
 import { rebalance } from './rebalance.js'
@@ -22,6 +23,7 @@ const scenarios = {
   'subscribes without a gap or a repeat through cut connections': subscribeThroughCuts,
   'consumes every record through cut connections': consumeThroughCuts,
   'transforms exactly once through cut connections': transformThroughCuts,
+  'transforms waiting deliveries together': transformBacklog,
   'keeps these guarantees when its broker is killed': killedBroker,
   'keeps its place in the group when its connection freezes': frozenConnection,
   'hands partitions over in a rebalance, without a repeat or two owners': rebalance,

@@ -63,6 +63,8 @@ for (const { title, from, to } of pairs) {
       // The sixth span stores the dead letter.
       const attempts = (await collector.spansOf(poison!.traceId, 6)).filter(({ kind }) => kind === 'Consumer')
       expect(attempts.map(({ status }) => status)).to.deep.equal(['Error', 'Error', 'Error'])
+      // An error's text may quote the record.
+      for (const span of attempts) expect(span).to.include({ statusText: '', eventCount: 0 })
       for (const { attributes } of attempts) expect(attributes['error.type']).to.be.a('string')
     })
   })

@@ -12,6 +12,8 @@ export interface SeenSpan {
   readonly name: string
   readonly kind: 'Internal' | 'Server' | 'Client' | 'Producer' | 'Consumer'
   readonly status: 'Unset' | 'Ok' | 'Error'
+  readonly statusText: string
+  readonly eventCount: number
   readonly traceId: string
   readonly spanId: string
   /** Empty for a root span. */

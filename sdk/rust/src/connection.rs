@@ -94,7 +94,7 @@ async fn first_serving(endpoints: &[Endpoint]) -> Result<(usize, Channel)> {
         }
         false => ("NETWORK_EXCEPTION", "that the broker is running, and whether it needs TLS or a client certificate"),
     };
-    let remedy = format!("Check {check}. Use its gRPC port, which is usually 10400 and not 9400.");
+    let remedy = format!("Check {check}. Use its --grpc-port, which is usually 10400 and not 9400.");
     Err(Error::new(Code::Unavailable, name, format!("can't connect to {}", causes.join(", ")), &remedy))
 }
 

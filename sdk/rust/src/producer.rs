@@ -88,7 +88,7 @@ impl Producer {
     async fn accept(&self, topic: &str, mut record: Record, report: Report) -> Result<Receipt> {
         let span = self.0.connection.tracer.send(topic, &mut record);
         let refuse = |error: Error| {
-            span.fail(error.name(), &error);
+            span.fail(error.name());
             self.0.fail_transaction(&error);
             error
         };

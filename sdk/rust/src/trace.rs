@@ -1,7 +1,6 @@
 //! OpenTelemetry spans, and the trace context in headers and metadata.
 
 use std::collections::HashMap;
-use std::fmt::Display;
 
 use opentelemetry::global::{self, BoxedTracer};
 use opentelemetry::propagation::Extractor;
@@ -102,10 +101,11 @@ impl Span {
         }
     }
 
-    pub fn fail(&self, name: &str, error: &dyn Display) {
+    /// An error's text may quote the record, so it is left out.
+    pub fn fail(&self, name: &str) {
         if let Some(context) = &self.0 {
             context.span().set_attribute(KeyValue::new("error.type", name.to_owned()));
-            context.span().set_status(Status::error(error.to_string()));
+            context.span().set_status(Status::error(""));
         }
     }
 }

@@ -1,7 +1,5 @@
 //! Stands in for `trace.rs` without the feature `opentelemetry`.
 
-use std::fmt::Display;
-
 use tonic::metadata::MetadataMap;
 
 use crate::{Place, Received, Record};
@@ -33,5 +31,5 @@ impl Span {
 
     pub fn stored(self, _: Place) {}
 
-    pub fn fail(&self, _: &str, _: &dyn Display) {}
+    pub fn fail(&self, _: &str) {}
 }

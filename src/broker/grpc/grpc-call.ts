@@ -21,6 +21,11 @@ import { asTemporary, statusOf, trailersOf } from './status.js'
 const framing: Framing = { keepAlive: '\0'.repeat(messageHeadBytes), failure: () => '' }
 /** These are only raised before a request takes effect. */
 const harmless: ReadonlySet<ErrorName> = new Set(['KEY_INDEX_BUILDING', 'NOT_CONTROLLER', 'TOPIC_RESTORING'])
+/** The usual remedies of these errors speak of HTTP. */
+const remedies: Partial<Record<ErrorName, string>> = {
+  UNKNOWN_ROUTE: 'Check the name with `grpcurl list`. A newer client may need a newer broker.',
+  AUTHENTICATION_REQUIRED: 'With an SDK, set STREAMBUS_TOKEN. Otherwise send `authorization: Bearer TOKEN`.',
+}
 
 export class GrpcCall extends OpenCall {
   declare readonly exchange: GrpcExchange
@@ -100,8 +105,8 @@ export class GrpcCall extends OpenCall {
     const isCutOff = this.services.context.cluster.leaders?.minority !== undefined
     // Without a majority, this broker may not have heard of a topic.
     let error = isCutOff ? StreamBusError.from(asTemporary(thrown)) : thrown
-    const remedy = 'Check the name with `grpcurl list`. A newer client may need a newer broker.'
-    if (error.name === 'UNKNOWN_ROUTE') error = new StreamBusError(error.name, error.message, { remedy })
+    const remedy = remedies[error.name]
+    if (remedy !== undefined) error = new StreamBusError(error.name, error.message, { remedy })
     const mayPass = error.retriable || statusOf(error) === 'UNAUTHENTICATED'
     const isSafe = mayPass && (this.reader === undefined || harmless.has(error.name))
     this.exchange.trailers = { ...trailersOf(error), ...(isSafe && { 'streambus-retry': 'safe' }) }

@@ -75,6 +75,13 @@ export function asTemporary(thrown: unknown): unknown {
   return isUnknown ? new StreamBusError('NOT_LEADER_OR_FOLLOWER', thrown.message) : thrown
 }
 
+/** A partition only knows that the epoch is stale. The answer to the abort says whether the producer was fenced. */
+export function asAborted(thrown: unknown): unknown {
+  if (!StreamBusError.is(thrown) || thrown.name !== 'INVALID_PRODUCER_EPOCH') return thrown
+  const what = 'the broker has aborted the transaction: at its timeout, for an operator, or for a newer producer'
+  return new StreamBusError('TRANSACTION_ABORTABLE', what)
+}
+
 function percentEncoded(text: string): string {
   let encoded = ''
   for (const character of text.trim()) {

@@ -284,6 +284,6 @@ async function warnIfUnread(invocation: Invocation, client: Client, topic: strin
     .then((described) => described.members)
     .catch(() => [])
   if (members.some(({ partitions }) => partitions.some((one) => one.topic === topic))) return
-  const how = `run({ deadLetters: '${topic}', eachRecord })`
+  const how = `run({ deadLetters: '${topic}', eachRecord }), or an SDK with these dead letters,`
   notice(invocation, `no consumer of group ${group} reads ${topic} now; the next one that uses ${how} gets them`)
 }

@@ -55,6 +55,8 @@ func printSpan(span ptrace.Span, resource map[string]any) {
 		"name":         span.Name(),
 		"kind":         span.Kind().String(),
 		"status":       span.Status().Code().String(),
+		"statusText":   span.Status().Message(),
+		"eventCount":   span.Events().Len(),
 		"traceId":      span.TraceID().String(),
 		"spanId":       span.SpanID().String(),
 		"parentSpanId": span.ParentSpanID().String(),

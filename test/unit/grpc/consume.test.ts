@@ -194,7 +194,7 @@ describe('a group member over gRPC', () => {
   it('refuses an ack of records that it has not delivered, and wrong settings', async () => {
     const call = await join()
     call.send({ ack: { lease: (await leased(call)).id, nextOffset: 4 } })
-    expect((await failureOf(call.ended)).message).to.contain('below 3, not 3')
+    expect((await failureOf(call.ended)).message).to.contain('below 4, but lease 1 has reached 3')
     for (const wrong of [
       { group: '' },
       { topics: [] },

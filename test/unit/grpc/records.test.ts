@@ -149,6 +149,20 @@ describe('gRPC', () => {
     })
   })
 
+  it('reports a write to a transaction that the broker has aborted as ABORTED', async () => {
+    await create()
+    const id = { transactionalId: topic }
+    const producer = await grpc.ask('InitTransactions', id)
+    const call = grpc.open('Produce', { open: { topic, ...producer } }, append(0))
+    await call.take('appended')
+    const client = await connect(fixture.broker.url)
+    const open = async () => (await client.admin().listTransactions(id)).transactions
+    await client.admin().abortTransaction((await open())[0]!)
+    await until(async () => (await open()).length === 0)
+    await client.close()
+    expect(await failureOf(call.send(append(1)).ended)).to.include({ status: 10, name: 'TRANSACTION_ABORTABLE' })
+  })
+
   it('gets, puts and lists keys', async () => {
     await create(2, { 'key.index': 'latest' })
     await until(async () => (await failureOf(grpc.ask('ListKeys', { topic }))).status === 0)

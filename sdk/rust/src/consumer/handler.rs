@@ -61,5 +61,5 @@ where
         let message = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
         Err(format!("the handler panicked: {}", message.unwrap_or("no message")).into())
     });
-    result.inspect_err(|error| span.fail("PROCESSING_FAILED", error))
+    result.inspect_err(|_| span.fail("PROCESSING_FAILED"))
 }

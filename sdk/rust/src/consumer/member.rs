@@ -85,6 +85,18 @@ struct Call {
     enlisting: Option<oneshot::Sender<Option<Problem>>>,
 }
 
+/// Joins waiting deliveries, so that they can share a transaction. The first may be in a handler's hands.
+fn join(deliveries: &mut VecDeque<Delivery>, delivery: Delivery) {
+    const FULL_DELIVERY_RECORDS: usize = 1000;
+    match deliveries.iter_mut().skip(1).next_back() {
+        Some(last) if last.records.len() < FULL_DELIVERY_RECORDS => {
+            last.records.extend(delivery.records);
+            last.next_offset = delivery.next_offset;
+        }
+        _ => deliveries.push_back(delivery),
+    }
+}
+
 fn send(requests: &Option<Requests>, kind: Kind) {
     if let Some(requests) = requests {
         requests.send(ConsumeRequest { kind: Some(kind) }.encode_to_vec());
@@ -147,7 +159,7 @@ impl Member {
         use consume_response::Kind::*;
         match response {
             Lease(lease) => self.add(lease),
-            Delivery(delivery) => self.update(delivery.lease, |lease| lease.deliveries.push_back(delivery)),
+            Delivery(delivery) => self.update(delivery.lease, |lease| join(&mut lease.deliveries, delivery)),
             Revoke(revoke) => self.update(revoke.lease, |lease| lease.revoked = true),
             Enlisted(enlisted) => {
                 if let Some(enlisting) = self.call.enlisting.take() {

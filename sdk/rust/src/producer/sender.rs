@@ -185,6 +185,10 @@ impl Sender {
     }
 
     async fn recover(&mut self, error: Error) {
+        // Closing the client breaks a call that has nothing left to do.
+        if self.shared.closed.is_cancelled() && self.open.is_empty() && self.with_queue(|queue| queue.is_empty()) {
+            return;
+        }
         let recovered = timeout_at(self.deadline(), self.retry.recover(error)).await;
         if let Err(error) = recovered.unwrap_or_else(|_| Err(self.retry.timed_out(WRITE_TIMEOUT))) {
             self.give_up(&error, Vec::new());
@@ -198,7 +202,7 @@ impl Sender {
         let (count, size_bytes) = totals(&records);
         let mut unattended = false;
         for Pending { answer, report, span, .. } in records {
-            span.fail(error.name(), error);
+            span.fail(error.name());
             unattended |= answer.send(Err(error.clone())).is_err() || report == Report::CallerAndFlush;
         }
         if unattended {

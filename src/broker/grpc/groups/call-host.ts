@@ -23,7 +23,7 @@ import type { GrpcCall } from '../grpc-call.js'
 import { askGroup } from '../method.js'
 import { identityOf } from '../methods/transactions.js'
 import { Deliveries } from '../records/deliveries.js'
-import { asTemporary } from '../status.js'
+import { asAborted, asTemporary } from '../status.js'
 import type { DeadLetters } from './dead-letters.js'
 import { HostedMember } from './hosted-member.js'
 import { LeaseFeed, type LeaseOwner } from './lease-feed.js'
@@ -106,7 +106,9 @@ export class CallHost implements MemberHost, LeaseOwner {
     const feed = this.feeds.get(lease)
     if (feed === undefined) return -1
     if (nextOffset <= feed.nextOffset) return Number(nextOffset)
-    throw invalid(`lease ${lease} has delivered the offsets below ${feed.nextOffset}, not ${nextOffset - 1n}`)
+    throw invalid(
+      `the request covers the offsets below ${nextOffset}, but lease ${lease} has reached ${feed.nextOffset}`,
+    )
   }
 
   private enlist({ producer, lease }: ConsumeRequest_Enlist, offset: number): void {
@@ -134,7 +136,7 @@ export class CallHost implements MemberHost, LeaseOwner {
     } catch (error) {
       const { name, message } = StreamBusError.from(error)
       const hasLostIt = ['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH'].includes(name)
-      throw hasLostIt ? new StreamBusError(name, message, { retriable: true }) : error
+      throw hasLostIt ? new StreamBusError(name, message, { retriable: true }) : asAborted(error)
     }
   }
 

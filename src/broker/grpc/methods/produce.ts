@@ -26,7 +26,7 @@ import { decode } from '../records/decode.js'
 import { type Append, parseAppend, parseSend } from '../records/parse-records.js'
 import { BatchSender, type SplitBatch, SplitRecords } from '../records/split-records.js'
 import { appendedMessage } from '../records/write-records.js'
-import { asTemporary } from '../status.js'
+import { asAborted, asTemporary } from '../status.js'
 import { identityOf, producerText } from './transactions.js'
 
 /** A mark is the epoch times this, plus the next sequence. */
@@ -172,7 +172,7 @@ class Appender {
    */
   private failureOf(failed: readonly SplitBatch[], { oldest, marks }: OpenAppend): unknown {
     const other = failed.find(({ error }) => error!.name !== 'OUT_OF_ORDER_SEQUENCE_NUMBER')
-    if (other !== undefined) return asTemporary(other.error)
+    if (other !== undefined) return asTemporary(this.identity.isTransactional ? asAborted(other.error) : other.error)
     const { name, message } = failed[0]!.error!
     const renewed: Record<number, bigint> = {}
     for (const { partitionId } of failed.filter((batch) => oldest.has(batch))) {

@@ -99,7 +99,7 @@ class Connection:
 
     def _unreachable(self, causes: str) -> UnavailableError:
         name = "NETWORK_EXCEPTION"
-        remedy = f"Check that the broker runs, and that this is its gRPC port: usually {DEFAULT_PORT}, not 9400. "
+        remedy = f"Check that the broker runs with --grpc-port, and use that port: usually {DEFAULT_PORT}, not 9400. "
         if not self._credentials:
             remedy += "If it has TLS, use https://."
         elif re.search(r"(ssl|tls) handshake|SSL_|peer name|verification|secur|empty address list", causes, re.I):

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from .member import Member
 
 TURN_SECONDS = 0.1
+FULL_DELIVERY_RECORDS = 1000
 _NO_SPAN = nullcontext()
 
 current_turn: ContextVar["Turn | None"] = ContextVar("streambus_turn", default=None)
@@ -37,6 +38,13 @@ class Lease:
         self.max_turn_records = MAX_INT32
         self.is_revoked = False
         self.is_dropped = False
+
+    def add(self, delivery: pb.Delivery) -> None:
+        """Join waiting deliveries, so that they can share a transaction. The first may be in a handler's hands."""
+        if len(self.deliveries) > 1 and len(self.deliveries[-1].records) < FULL_DELIVERY_RECORDS:
+            self.deliveries[-1].MergeFrom(delivery)
+        else:
+            self.deliveries.append(delivery)
 
     def acknowledge(self) -> None:
         self._acked_offset = self.next_offset

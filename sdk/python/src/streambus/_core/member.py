@@ -213,7 +213,7 @@ class Member:
             case "lease":
                 self._leases[response.lease.id] = Lease(response.lease, call)
             case "delivery" if lease := self._leases.get(response.delivery.lease):
-                lease.deliveries.append(response.delivery)
+                lease.add(response.delivery)
                 self._queue[lease] = None
             case "revoke" if lease := self._leases.get(response.revoke.lease):
                 lease.is_revoked = True

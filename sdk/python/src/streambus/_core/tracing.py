@@ -46,7 +46,7 @@ def end_send(span: Span, outcome: Place | StreamBusError) -> None:
         span.set_attributes(_place(outcome))
     else:
         span.set_attribute("error.type", outcome.name)
-        span.set_status(trace.StatusCode.ERROR, str(outcome))
+        span.set_status(trace.StatusCode.ERROR)
     span.end()
 
 
@@ -56,12 +56,15 @@ def processing(tracer: Tracer, group: str, record: Record) -> Iterator[None]:
     attributes = {**_attributes("process", record.topic), **_place(record), "messaging.consumer.group.name": group}
     token = context.attach(propagate.extract(headers, context.Context()))
     try:
-        with tracer.start_as_current_span(f"process {record.topic}", None, SpanKind.CONSUMER, attributes) as span:
+        span = tracer.start_span(f"process {record.topic}", None, SpanKind.CONSUMER, attributes)
+        # An exception's text may quote the record, so it is left out.
+        with trace.use_span(span, end_on_exit=True, record_exception=False, set_status_on_exception=False):
             try:
                 yield
             except Exception as error:
                 name = error.name if isinstance(error, StreamBusError) else type(error).__qualname__
                 span.set_attribute("error.type", name)
+                span.set_status(trace.StatusCode.ERROR)
                 raise
     finally:
         context.detach(token)

@@ -95,6 +95,8 @@ class Client(Sender):
             buffer_bytes: How much the broker sends ahead of the handlers.
         """
         retry = retry or Retry()
+        if not isinstance(retry, Retry):
+            raise usage(f"retry is {retry!r}", "Pass streambus.Retry(attempts=3), for example.")
         join = pb.ConsumeRequest.Join(
             group=group,
             topics=[topics] if isinstance(topics, str) else topics,

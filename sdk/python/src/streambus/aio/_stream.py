@@ -74,6 +74,8 @@ class Stream:
 
     def read(self, offset: str | None = None, *, live: bool = False) -> Reader[Chunk]:
         """Read from the beginning, from `now`, or from a `next_offset`. With `live`, go on until it is closed."""
+        if not isinstance(offset, str | None):
+            raise usage(f"offset is {offset!r}", "Pass the next_offset of a chunk, which is a string.")
         return Reader(self._chunks(pb.ReadStreamRequest(name=self._name, offset=offset, live=live)))
 
     async def describe(self) -> StreamInfo:

@@ -81,7 +81,7 @@ final class Connection {
         last.code(),
         last.name(),
         causes + "\n ",
-        "Use the gRPC port, which is usually 10400 rather than 9400. " + tls,
+        "Use the broker's --grpc-port, which is usually 10400 rather than 9400. " + tls,
         last.getCause());
   }
 

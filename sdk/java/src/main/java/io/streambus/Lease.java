@@ -15,6 +15,8 @@ import java.util.Map;
 final class Lease {
   record Partition(String topicId, int index) {}
 
+  private static final int FULL_DELIVERY_RECORDS = 1000;
+
   final ConsumeResponse.Lease grant;
   final Partition partition;
   final Deque<Delivery> deliveries = new ArrayDeque<>();
@@ -38,6 +40,18 @@ final class Lease {
     this.finished = finished;
     partition = new Partition(grant.getTopicId(), grant.getPartition());
     nextOffset = grant.getOffset();
+  }
+
+  /** Joins waiting deliveries, so that they can share a transaction. */
+  Delivery nextDelivery() {
+    if (finishedCount == 0 && deliveries.size() > 1) {
+      Delivery.Builder joined = deliveries.remove().toBuilder();
+      while (!deliveries.isEmpty() && joined.getRecordsCount() < FULL_DELIVERY_RECORDS) {
+        joined.mergeFrom(deliveries.remove());
+      }
+      deliveries.addFirst(joined.build());
+    }
+    return deliveries.getFirst();
   }
 
   void advance(long offset) {

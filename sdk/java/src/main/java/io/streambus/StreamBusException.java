@@ -111,8 +111,9 @@ public final class StreamBusException extends RuntimeException {
   }
 
   static StreamBusException of(Problem problem) {
+    String what = problem.getMessage().replaceFirst("\\.?\\z", ".");
     return new StreamBusException(
-        Status.Code.ABORTED, problem.getName(), problem.getMessage(), problem.getRemedy(), null);
+        Status.Code.ABORTED, problem.getName(), what, problem.getRemedy(), null);
   }
 
   static StreamBusException unavailable(String what, @Nullable Throwable cause) {

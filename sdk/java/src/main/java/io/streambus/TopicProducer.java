@@ -191,6 +191,7 @@ final class TopicProducer {
     if (!retry.prepare(source.route, error)) {
       ifCurrent(source, () -> fail(error));
     } else if (ifCurrent(source, () -> opened = false)) {
+      retry.log("The producer of " + topic, error);
       connection.workers.schedule(retry.nextDelayMs(), () -> ifCurrent(source, this::connect));
     }
   }

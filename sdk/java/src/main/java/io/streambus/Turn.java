@@ -28,7 +28,7 @@ final class Turn {
   Turn(Member member, Lease lease) {
     this.member = member;
     this.lease = lease;
-    delivery = lease.deliveries.getFirst();
+    delivery = lease.nextDelivery();
     firstIndex = lease.finishedCount;
     nextIndex = firstIndex;
   }
