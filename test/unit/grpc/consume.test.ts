@@ -76,7 +76,7 @@ describe('a group member over gRPC', () => {
     expect(await startsWith(3)).to.deep.equal([3, 1, 0])
   })
 
-  it('skips the records that our own client has finished ahead of its offset, and so does the next member', async () => {
+  it('skips what our own client has finished ahead of its offset, and so does the next member', async () => {
     const socket = await JsonSocket.open(`127.0.0.1:${fixture.broker.port}`)
     await socket.ask({
       op: 'commitOffsets',
