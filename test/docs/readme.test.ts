@@ -94,7 +94,7 @@ describe('what the pages print', () => {
   it('npm start shows the screen of the README, line by line', () => {
     const printed = readFileSync('docs/images/quick-start.txt', 'utf8')
     const labels = (text: string) => [...text.matchAll(/^ {2}(\w[\w ]*?) {2,}\S/gm)].map(([, label]) => label)
-    expect(labels(printed)).to.have.lengthOf(5)
+    expect(labels(printed)).to.have.lengthOf(6)
     expect(labels(screen)).to.deep.equal(labels(printed))
   })
 
