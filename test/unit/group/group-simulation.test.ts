@@ -21,7 +21,8 @@ describe('simulation of consumer groups', () => {
   })
 
   it('holds with members that two brokers host at once', () => {
-    for (let seed = 1; seed <= 5; seed++) expect(runGroupHistory(seed, '', 'grpc').steps).to.be.above(0)
+    // In the last, a member gets an event before its first tick.
+    for (const seed of [1, 2, 3, 4, 5, 977]) expect(runGroupHistory(seed, '', 'grpc').steps).to.be.above(0)
   })
 
   it('gives the same history for the same seed', () => {

@@ -45,7 +45,6 @@ export class HostedMember {
 
   /** Call it about ten times a second. Acks are committed at this pace. */
   tick(): void {
-    if (this.memberId === '') this.becomeNew()
     this.advance()
     if (this.state === 'joined') this.commit()
   }
@@ -81,6 +80,7 @@ export class HostedMember {
   }
 
   private advance(): void {
+    if (this.memberId === '') this.becomeNew()
     this.checkSession()
     if (this.state === 'new' && this.isClosing) this.end()
     if (this.state === 'ended' || this.state === 'new') return
