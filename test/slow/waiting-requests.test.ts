@@ -82,15 +82,29 @@ describe('requests that wait for a quota', () => {
     assert.deepEqual((await http(`/v1/topics/${topic}/records?from=earliest`)).match(/stale|kept/g), ['kept'])
   })
 
-  it('do not include a large JSON write whose client closes at once, without a quota', async () => {
+  for (const [requests, records] of [
+    [1, 80_000],
+    [1000, 1],
+  ] as const) {
+    it(`do not include ${requests} JSON writes whose client closes at once, without a quota`, async () => {
+      await lift()
+      const socket = new WebSocket(`ws://${server}`, 'streambus.json.v1')
+      await once(socket, 'open')
+      socket.send(JSON.stringify({ id: 1, op: 'hello', token: root.token }))
+      await once(socket, 'message')
+      const request = JSON.stringify({ op: 'produce', topic, records: Array(records).fill({ value: 1 }) })
+      for (let left = requests; left > 0; left--) socket.send(request)
+      socket.close()
+      await once(socket, 'close')
+      await until(async () => (await end()) === requests * records)
+    })
+  }
+
+  it('keep their order while a long one is read in slices', async () => {
+    await holding({ records: Array(80_000).fill({ value: 1 }) }, { value: 'last' })
     await lift()
-    const socket = new WebSocket(`ws://${server}`, 'streambus.json.v1')
-    await once(socket, 'open')
-    socket.send(JSON.stringify({ id: 1, op: 'hello', token: root.token }))
-    await once(socket, 'message')
-    socket.send(JSON.stringify({ op: 'produce', topic, records: Array(80_000).fill({ value: 1 }) }))
-    socket.close()
-    await until(async () => (await end()) === 80_000)
+    await until(async () => (await end()) === 80_002)
+    assert.match(await http(`/v1/topics/${topic}/records?from=80001`), /last/)
   })
 
   it('lose a right that their user loses after its client has left', async () => {
@@ -225,6 +239,20 @@ describe('requests that wait for a turn', () => {
       assert.deepEqual(await sendAndLeave([1, 0, -1], hold), [0])
     })
   }
+
+  it("are dropped from a tunnel whose client has left", async () => {
+    const ws = new WebSocket(`ws://127.0.0.1:${inside.port}`, tunnelSubprotocol)
+    await once(ws, 'open')
+    const [session] = inside.connections.all
+    let servedCount = 0
+    session.serve = () => servedCount++
+    const left = until(() => session.isClosed)
+    session.holdUntil(left)
+    ws.send(tunnelFrame({ op: 'request', id: 1, method: 'PUT', target: '/v1/stream/s', headers: {} }))
+    ws.close()
+    await left
+    assert.deepEqual([servedCount, session.hasWaitingRequests], [0, false])
+  })
 
   it('reach a coordinator in one lane from all connections without tokens', async () => {
     await Promise.all([fixture.connect(), fixture.connect()])

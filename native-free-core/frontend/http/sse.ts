@@ -38,6 +38,8 @@ export function hasManyLines(data: Uint8Array): boolean {
 
 /** Writes what `sseEvent` returns, all in the last slice, so that no other event can come in between. */
 export function* writeLongEvent(call: Call, event: string, data: string, id: string): Sliced<void> {
+  // The first slice runs at once. A thousand readers that each began here would exceed the budget together.
+  yield
   const bytes = encodeUtf8(`\n${data}`)
   const pieces: Uint8Array[] = []
   for (let start = 0, heldBytes = 2 * bytes.length; start < bytes.length && !call.isClosed; start += pieceBytes) {

@@ -32,7 +32,8 @@ export interface HeldRequest {
   readonly sizeBytes: number
   /** Whether it is a batch that gets no answer. Only those outlive their connection. */
   readonly isAcksZero: boolean
-  run(): void
+  /** A long request returns the outcome of one slice, and is run again until it is done. */
+  run(): IteratorResult<void> | void
   /** Undefined if the client wouldn't repeat the request. It then waits for as long as it takes. */
   readonly refuse?: ((error: StreamBusError) => void) | undefined
 }
@@ -42,6 +43,8 @@ interface Lane {
   readonly held: Map<HeldRequest, { readonly kind: WorkKind; readonly sinceMs: number }>
   readonly resume: () => void
   obstacle: Allowance | undefined
+  /** The first request, once it is paid for. */
+  begun?: HeldRequest | undefined
 }
 
 /** They keep a connection and a group's member alive, or correct a wrong quota. Their time still counts. */
@@ -191,15 +194,18 @@ export class SessionQuota extends ClientQuota {
     const [first] = lane.held
     if (first === undefined) return false
     const [request, { kind }] = first
-    if (this.waits(lane, kind)) return false
-    this.release(lane, request)
-    if (kind === 'produce') this.spend('produce', request.sizeBytes)
-    request.run()
+    if (lane.begun !== request) {
+      if (this.waits(lane, kind)) return false
+      if (kind === 'produce') this.spend('produce', request.sizeBytes)
+      lane.begun = request
+    }
+    if (request.run()?.done !== false) this.release(lane, request)
     return true
   }
 
   private release(lane: Lane, request: HeldRequest): void {
-    lane.held.delete(request)
+    if (!lane.held.delete(request)) return
+    if (lane.begun === request) lane.begun = undefined
     const userBytes = this.count(-request.sizeBytes - overheadBytes)
     if (!this.isHolding) this.onEmpty?.()
     if (this.isHolding && userBytes >= quotaLimits.heldBytes) return

@@ -16,7 +16,7 @@ import type { Block } from '#core/base/bytes/block-pool.js'
 import { jsonBytesOf, jsonBytesOfAny, maxMessageBytesOf } from '#core/frontend/requests/batch-size.js'
 import { kindOf } from '#core/frontend/figures/front-end-metrics.js'
 import { readRecords } from './json-produce.js'
-import { runAtOnce, type Sliced, sliceBytes } from '#core/base/queues/sliced.js'
+import { type Sliced, sliceBytes } from '#core/base/queues/sliced.js'
 import { operationByOp } from '#core/frontend/operations/all.js'
 import { authenticate } from '#core/frontend/operations/authenticate.js'
 import { fetch } from '#core/frontend/operations/fetch.js'
@@ -68,6 +68,7 @@ export class JsonSession extends Session {
   }
 
   private *takeRequest(frame: Uint8Array): Sliced<number> {
+    const isStale = this.isAbandoned
     const text = yield* new RequestFrame(frame).scan()
     const { id } = text
     const startedMs = this.lastReceivedMs
@@ -81,7 +82,7 @@ export class JsonSession extends Session {
     if (this.waitsForToken(request['token'])) return 0
     this.tap?.sawText(request.op, frame.length, false)
     if (request.op !== 'authenticate') this.mayAsk(request, startedMs)
-    if (this.isAbandoned && request['token'] === undefined && request['acks'] !== 0) return frame.length
+    if (isStale && request['token'] === undefined && request['acks'] !== 0) return frame.length
     if (!this.isRejected && !this.holds(request, frame)) yield* this.execute(request, text, startedMs)
     return frame.length
   }
@@ -93,13 +94,14 @@ export class JsonSession extends Session {
     // The request has been checked, so its operation names a message.
     const api = Api[(op[0]!.toUpperCase() + op.slice(1)) as ApiName]
     if (quota.admits(api, frame.length)) return false
-    const copy = copyOfBytes(frame)
-    const run = (): void => {
-      const text = runAtOnce(new RequestFrame(copy).scan())
-      runAtOnce(this.execute(text.check(), text, performance.now()))
-    }
-    quota.hold(api, { sizeBytes: copy.length, isAcksZero: acks === 0, run })
+    const work = this.executeHeld(copyOfBytes(frame))
+    quota.hold(api, { sizeBytes: frame.length, isAcksZero: acks === 0, run: () => work.next() })
     return true
+  }
+
+  private *executeHeld(frame: Uint8Array): Sliced<void> {
+    const text = yield* new RequestFrame(frame).scan()
+    yield* this.execute(text.check(), text, performance.now())
   }
 
   sendThrottled(push: ThrottledPush): void {
@@ -199,8 +201,6 @@ export class JsonSession extends Session {
     const { bytes, firstKey } = yield* readRecords(text, trueTimeOr(eventLoop.timeMs()), maxMessageBytesOf(topic))
     const { partition, partitionId } = named ?? this.partitionFor(topic, firstKey)
     const acks = request['acks'] === undefined || request['acks'] === 'all' ? -1 : (request['acks'] as number)
-    // The peer may have left while the records were being read.
-    if (this.isAbandoned && acks !== 0) return
     const token = this.nextToken
     this.nextToken = (this.nextToken + 1) >>> 0
     const batch = { token, partitionId, acks, bytes, start: 0, length: bytes.length, startedMs }

@@ -42,7 +42,7 @@ const bulkBytes = 8 * 1024
 const receiveMsPerFrame = 0.002
 /** A login can't wait, because the transport drops a peer that sends much before it has logged in. */
 const loginFrames = 2
-/** A script may send one large JSON request and close. That request is finished, though it takes a long step. */
+/** uWebSockets.js confirms a close at once. A long step then keeps a JSON request ahead of the next connection's. */
 const lastTextMs = 2000
 
 export class SessionInbox {
@@ -61,6 +61,7 @@ export class SessionInbox {
   private isPaused = false
   /** What it cost to receive the frames that came out of turn. The next read of the socket will cost about as much. */
   private receiveMs = 0
+  private onTaken: (() => void) | undefined
 
   constructor(owner: InboxOwner, socket: SessionInbox['socket'], context: InboxContext) {
     this.owner = owner
@@ -109,11 +110,17 @@ export class SessionInbox {
     ready.then(release, release)
   }
 
-  /** For a client that sends and then closes: takes its batches, and one turn's worth of other requests, at once. */
+  /** Calls `task` when no frame waits for a turn. Frames that are held don't count, since that may take hours. */
+  whenTaken(task: () => void): void {
+    this.onTaken = this.mayTake ? task : undefined
+    if (!this.mayTake) task()
+  }
+
+  /** For a client that has left: takes its batches, and one turn's worth of other requests, at once. */
   takeLast(): void {
     const { owner } = this
     const endMs = performance.now() + turnMs
-    const text = this.first?.isBinary === false ? this.first : undefined
+    const text = this.socket.pause === undefined && this.first?.isBinary === false ? this.first : undefined
     const hasTime = (): boolean => performance.now() < endMs + (this.first === text ? lastTextMs : 0)
     while (this.mayTake && (hasTime() || owner.leadingProduceBytes(this.first!.bytes) > 0)) {
       this.context.turns.enter(owner.account, 'frame')
@@ -184,6 +191,7 @@ export class SessionInbox {
       this.takeFirst()
       if (turns.isOver()) break
     }
+    if (this.onTaken !== undefined) this.whenTaken(this.onTaken)
     if (this.hasPeerLeft && !this.outlivesPeer) return this.owner.onClose()
     if (this.count > 0 || this.isHeld || this.owner.isClosed) return this.requestStep()
     turns.reserve(this.receiveMs)

@@ -69,7 +69,7 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   protected readonly services: FrontEndServices
   protected readonly socket: Socket
   readonly fetches = new Set<Fetch>()
-  /** True once the peer may be writing through a new connection. Only logins and batches with acks 0 still run. */
+  /** True once the peer may be writing through a new connection. Only logins and batches with acks 0 still begin. */
   protected isAbandoned = false
   private ownQuota: SessionQuota | undefined
   private nextSubscription = 1
@@ -303,6 +303,10 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   private end(): void {
     this.inbox.clear()
     this.onClose()
+  }
+
+  onCloseAsked(confirm: () => void): void {
+    this.inbox.whenTaken(confirm)
   }
 
   onPeerLeft(): void {

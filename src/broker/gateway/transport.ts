@@ -36,6 +36,8 @@ export interface SocketHandler {
   afterMessages?(task: () => void): void
   /** Called when some of the buffered data has been sent. */
   onDrain(): void
+  /** The peer has asked to close. Only `ws` can delay its answer, which `confirm` sends. */
+  onCloseAsked?(confirm: () => void): void
   /** Precedes `onClose` if the peer may have ended the connection. */
   onPeerLeft?(): void
   /** The last call; the socket must not be used any more. */

@@ -64,7 +64,6 @@ export class TunnelSession extends Session implements TunnelOutlet {
   }
 
   protected take(frame: Uint8Array): number {
-    if (this.isAbandoned) return frame.length
     const { message, body } = readClientFrame(frame)
     if (this.waitsForToken(this.tokenOf(message))) return 0
     this.tap?.sawText(message.op, frame.length, false)

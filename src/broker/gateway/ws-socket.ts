@@ -46,6 +46,12 @@ export class WsSocket implements Socket {
     ws.on('message', (data: RawData, isBinary: boolean) => this.receive(data as Buffer, isBinary))
     // On a protocol violation, ws itself closes the connection with the code from the RFC.
     ws.on('error', () => undefined)
+    // ws answers the peer's close frame by calling this method.
+    const close = ws.close.bind(ws)
+    ws.close = (code, reason): void => {
+      if (this.isOpen && this.handler?.onCloseAsked !== undefined) this.handler.onCloseAsked(() => close(code, reason))
+      else close(code, reason)
+    }
     ws.on('close', () => {
       this.handler?.onPeerLeft?.()
       this.end()
@@ -150,6 +156,7 @@ export class WsSocket implements Socket {
     if (!this.isOpen) return
     // The peer's answer to the close frame has to be read.
     if (this.isPaused) this.resume()
+    this.isOpen = false
     this.ws.close(code, reason.slice(0, 100))
     this.end()
   }

@@ -50,13 +50,13 @@ export class GrpcCall extends OpenCall {
   }
 
   /** Resolves with the next message in this client's turn, or with undefined when it has closed its side. */
-  async read(): Promise<Uint8Array | undefined> {
+  async read(limitMs?: number): Promise<Uint8Array | undefined> {
     if (this.reader === undefined) {
       const maxBytes = this.isAdmitted ? fixedLimits.grpcMessageBytes : fixedLimits.grpcPublicMessageBytes
       this.reader = new MessageReader(this.exchange.stream, maxBytes, () => this.keep(0))
       this.onClose(() => this.reader?.close())
     }
-    const message = await this.reader.next()
+    const message = await (limitMs === undefined ? this.reader.next() : this.within(limitMs, this.reader.next()))
     const sizeBytes = message?.length ?? 0
     this.traffic.receivedBytes += sizeBytes
     this.account.meter.receivedBytes += sizeBytes
@@ -70,7 +70,7 @@ export class GrpcCall extends OpenCall {
 
   /** The first message has a time limit, and counts as held until the call ends. */
   async readFirst(): Promise<Uint8Array> {
-    const message = await this.within(fixedLimits.httpStallMs, this.read())
+    const message = await this.read(fixedLimits.httpStallMs)
     if (message === undefined) throw invalid('the call has no request')
     this.keep(message.length)
     return message

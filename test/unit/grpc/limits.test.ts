@@ -102,6 +102,15 @@ describe('the limits of gRPC', () => {
     expect(await fixture.metric('grpc_calls_total{outcome="stalled"}')).to.equal(1)
   })
 
+  it("doesn't take a message that waits for its quota for a stalled body", async () => {
+    const call = grpc.open('DescribeCluster')
+    await until(() => openCalls().length === 1)
+    const [inside] = openCalls()
+    const received = async () => inside.tick(performance.now() + 2 * fixedLimits.httpStallMs)
+    Object.defineProperty(inside, 'quota', { value: { received, sent: () => undefined, close: () => undefined } })
+    expect((await call.send({}).finish())[0].clusterId).to.equal(fixture.broker.clusterId)
+  })
+
   it('names grpcPort if it is taken, but finds another port for grpcPortOffset', async () => {
     await grpc.ask('Check')
     const grpcPort = Number(fixture.broker.grpcAddress.split(':')[1])

@@ -61,6 +61,12 @@ describe('work in slices', () => {
     expect(written).to.deep.equal(['b 1', 'a 8000', 'a 1'])
   })
 
+  it('holds no memory for a long event before its turn', () => {
+    const held: number[] = []
+    writeLongEvent({ holdBody: (bytes: number) => void held.push(bytes) } as Call, 'data', '\n'.repeat(1e5), '7').next()
+    expect(held).to.deep.equal([])
+  })
+
   it('writes an event of many lines at once, wherever its slices end', () => {
     const data = '\r\n é\r\r'.repeat(35_000)
     const pieces: Buffer[] = []
