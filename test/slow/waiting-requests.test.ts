@@ -12,7 +12,8 @@ import { type Client, connect } from '#src/client/index.js'
 import { sendChanges } from '#src/client/row-requests.js'
 import { batchOf, GatewayFixture } from '../support/gateway-fixture.js'
 import { JsonSocket } from '../support/json-socket.js'
-import { KafkaFixture } from '../support/kafka-fixture.js'
+import { byName, produceRequest, requestFrame } from '../support/kafka-client.js'
+import { batchOf as kafkaBatchOf, KafkaFixture } from '../support/kafka-fixture.js'
 import { until } from '../support/until.js'
 
 describe('requests that wait for a quota', () => {
@@ -52,7 +53,13 @@ describe('requests that wait for a quota', () => {
       { name: 'root', roles: ['admin'], tokenHash: `sha256:${root.tokenHash}` },
       { name: 'shop', roles: ['produce', 'consume'], topics: ['*'], tokenHash: `sha256:${shop.tokenHash}` },
     ])
-    fixture = await KafkaFixture.start({ tokenEntries })
+    fixture = await KafkaFixture.start({
+      tokenEntries,
+      journalMemoryBytes: 128 << 20,
+      requestRingBytes: 64 << 20,
+      maxKafkaBufferBytes: 48 << 20,
+      maxKafkaRequestBytes: 20 << 20,
+    })
     server = `127.0.0.1:${fixture.broker.port}`
     admin = await connect({ server, token: root.token })
   })
@@ -105,6 +112,46 @@ describe('requests that wait for a quota', () => {
     await lift()
     await until(async () => (await end()) === 80_002)
     assert.match(await http(`/v1/topics/${topic}/records?from=80001`), /last/)
+  })
+
+  /** Sends the frames behind a batch that uses up the quota, and leaves. */
+  async function leaveKafka(...frames: Buffer[]): Promise<void> {
+    const kafka = await fixture.connect()
+    await kafka.login(shop.token)
+    await kafka.produce(topic, kafkaBatchOf([large]))
+    kafka.socket.end(Buffer.concat(frames))
+    await kafka.closed
+    await lift()
+  }
+  const kafkaWrite = (value: string, acks: number) =>
+    requestFrame('Produce', { ...produceRequest(topic, kafkaBatchOf([value])), acks }, byName)
+
+  it("are dropped when Kafka's client has left without its acknowledgement", async () => {
+    await leaveKafka(kafkaWrite('kept', 0), kafkaWrite('stale', -1))
+    await until(async () => (await end()) > 1)
+    assert.equal((await admin.producer().send({ topic, value: 'new' })).offset, 2)
+  })
+
+  it("are stored with Kafka's acks 0, also behind another request", async () => {
+    await leaveKafka(kafkaWrite('a', 0), requestFrame('Metadata', {}), kafkaWrite('b', 0))
+    await until(async () => (await end()) === 3)
+  })
+
+  it("don't keep the turn of Kafka's large requests from other users", async () => {
+    await admin.admin().alterTopicConfig(topic, { 'max.message.bytes': String(16 << 20) })
+    const [slow, small, other] = await Promise.all([fixture.connect(), fixture.connect(), fixture.connect()])
+    open.push(slow, small, other)
+    await Promise.all([slow.login(shop.token), small.login(shop.token), other.login(root.token)])
+    const value = 'x'.repeat(15 << 20)
+    const frame = kafkaWrite(value, -1)
+    const received = async () =>
+      Number(/^streambus_kafka_received_bytes_total\S* (\d+)/m.exec(await http('/metrics'))![1])
+    const before = await received()
+    slow.socket.write(frame.subarray(0, -2))
+    await until(async () => (await received()) >= before + frame.length - 2)
+    await small.produce(topic, kafkaBatchOf([large]))
+    slow.socket.write(frame.subarray(-2, -1))
+    assert.equal((await other.produce(topic, kafkaBatchOf([value]))).errorCode, 0)
   })
 
   it('lose a right that their user loses after its client has left', async () => {
@@ -240,7 +287,7 @@ describe('requests that wait for a turn', () => {
     })
   }
 
-  it("are dropped from a tunnel whose client has left", async () => {
+  it('are dropped from a tunnel whose client has left', async () => {
     const ws = new WebSocket(`ws://127.0.0.1:${inside.port}`, tunnelSubprotocol)
     await once(ws, 'open')
     const [session] = inside.connections.all

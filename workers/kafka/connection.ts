@@ -13,7 +13,7 @@ import { type ListedConnection, patienceMs } from '#core/frontend/figures/connec
 import { nobody, type Principal } from '#core/frontend/auth/principal.js'
 import { readIntoSharedBuffer } from '#core/frontend/connections/socket-reads.js'
 import { Usage } from '#core/frontend/connections/usage.js'
-import { fetchMessage, produceMessage } from '#core/wire/kafka/messages.generated.js'
+import { fetchMessage, produceMessage, type ProduceRequest } from '#core/wire/kafka/messages.generated.js'
 import type { KafkaCaller } from './api.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { receiveMsPerByte } from '#core/frontend/fair/thread-gate.js'
@@ -91,6 +91,8 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private isAdvanceDue = false
   private isAtGate = false
   private hasClientLeft = false
+  /** The client left while a quota held it. Its writes could land after a newer connection's, so only acks=0 goes on. */
+  private isAbandoned = false
   private movesRecords = false
 
   constructor(broker: KafkaThread, socket: Socket, origin: Origin) {
@@ -105,6 +107,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
     socket.on('error', () => this.close())
     socket.on('close', () => {
       this.hasClientLeft = true
+      this.isAbandoned = this.ownQuota?.isHolding === true
       this.advance()
     })
   }
@@ -240,7 +243,15 @@ export class KafkaConnection implements KafkaCaller, Connection {
     while (frames.hasHead) {
       const isProduce = frames.nextKey === produceMessage.key && !login.expectsBareFrame
       this.checkLength(frames.nextLength, isProduce)
-      if (!this.mayStart(isProduce) || this.quota?.mayStart(frames.nextKey) === false) return true
+      if (this.isAbandoned && !isProduce && frames.hasFrame) {
+        frames.takeFrame()
+        continue
+      }
+      if (!this.mayStart(isProduce)) return true
+      if (this.quota?.mayStart(frames.nextKey) === false) {
+        largeRequests.delete(this)
+        return true
+      }
       if (!frames.hasFrame) return frames.nextLength > fixedLimits.kafkaRequestBytes && !largeRequests.mayArrive(this)
       if (!this.hasTurn()) return true
       largeRequests.delete(this)
@@ -297,6 +308,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private start(pending: Pending, frame: Uint8Array): void {
     const startedMs = performance.now()
     const { head, clientId, body, request, elementCount } = readRequest(frame)
+    if (this.isAbandoned && (request as ProduceRequest).acks !== 0) return this.close()
     this.login.admit(head.api.message)
     this.movesRecords ||= pending.isProduce || head.api.message.key === fetchMessage.key
     // A slice would keep all of a long id in memory.

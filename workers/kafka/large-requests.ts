@@ -37,7 +37,7 @@ export class LargeRequests {
     return this.waiting.has(sender)
   }
 
-  /** Call it when the sender's request is complete, or its connection has closed. */
+  /** Call it when the sender's request is complete or waits for a quota, or its connection has closed. */
   delete(sender: Sender): void {
     if (this.current === undefined) return
     this.waiting.delete(sender)

@@ -54,13 +54,19 @@ export class Account {
   readonly meter: Meter
   /** Gates read the payer's weight. Twice the weight gets twice the share. */
   weight = 1
-  /** Gets this account's time alone, so a connection with a quota of its own gets an account within its payer's. */
   timeLimit: TimeLimit | undefined
+  /** The account that this one is a limited copy of, or itself. Order and budgets belong to the holder. */
+  holder: Account = this
 
   constructor(name: string, payer?: Account, meter = payer?.meter ?? new Meter()) {
     this.name = name
     this.payer = payer?.payer ?? this
     this.meter = meter
+  }
+
+  /** Returns a copy for one connection or call, whose time also counts against the limit. */
+  limitedBy(timeLimit: TimeLimit): Account {
+    return Object.assign(new Account(this.name, this), { timeLimit, holder: this.holder })
   }
 
   get tag(): AccountTag {

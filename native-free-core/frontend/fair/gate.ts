@@ -61,13 +61,13 @@ export class Gate<Item> {
   }
 
   /** Work in one lane keeps its order, and the lanes of one payer take turns. `sizeBytes` is the memory it holds. */
-  wait(account: Account, item: Item, estimate: number, sizeBytes = 0, lane: unknown = account): void {
+  wait(account: Account, item: Item, estimate: number, sizeBytes = 0, lane: unknown = account.holder): void {
     this.push(this.lineOf(account), lane, { item, cost: estimate, sizeBytes, isFirst: false, next: undefined })
   }
 
   /** Puts work that has passed, and was interrupted, at the front of its account's own lane. */
   waitAgain(account: Account, item: Item): void {
-    this.push(this.lineOf(account), account, { item, cost: 0, sizeBytes: 0, isFirst: true, next: undefined })
+    this.push(this.lineOf(account), account.holder, { item, cost: 0, sizeBytes: 0, isFirst: true, next: undefined })
   }
 
   private push(line: Line<Item>, lane: unknown, waiting: Waiting<Item>): void {

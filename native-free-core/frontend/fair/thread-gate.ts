@@ -104,8 +104,8 @@ export class ThreadGate {
   }
 
   /** Runs the task as a step of its own, never before this returns. The lanes of one payer take turns. */
-  wait(account: Account, kind: StepKind, task: () => void, lane: unknown = account): void {
-    this.gate.wait(account, { account, kind, task, isOwnLane: lane === account }, 0, 0, lane)
+  wait(account: Account, kind: StepKind, task: () => void, lane: unknown = account.holder): void {
+    this.gate.wait(account, { account, kind, task, isOwnLane: lane === account.holder }, 0, 0, lane)
     this.requestEnd()
   }
 

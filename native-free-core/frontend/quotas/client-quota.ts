@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: buckets, the client's account.
  */
 import { anonymous, nobody, type Principal } from '../auth/principal.js'
-import { Account } from '../fair/account.js'
+import type { Account } from '../fair/account.js'
 import { Allowance } from './allowance.js'
 import type { RateKey } from './quota-rules.js'
 import type { Quotas } from './quotas.js'
@@ -91,8 +91,7 @@ export class ClientQuota {
       quotas.loop.nextTurn(() => old.resume())
     }
     if (this.allowances.request_percentage !== undefined && account.timeLimit === undefined) {
-      client.account = new Account(account.name, account)
-      client.account.timeLimit = { spend: (durationMs) => this.allowances.request_percentage?.spend(durationMs) }
+      client.account = account.limitedBy({ spend: (tookMs) => this.allowances.request_percentage?.spend(tookMs) })
     }
     this.epoch = quotas.epoch
     this.principal = principal

@@ -39,7 +39,7 @@ export class WriteBudget {
     let costBytes = body.length + streamLimits.messageOverheadBytes
     this.add(account, costBytes)
     // A payer's long bodies are split one at a time, because their messages don't count until then.
-    const owners = body.length > sliceBytes ? [account, account.payer] : [account]
+    const owners = body.length > sliceBytes ? [account.holder, account.payer] : [account.holder]
     const earlier = this.splitting.size === 0 ? [] : owners.flatMap((owner) => this.splitting.get(owner) ?? [])
     const passOn = earlier.length > 0 || body.length > sliceBytes ? this.lineUp(owners) : undefined
     try {
@@ -73,7 +73,7 @@ export class WriteBudget {
   }
 
   private requireRoom(caller: Writer, sizeBytes: number, ownBytes: number): void {
-    const heldBytes = (this.bySender.get(caller.account) ?? 0) - ownBytes
+    const heldBytes = (this.bySender.get(caller.account.holder) ?? 0) - ownBytes
     const isUserFull = caller.principal.ticket !== undefined && heldBytes >= streamLimits.writeBytesPerTicketUser
     if (isUserFull || !mayWait(this.budget, heldBytes, sizeBytes)) {
       const remedy = 'Wait for the answers to earlier writes, then send this one again.'
@@ -82,7 +82,7 @@ export class WriteBudget {
     }
   }
 
-  private add(sender: Account, sizeBytes: number): void {
+  private add({ holder: sender }: Account, sizeBytes: number): void {
     const heldBytes = (this.bySender.get(sender) ?? 0) + sizeBytes
     this.budget.usedBytes += sizeBytes
     if (heldBytes === 0) this.bySender.delete(sender)

@@ -102,6 +102,18 @@ describe('quotas', () => {
     quotas = new Quotas(loop, () => table, accounts)
   })
 
+  it('let a held request run in slices, and charge it once', () => {
+    const { quota, send, events } = openSession()
+    send('first', Api.Produce, 1500)
+    const slices = [1, 2].values()
+    quota.hold(Api.Produce, { sizeBytes: 1000, isAcksZero: false, run: () => events.push('slice') && slices.next() })
+    send('last', Api.Produce, 1)
+    advance(1000)
+    assert.deepEqual(events.splice(0), ['first', 'slice', 'slice', 'slice'])
+    advance(1000)
+    assert.deepEqual(events, ['last'])
+  })
+
   it("apply in Kafka's order, and are shared as in Kafka", () => {
     const entities = [
       ...['shop', null].flatMap((user) => [{ user, clientId: 'a' }, { user, clientId: null }, { user }]),

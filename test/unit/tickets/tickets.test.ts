@@ -61,7 +61,7 @@ describe('tickets', () => {
     const accounts = new Accounts()
     const write = (principal: typeof eve, json: string) =>
       budget.run(
-        { principal, account: accounts.of(principal, '', {}) },
+        { principal, account: accounts.of(principal, '', {}).limitedBy({ spend: () => undefined }) },
         'application/json',
         Buffer.from(json),
         async () => {},

@@ -58,7 +58,10 @@ describe('work in slices', () => {
         written.push(`${account.name} ${length}`),
       )
     await Promise.all([write(a, long), write(a, '1'), write(b, '1')])
-    expect(written).to.deep.equal(['b 1', 'a 8000', 'a 1'])
+    expect(written.splice(0)).to.deep.equal(['b 1', 'a 8000', 'a 1'])
+    const underQuota = () => a.limitedBy({ spend: () => undefined })
+    await Promise.all([write(underQuota(), long), write(underQuota(), '1')])
+    expect(written).to.deep.equal(['a 8000', 'a 1'])
   })
 
   it('holds no memory for a long event before its turn', () => {
