@@ -13,7 +13,7 @@ import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic
 import { Usage } from '#core/frontend/connections/usage.js'
 import type { ListedConnection } from '#core/frontend/figures/connection-state.js'
 import { FrontEndMetrics } from '#core/frontend/figures/front-end-metrics.js'
-import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
+import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import type { FrontEndSettings } from '#core/frontend/workers/front-end-messages.js'
 import { RecordBatchBuilder } from '#core/storage/log/record-batch-builder.js'
 import { ClusterMirror } from '#workers/shared/front-end/cluster-mirror.js'

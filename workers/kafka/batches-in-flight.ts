@@ -4,7 +4,7 @@
  */
 import { errorNameOf, errorTable } from '#core/base/errors/error-table.js'
 import type { Principal } from '#core/frontend/auth/principal.js'
-import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '#core/frontend/shards/shard-proxy.js'
+import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '#core/frontend/shards/produce-target.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
 import { BatchLayout } from '#core/storage/log/record-batch.js'
 import { anySequenceAcks } from '#core/threads/mailbox/shard-frames.js'

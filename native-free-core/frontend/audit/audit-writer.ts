@@ -6,7 +6,7 @@ import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
 import { brokerAccount } from '../fair/account.js'
 import type { BaseServices } from '../requests/front-end-services.js'
 import { InternalTopics } from '../requests/internal-topics.js'
-import type { ProduceOutcome } from '../shards/shard-proxy.js'
+import type { ProduceOutcome } from '../shards/produce-target.js'
 
 export async function writeAuditBatch(services: BaseServices, bytes: Uint8Array): Promise<void> {
   const { cluster, config, router, loop } = services.context

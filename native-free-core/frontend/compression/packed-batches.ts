@@ -24,14 +24,8 @@ import {
 import { RecordCheck } from '#core/storage/log/record-check.js'
 import { maxUnpackedBytes } from '#core/storage/log/unpacked-size.js'
 import type { Principal } from '../auth/principal.js'
-import {
-  mayWait,
-  type ProducedBatch,
-  type ProduceOwner,
-  type ProduceTarget,
-  type WaitingBudget,
-  waitingOverheadBytes,
-} from '../shards/shard-proxy.js'
+import type { ProducedBatch, ProduceOwner, ProduceTarget } from '../shards/produce-target.js'
+import { mayWait, type WaitingBudget, waitingOverheadBytes } from '../shards/waiting-budget.js'
 import { UnpackingBudget } from './unpacking-budget.js'
 import type { StoreTracer } from '../tracing/store-tracer.js'
 import type { Account } from '../fair/account.js'

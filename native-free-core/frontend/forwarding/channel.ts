@@ -11,7 +11,7 @@ import type { ReplicaRequirement } from './routes.js'
 import { copyOfBytes } from '#core/base/bytes/copy-bytes.js'
 import { type LaneItem, OrderedGate } from '../shards/ordered-gate.js'
 import { brokerSender, payerOf, type Sender } from '../shards/sender.js'
-import { mayWait, waitingOverheadBytes } from '../shards/shard-proxy.js'
+import { mayWait, waitingOverheadBytes } from '../shards/waiting-budget.js'
 import { SenderNames } from './sender-names.js'
 
 export interface ChannelHost {

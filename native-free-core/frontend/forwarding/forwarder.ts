@@ -4,7 +4,7 @@
  */
 import type { KeyTarget } from '../keys/key-index.js'
 import type { CoordinatorCaller } from '../groups/group-proxy.js'
-import type { ProduceTarget } from '../shards/shard-proxy.js'
+import type { ProduceTarget } from '../shards/produce-target.js'
 import type { Sender } from '../shards/sender.js'
 
 export interface GroupRequest {

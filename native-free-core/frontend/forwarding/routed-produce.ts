@@ -3,7 +3,7 @@
  * Runs on: main. Touches: channels, a shard's ring.
  */
 import type { Router } from '../shards/router.js'
-import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/shard-proxy.js'
+import type { ProducedBatch, ProduceOutcome, ProduceOwner } from '../shards/produce-target.js'
 import type { Channel } from './channel.js'
 import type { RoutedRequest } from './dispatcher.js'
 import { answerOf, type Message, messageOf, MessageType, type OnAnswer } from './message.js'

@@ -10,7 +10,7 @@ import type { Caller } from '../requests/caller.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import { oneOf, optional, partition, topic } from '../requests/json-rules.js'
 import { nameOf } from '../requests/operation-texts.js'
-import type { ProducedBatch } from '../shards/shard-proxy.js'
+import type { ProducedBatch } from '../shards/produce-target.js'
 
 /** In a body: partition id u32, acks i16, length u32, then the batch. */
 const headBytes = 10

@@ -4,7 +4,7 @@
  */
 import type { Watcher } from '../figures/attachments.js'
 import type { Principal } from '../auth/principal.js'
-import type { ProduceOwner } from '../shards/shard-proxy.js'
+import type { ProduceOwner } from '../shards/produce-target.js'
 import type { Subscriber, Subscription } from '../reads/subscriptions.js'
 import type { Account } from '../fair/account.js'
 import type { Usage } from '../connections/usage.js'

@@ -30,67 +30,15 @@ import { type Account, brokerAccount } from '../fair/account.js'
 import { type LaneItem, OrderedGate } from './ordered-gate.js'
 import { estimateMsOf, isAppend, type Passage, RingWindow, windowMs } from './ring-window.js'
 import { brokerSender, payerOf, type Sender } from './sender.js'
-import type { SampledRecords } from '../tracing/sampled-records.js'
+import type { ProducedBatch, ProduceOutcome, ProduceOwner } from './produce-target.js'
+import { mayWait, type WaitingBudget, waitingOverheadBytes } from './waiting-budget.js'
 import type { OpenSpans, StoreTracer } from '../tracing/store-tracer.js'
-
-/** A record batch on its way to a shard: bytes[start, start + length). */
-export interface ProducedBatch {
-  /** The owner's id for the request. */
-  token: number
-  partitionId: number
-  acks: number
-  bytes: Uint8Array
-  start: number
-  length: number
-  /** When the request came. */
-  startedMs: number
-  /** Set for a compressed batch while tracing is on. */
-  sampled?: SampledRecords | undefined
-}
-
-/**
- * The outcome of a produced batch. One object is reused for all of a shard's answers, so it is valid only during the
- * call.
- */
-export interface ProduceOutcome {
-  token: number
-  /** 0 if the batch was appended. */
-  code: number
-  /** After an error, this holds the error's detail number, or -1. */
-  baseOffset: number
-  logStartOffset: number
-  /** The time that the broker gave the records, or -1 if they keep their producer's. Only a local shard reports it. */
-  appendMs?: number
-  /** True if an earlier request had stored the batch. Only a local shard reports it. */
-  isDuplicate?: boolean
-  partitionId: number
-  batchBytes: number
-  startedMs: number
-}
-
-/** Gets the answers of its produce requests. */
-export interface ProduceOwner extends Sender {
-  produced(outcome: ProduceOutcome): void
-}
-
-/** A shard, or the route to a partition's leader. */
-export interface ProduceTarget {
-  readonly largestBatchBytes: number
-  /** Copies the batch. Returns 0, or the error's code. With acks 0 the owner gets no answer. */
-  produce(owner: ProduceOwner, batch: ProducedBatch): number
-}
 
 /** Receives one answer, and must read it off the ring during the call. */
 export interface ReplyHandler {
   /** Absent for the broker's own requests. */
   readonly sender?: Sender
   onReply(replies: RingConsumer): void
-}
-
-/** The budget for requests that wait outside the rings, shared by all shards. */
-export interface WaitingBudget {
-  usedBytes: number
-  maxBytes: number
 }
 
 export interface ShardProxyOptions {
@@ -123,14 +71,6 @@ const produceReserve = ringFrameBytes(ProduceReply.sizeBytes)
 /** Requests without an answer carry this id. */
 const noSlot = 0xffff_ffff
 const headBytes = 8
-/** What a waiting request takes beyond its body. */
-export const waitingOverheadBytes = 128
-/**
- * One sender's waiting requests may take this many times the remaining budget, so a lone sender gets eight ninths of
- * it.
- */
-const mostOfLeft = 8
-const quietBytes = 64 * 1024
 /** New memory for each large waiting batch causes full garbage collections, which cost a quarter of the rate. */
 const pooledFromBytes = 16 * 1024
 /** The clock is checked after this many small replies. */
@@ -490,18 +430,6 @@ export class ShardProxy {
     outcome.startedMs = startedMs
     owner.produced(outcome)
   }
-}
-
-/**
- * Returns whether a sender that has `waitingBytes` outside the rings may add `costBytes`. However many senders flood
- * the budget, some of it is left for one that has nothing waiting. `accountBytes` is what all senders of its account
- * have waiting. Together they get no more than one sender, plus a little for those that are quiet.
- */
-export function mayWait(budget: WaitingBudget, waitingBytes: number, costBytes: number, accountBytes = 0): boolean {
-  const leftBytes = budget.maxBytes - budget.usedBytes
-  const ownBytes = waitingBytes + costBytes
-  const sharedBytes = ownBytes <= quietBytes ? accountBytes / 2 : accountBytes
-  return costBytes <= leftBytes && Math.max(ownBytes, sharedBytes + costBytes) <= mostOfLeft * leftBytes
 }
 
 function laneOf(sender: Sender, type: number): object {

@@ -8,7 +8,7 @@
  */
 import { streamLimits } from '#core/base/config/stream-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { mayWait } from '../shards/shard-proxy.js'
+import { mayWait } from '../shards/waiting-budget.js'
 import { pack, unpack } from '#core/coordinators/streams/packing.js'
 import type { LoadStream, StreamReply } from '#core/coordinators/streams/stream-commands.js'
 import { replyLayout, requestLayout } from '#core/coordinators/streams/stream-messages.js'

@@ -8,7 +8,7 @@ import type { Principal } from '../auth/principal.js'
 import { sliceBytes } from '#core/base/queues/sliced.js'
 import type { Account } from '../fair/account.js'
 import type { ThreadGate } from '../fair/thread-gate.js'
-import { mayWait } from '../shards/shard-proxy.js'
+import { mayWait } from '../shards/waiting-budget.js'
 import { messagesOf } from './stream-body.js'
 
 interface Writer {

@@ -17,12 +17,13 @@ import { fetch } from '#core/frontend/operations/fetch.js'
 import type { Operation } from '#core/frontend/operations/operation.js'
 import { produce } from '#core/frontend/operations/produce.js'
 import { hasUnreadable, PlainBatches } from '#core/frontend/compression/plain-batches.js'
-import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
+import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter, MessageFlag, messageHeaderBytes, writeMessageHead } from '#core/wire/protocol/frame.js'
 import { clusterProtocolVersion } from '#core/wire/protocol/protocol-version.js'
-import { Session, tokenMissing } from './session.js'
+import { tokenMissing } from './session-errors.js'
+import { Session } from './session.js'
 
 const {
   Hello: helloApi,

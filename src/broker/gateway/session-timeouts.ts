@@ -4,7 +4,8 @@
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import { type Session, tokenMissing } from './session.js'
+import { tokenMissing } from './session-errors.js'
+import type { Session } from './session.js'
 
 const { authenticationTimeoutMs, helloTimeoutMs } = fixedLimits
 

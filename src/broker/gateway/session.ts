@@ -6,9 +6,8 @@ import type { ConnectionFramesPush, ThrottledPush } from '#core/wire/protocol/co
 import { batchWrappingBytes, largestBatchBytes } from '#core/base/config/batch-limits.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
-import { type ErrorName, errorNameOf } from '#core/base/errors/error-table.js'
+import { errorNameOf } from '#core/base/errors/error-table.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import type { FailureReason } from '#core/frontend/auth/authentication-failures.js'
 import type { Block } from '#core/base/bytes/block-pool.js'
 import { recordCountOf } from '#core/storage/log/record-batch.js'
 import type { Fetch, FetchSink } from '#core/frontend/reads/fetch.js'
@@ -16,6 +15,7 @@ import { closeCodes } from './origin-policy.js'
 import type { Flushable } from '#core/frontend/shards/router.js'
 import type { GatewayContext } from './gateway-context.js'
 import type { Caller } from '#core/frontend/requests/caller.js'
+import { closeCodeOf, reasonOf } from './session-errors.js'
 import { SessionInbox } from './session-inbox.js'
 import type { Account } from '#core/frontend/fair/account.js'
 import { ConnectionTraffic } from '#core/frontend/connections/connection-traffic.js'
@@ -26,7 +26,7 @@ import type { FrontEndServices } from '#core/frontend/requests/front-end-service
 import { endForbiddenFetches } from '#core/frontend/operations/fetch.js'
 import { endForbidden } from '#core/frontend/operations/subscribe.js'
 import { nobody, type Principal } from '#core/frontend/auth/principal.js'
-import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
+import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import type { Subscription } from '#core/frontend/reads/subscriptions.js'
 import { closedAsSlowConsumer } from './slow-consumer.js'
 import type { Socket, SocketHandler } from './transport.js'
@@ -536,34 +536,3 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
 }
 
 export type SessionFetchSink = Pick<FetchSink, 'onBatches' | 'onFetchError'>
-
-const closeCodeByError: Partial<Record<ErrorName, number>> = {
-  AUTHENTICATION_REQUIRED: closeCodes.unauthenticated,
-  FRAME_TOO_LARGE: closeCodes.tooLarge,
-  IDLE_TIMEOUT: closeCodes.timeout,
-  SASL_AUTHENTICATION_FAILED: closeCodes.unauthenticated,
-  CONNECTION_CLOSED: closeCodes.down,
-  NOT_LEADER_OR_FOLLOWER: closeCodes.down,
-  SHUTTING_DOWN: closeCodes.down,
-  THROTTLING_QUOTA_EXCEEDED: closeCodes.slow,
-  TOO_MANY_CONNECTIONS: closeCodes.down,
-  UNKNOWN_SERVER_ERROR: closeCodes.internal,
-  UNSUPPORTED_SASL_MECHANISM: closeCodes.unauthenticated,
-}
-
-function closeCodeOf(error: StreamBusError): number {
-  return closeCodeByError[error.name] ?? closeCodes.malformed
-}
-
-const reasonByError: Partial<Record<ErrorName, FailureReason>> = {
-  AUTHENTICATION_REQUIRED: 'missing',
-  UNSUPPORTED_SASL_MECHANISM: 'mechanism',
-}
-
-function reasonOf(error: StreamBusError): FailureReason {
-  return reasonByError[error.name] ?? 'token'
-}
-
-export function tokenMissing(what: string): StreamBusError {
-  return new StreamBusError('AUTHENTICATION_REQUIRED', `${what}, and this broker answers only those who authenticate`)
-}

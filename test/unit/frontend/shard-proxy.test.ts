@@ -6,7 +6,8 @@ import { expect } from 'chai'
 import { ProduceReply, partitionIdAt, requestIdAt, RequestType } from '#core/threads/mailbox/shard-frames.js'
 import { createDoorbell } from '#core/threads/ring/doorbell.js'
 import { createRing, RingConsumer, RingProducer } from '#core/threads/ring/ring.js'
-import { type ProducedBatch, type ProduceOwner, ShardProxy } from '#core/frontend/shards/shard-proxy.js'
+import type { ProducedBatch, ProduceOwner } from '#core/frontend/shards/produce-target.js'
+import { ShardProxy } from '#core/frontend/shards/shard-proxy.js'
 import { Random, seedOfRun } from '../../../bench/support/random.js'
 
 const nowMs = (): number => performance.now()

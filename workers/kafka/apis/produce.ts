@@ -8,7 +8,7 @@ import { kafkaErrorOf, wholeBatch, type Write } from '#core/frontend/admission/w
 import { rowOf } from '#core/frontend/auth/authorize.js'
 import { isFarTooLarge } from '#core/frontend/requests/batch-size.js'
 import { recordsIn } from '#core/frontend/operations/produce.js'
-import type { ProduceOutcome } from '#core/frontend/shards/shard-proxy.js'
+import type { ProduceOutcome } from '#core/frontend/shards/produce-target.js'
 import { noBytes } from '#core/wire/kafka/kafka-wire.js'
 import * as kafka from '#core/wire/kafka/messages.generated.js'
 import { errorCodeIn } from '#core/storage/log/batch-refusal.js'
