@@ -13,6 +13,7 @@ import {
   jsonSender,
   kafkaOf,
   kafkaProducer,
+  leavingSender,
   type Send,
   type Team,
 } from './senders.js'
@@ -78,6 +79,13 @@ export const floods: Readonly<Record<string, Flood>> = {
     depth: 8,
     open: (team, topic) => jsonSender(team, { op: 'produce', topic, partition: 0, records: manyRecords(5000) }),
   },
+  leavers: {
+    title: 'JSON requests of 80,000 records, each followed by a close',
+    connections: 10,
+    depth: 1,
+    open: (team, topic) => leavingSender(team, { op: 'produce', topic, records: manyRecords(80_000) }),
+  },
+  logins: { title: 'connecting and logging in', connections: 100, depth: 1, open: (team) => leavingSender(team) },
   commits: { title: 'commits of 3,000 offsets', connections: 10, depth: 10, partitions: 3000, open: committer },
   kafka: {
     title: "bulk producers on Kafka's protocol",

@@ -70,7 +70,10 @@ export async function committer(team: Team, topic: string): Promise<Send> {
 export async function jsonSender(team: Team, message: object): Promise<Send> {
   const socket = new WebSocket(urlOf('ws', team), 'streambus.json.v1', { ...tlsOf(team) })
   const waiting: ((answer: string) => void)[] = []
-  socket.on('message', (answer: Buffer) => waiting.shift()?.(answer.toString('utf8', 0, 300)))
+  socket.on('message', (answer: Buffer) => {
+    const head = answer.toString('utf8', 0, 300)
+    if (!head.startsWith('{"op":"throttled"')) waiting.shift()?.(head)
+  })
   const send = async (text: Buffer): Promise<void> => {
     socket.send(text, { binary: false })
     const answer = await new Promise<string>((resolve) => waiting.push(resolve))
@@ -80,6 +83,21 @@ export async function jsonSender(team: Team, message: object): Promise<Send> {
   await send(Buffer.from(JSON.stringify({ id: 1, op: 'hello', token: team.token })))
   const text = Buffer.from(JSON.stringify({ id: 2, ...message }))
   return () => send(text)
+}
+
+/** Each request has a connection of its own, which closes without waiting for the answer. */
+export function leavingSender(team: Team, message?: object): Send {
+  const text = message && Buffer.from(JSON.stringify(message))
+  return async () => {
+    const socket = new WebSocket(urlOf('ws', team), 'streambus.json.v1', { ...tlsOf(team) })
+    await once(socket, 'open')
+    socket.send(JSON.stringify({ op: 'hello', token: team.token }))
+    const answer = String(await once(socket, 'message'))
+    if (text !== undefined) socket.send(text, { binary: false })
+    socket.close()
+    await once(socket, 'close')
+    if (!answer.includes('"ok":true')) throw new Error(answer)
+  }
 }
 
 export function httpSender(
