@@ -285,6 +285,13 @@ export const parts: readonly Part[] = [
     steps: { busy: ['npm run check:packages', 'npm run release -- --trial'] },
   },
   {
+    name: 'bundle',
+    job: 'packages',
+    when: 'occasional',
+    paths: ['src/client/', 'native-free-core/client/', 'native-free-core/base/errors/'],
+    steps: { busy: ['npm run check:packages -- browser'] },
+  },
+  {
     name: 'executable',
     job: 'packages',
     when: 'occasional',
