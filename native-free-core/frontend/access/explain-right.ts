@@ -6,11 +6,14 @@ import { explain } from '../auth/explain.js'
 import { Principal, type PrincipalFacts } from '../auth/principal.js'
 import { credentialsOf, principalOfUser } from '../auth/user-index.js'
 import { invalid } from '../http/problem.js'
+import { rightsOf } from '../oidc/identity-claims.js'
+import { issuerSettingsOf } from '../oidc/issuer-settings.js'
 import type { OperationContext } from '../requests/front-end-services.js'
 import type { RightAnswer, RightQuestion } from './row-documents.js'
 
 /** Returns several answers if the user's credentials differ in their roles. */
-export function explainRight({ authenticator, cluster }: OperationContext, question: RightQuestion): RightAnswer[] {
+export function explainRight(context: OperationContext, question: RightQuestion): RightAnswer[] {
+  const { authenticator, cluster, config } = context
   const user = question.user.replace(/^User:/, '')
   if (user.startsWith('Group:')) throw invalid('a group makes no requests. Name a user, and give its groups.')
   const { memberOf, operation, resource, name = '' } = question
@@ -26,6 +29,10 @@ export function explainRight({ authenticator, cluster }: OperationContext, quest
   const row = authenticator.isFileAdmin(user) || user.includes(':') ? undefined : rows.users.get(user)
   if (row !== undefined && (answers.length === 0 || credentialsOf(row).size > 0)) {
     answers.push(answerFor('metadata', principalOfUser(row)))
+  }
+  for (const issuer of issuerSettingsOf(config.oidcIssuers)) {
+    if (!memberOf?.length || !user.startsWith(issuer.namePrefix) || authenticator.isFileAdmin(user)) continue
+    answers.push(answerFor('provider', { name: user, ...rightsOf(memberOf, issuer) }))
   }
   if (answers.length === 0) answers.push(answerFor('unknown', { name: user, roles: [], topics: [] }))
   return [...new Map(answers.map((answer) => [answer.reason, answer])).values()]

@@ -110,7 +110,7 @@ export interface RightQuestion {
 
 export interface RightAnswer {
   /** Where the user's roles come from. A name can have several entries, each with its own answer. */
-  readonly source: 'tokens file' | 'metadata' | 'unknown'
+  readonly source: 'tokens file' | 'metadata' | 'provider' | 'unknown'
   readonly isAllowed: boolean
   readonly reason: string
   readonly acl?: AclRow | undefined

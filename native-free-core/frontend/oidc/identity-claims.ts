@@ -3,7 +3,7 @@
  * Runs on: front-end threads. Touches: nothing.
  */
 import { oidcLimits } from '#core/base/config/oidc-limits.js'
-import { type Role, roleNames } from '../auth/principal.js'
+import { everyTopic, type Role, roleNames } from '../auth/principal.js'
 import type { IssuerSettings } from './issuer-settings.js'
 import type { Claims } from './oidc-platform.js'
 import { quoted, refused } from './refusals.js'
@@ -31,6 +31,12 @@ export function groupsOf(claims: Claims, { groupsClaim, groupPrefix }: IssuerSet
 
 export function rolesOf(memberOf: readonly string[], { roles, groupPrefix }: IssuerSettings): Role[] {
   return roleNames.filter((role) => roles[role]?.some((group) => memberOf.includes(groupPrefix + group)))
+}
+
+/** An issuer's roles cover all topics. */
+export function rightsOf(memberOf: readonly string[], settings: IssuerSettings): { roles: Role[]; topics: string[] } {
+  const roles = rolesOf(memberOf, settings)
+  return { roles, topics: roles.includes('produce') || roles.includes('consume') ? [everyTopic] : [] }
 }
 
 function prefixed(prefix: string, value: unknown, what: string): string {

@@ -11,10 +11,10 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { isPowerOfTwo, RepeatCounter } from '#core/threads/metrics/repeat-counter.js'
 import { refusalOfUser } from '../auth/authentication-failures.js'
 import { type IdentityProvider, recentOutage } from '../auth/identity-provider.js'
-import { everyTopic, Principal } from '../auth/principal.js'
+import { Principal } from '../auth/principal.js'
 import { networkOf } from '../connections/addresses.js'
 import { CheckQueue } from './check-queue.js'
-import { groupsOf, nameOf, rolesOf } from './identity-claims.js'
+import { groupsOf, nameOf, rightsOf, rolesOf } from './identity-claims.js'
 import { IssuerKeys } from './issuer-keys.js'
 import { type IssuerSettings, issuerSettingsOf } from './issuer-settings.js'
 import type { OidcHost } from './oidc-platform.js'
@@ -206,8 +206,7 @@ export class OidcProvider implements IdentityProvider {
 }
 
 function principalOf(issuer: Issuer, name: string, memberOf: readonly string[], expiresAtMs: number): Principal {
-  const roles = rolesOf(memberOf, issuer.settings)
-  const topics = roles.includes('produce') || roles.includes('consume') ? [everyTopic] : []
+  const { roles, topics } = rightsOf(memberOf, issuer.settings)
   return new Principal({ name, roles, topics, memberOf, expiresAtMs }, issuer.mark + name)
 }
 

@@ -3,7 +3,7 @@
  * Runs on: the test process.
  */
 import { expect } from 'chai'
-import { sendChanges } from '#src/client/row-requests.js'
+import { explainRight, sendChanges } from '#src/client/row-requests.js'
 import { connect, streamClient } from '#src/index.js'
 import { GrpcClient } from '../../support/grpc-client.js'
 import { JsonSocket } from '../../support/json-socket.js'
@@ -68,6 +68,13 @@ describe('signing in', () => {
     expect((await client.produce('orders', batchOf(['a']))).errorCode).to.equal(0)
     expect((await bearerLogin(client, await sign('alice'))).errorMessage).to.include('belongs to oidc:till')
     await client.closed
+  })
+
+  it("explains a right by the roles of the name's own issuer", async () => {
+    const question = { operation: 'read', resource: 'topic', name: 'x', memberOf: ['platform'] } as const
+    const answerFor = async (user: string) => (await explainRight(fixture.root, { ...question, user })).answers[0]
+    expect(await answerFor('oidc:alice')).to.include({ isAllowed: true, source: 'provider' })
+    expect(await answerFor('other:alice')).to.include({ isAllowed: false, source: 'unknown' })
   })
 
   it('ends open connections when the name is disabled, or the issuer changes', async () => {

@@ -26,7 +26,7 @@ const verdict = objectOf(
     isAllowed: flag('Whether the user may do it.'),
     reason: text('The rule that decides, in words.'),
     acl,
-    source: text("Where the user's roles come from.", { enum: ['tokens file', 'metadata', 'unknown'] }),
+    source: text("Where the user's roles come from.", { enum: ['tokens file', 'metadata', 'provider', 'unknown'] }),
   },
   ['isAllowed', 'reason', 'source'],
 )
