@@ -10,6 +10,7 @@ import type { StoredTables } from '#core/archive/catalog.js'
 import { changeRows } from '#src/cli/access/row-requests.js'
 import { connect } from '#src/client/index.js'
 import { unseal } from '#workers/archive/blob-format.js'
+import { freePort } from '#src/tools/bench/free-port.js'
 import { type ArchivedBroker, ArchiveStage, failureOf, numbered } from '../support/archive-fixture.js'
 import { rootToken, withRoot } from '../support/kafka-access.js'
 import { runCli } from '../support/run-cli.js'
@@ -196,5 +197,23 @@ describe('access on a standby', () => {
     await becomesPrimary(open)
     await catchUp(open, secured)
     expect(rowsOf(secured)).to.deep.equal(before)
+  })
+
+  it('holds up a planned switch until the standby accepts every setting', async () => {
+    const [east, open] = await Promise.all([start('east', 'west'), stage.start('west', peer('east'))])
+    const issuers = [{ issuer: `http://127.0.0.1:${await freePort()}`, audience: 'streambus' }]
+    await changeRows(east.client, [setting('oidcIssuers', JSON.stringify(issuers))])
+    await east.point()
+    await open.manage('follow')
+    await catchUp(east, open)
+    await open.manage('now')
+    await east.manage('switch')
+    await until(() => open.status().region.role === 'primary' || /planned switch/.test(JSON.stringify(open.status())))
+    expect(open.status().region.role).to.equal('standby')
+    await open.close()
+    const west = await start('west', 'east')
+    await becomesPrimary(west)
+    await catchUp(west, east)
+    expect(rowsOf(east).settings).to.deep.equal(['oidcIssuers'])
   })
 })

@@ -16,7 +16,7 @@ import { changePlan, producerIdFloorOf, revisionOf } from './cluster-calls.js'
 import type { FillTarget } from './filler.js'
 import { restoreOffsets } from './group-offsets.js'
 import type { ArchiveHost } from './host.js'
-import { problemOf } from './refusal.js'
+import { problemOf, refusal } from './refusal.js'
 import type { Rounds } from './rounds.js'
 import { Staging } from './staging.js'
 import { logEnds, StandbyTopics } from './standby-topics.js'
@@ -82,8 +82,17 @@ export class Standby {
     if (isPending || staged === undefined || staged.isOwn === true) return false
     if (peer?.number === staged.number) this.followedMs = peer.currentMs
     if (whole?.region.isLast !== true) return false
+    await this.requireRows(staged.name, revision)
     await changePlan(this.host, revision, { region: { ...region, change: 'promote' } })
     return true
+  }
+
+  /** After a planned switch, the other region would delete every setting that this one has refused. */
+  private async requireRows(name: string, revision: number): Promise<void> {
+    await this.followRows('staged', await this.archives.at('staged').catalog(name), revision, false)
+    if (this.rowProblems.every((problem) => problem === noLogins)) return
+    const remedy = 'Give both clusters the same release and configuration, or promote the old primary with --force'
+    throw refusal('the planned switch would lose a setting that was not copied', remedy)
   }
 
   /** The newest whole point, unless it is from before this region last was the primary. */
