@@ -88,4 +88,16 @@ describe('short tokens of an OpenID provider', () => {
       rmSync(folder, { recursive: true })
     }
   })
+
+  it('gives a waiting Kafka fetch no records once its token has lapsed', async () => {
+    const { provider, root, kafka } = fixture
+    const client = await kafka.connect()
+    await bearerLogin(client, await provider.sign('shop'))
+    const waiting = client.fetch('orders', [0], { maxWaitMs: 60_000, minBytes: 1 })
+    await outlastToken()
+    await root.producer().send({ topic: 'orders', value: 'later' })
+    expect((await waiting)[0].records).to.have.length(0)
+    await bearerLogin(client, await provider.sign('shop'))
+    expect((await client.fetch('orders', [0]))[0].records).not.to.have.length(0)
+  })
 })

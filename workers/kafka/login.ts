@@ -40,7 +40,7 @@ export class Login {
   private mechanism = ''
   private isRenewable = false
   /** Clients log in again only when they have a request to send. So, as in Kafka, an idle connection stays open. */
-  private hasLapsed = false
+  hasLapsed = false
 
   constructor(broker: KafkaThread, connection: KafkaConnection, certificateName: string | undefined) {
     this.broker = broker

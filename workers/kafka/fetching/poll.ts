@@ -82,7 +82,8 @@ export class Poll {
     try {
       for (;;) {
         await this.awaitRecords(request.minBytes)
-        const mayRead = quota === undefined || (await this.awaitQuota(quota))
+        // A lapsed login's rights are out of date. The client fetches again after it has logged in.
+        const mayRead = (quota === undefined || (await this.awaitQuota(quota))) && !caller.login.hasLapsed
         if (caller.principal !== principal) this.refuseForbidden()
         ready = this.wanted.filter(({ hasRecords }) => hasRecords && mayRead)
         if (ready.length === 0 || caller.isClosed || (await caller.readAhead.fill(call, ready, request))) break
