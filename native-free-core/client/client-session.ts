@@ -275,7 +275,8 @@ export class ClientSession {
     const { code, message } = readErrorBody(body)
     const error = StreamBusError.fromCode(code, message)
     request.handler.failed(error)
-    if (request.api === Api.Hello || request.api === Api.Authenticate) throw error
+    // The broker decides whether a refused renewal ends the connection.
+    if (request.api === Api.Hello || (request.api === Api.Authenticate && this.state !== 'ready')) throw error
   }
 
   /**

@@ -21,7 +21,7 @@ const renewals = /* @__PURE__ */ new WeakMap<Link, Renewal>()
 /** Each listener receives its connection's new tokens. */
 export const tokenListeners = /* @__PURE__ */ new WeakMap<Connection, (token: string) => void>()
 
-/** Call it when a link sends a token. Tokens that state no expiry are never renewed. */
+/** Call it with a link's first token, and each accepted one. Tokens that state no expiry are never renewed. */
 export function planRenewal(connection: Connection, link: Link, token = ''): void {
   const { expiresAtMs, lifeMs } = timesOf(token)
   if (Number.isNaN(expiresAtMs)) return
@@ -46,12 +46,13 @@ async function renew(connection: Connection, link: Link, renewal: Renewal): Prom
   const token = (await connection.credentials().catch(() => undefined))?.token ?? ''
   if (!link.isOpen || !connection.isReady || renewals.get(link) !== renewal) return
   if (timesOf(token).expiresAtMs > renewal.expiresAtMs) {
-    // The session ends the connection if the broker refuses the token.
-    const ignored = { succeeded: () => {}, failed: () => {} }
-    connection.start(Api.Authenticate, (body) => writeAuthenticateRequest(body, { mechanism: 'TOKEN', token }), ignored)
-    return planRenewal(connection, link, token)
-  }
-  // The provider is down, or the function has cached the old token. Ask most often around the expiry.
+    const handler = { succeeded: () => planRenewal(connection, link, token), failed: () => retryLater(renewal) }
+    connection.start(Api.Authenticate, (body) => writeAuthenticateRequest(body, { mechanism: 'TOKEN', token }), handler)
+  } else retryLater(renewal)
+}
+
+/** The provider is out of reach, or the function has cached the old token. Asks most often around the expiry. */
+function retryLater(renewal: Renewal): void {
   const pauseMs = Math.abs(renewal.expiresAtMs - Date.now()) / 3
   renewal.dueMs = Date.now() + Math.min(maxPauseMs, Math.max(minPauseMs, pauseMs))
 }

@@ -313,4 +313,14 @@ describe('ClientSession', () => {
     expect(session.tick(1100)).to.equal(undefined)
     expect(session.tick(1101)?.name).to.equal('REQUEST_TIMED_OUT')
   })
+
+  it('leaves it to the broker whether a refused renewal ends the connection', () => {
+    const { session, events, greet } = setUp(true)
+    greet()
+    session.begin(Api.Authenticate, { succeeded: () => {}, failed: ({ name }) => void events.push(name) }, 0)
+    session.end()
+    const [request] = headersOf(session.takeFrame())
+    session.received(frameOf((out) => out.error(Api.Authenticate, request!.correlationId, lost)))
+    expect(events).to.deep.equal(['ready', 'NETWORK_EXCEPTION'])
+  })
 })
