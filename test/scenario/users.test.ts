@@ -121,6 +121,12 @@ describe('users and ACLs', () => {
     await client.ok('GET /v1/cluster')
   })
 
+  it('imports an entry that was disabled and enabled again', async () => {
+    for (const disabled of [true, false, false]) await admin.ok('PATCH /v1/users/scraper', { disabled })
+    writeFileSync(join(folder, 'tokens.yaml'), entryOf('scraper', scraper, 'roles: [metrics]'))
+    expect(await cli('user import tokens.yaml --dry-run')).to.contain('would import 1 user')
+  })
+
   it('keeps every token of concurrent requests, up to the limit', async () => {
     await admin.ok('POST /v1/users', { name: 'busy' })
     const answers = await Promise.all([1, 2, 3, 4, 5].map(() => admin.send('POST /v1/users/busy/tokens')))

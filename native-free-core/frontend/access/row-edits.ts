@@ -28,7 +28,7 @@ export function changesOf(edits: readonly RowEdit[], rows: RowTables, authentica
       const before = (users.has(key) ? users : rows.users).get(key)
       if (before === undefined && edit.expect === 'existing') requireElsewhere(edit, authenticator)
       const row = editedUser(before, edit)
-      return { table: 'users', action: 'set', row, expectedVersion }
+      return { table: 'users', action: isLeftOver(row, edit, authenticator) ? 'delete' : 'set', row, expectedVersion }
     }
     const row = editedQuota((quotas.has(key) ? quotas : rows.quotas).get(key), edit)
     return { table: 'quotas', action: Object.keys(row.values).length > 0 ? 'set' : 'delete', row, expectedVersion }
@@ -46,10 +46,16 @@ export function unknownUser(name: string): StreamBusError {
   return new StreamBusError('RESOURCE_NOT_FOUND', `there is no user ${shown(name)}`)
 }
 
+/** A row that only disabled an entry of the tokens file would block that entry's import. */
+function isLeftOver({ name, ...fields }: UserRow, edit: UserEdit, authenticator: Authenticator): boolean {
+  const isEmpty = Object.values(fields).every((value) => value === undefined)
+  return isEmpty && edit.disabled === false && edit.expect !== 'new' && authenticator.fileEntriesOf(name).length > 0
+}
+
 /** A name from the tokens file or from a provider gets a row when it is disabled. */
 function requireElsewhere({ name, disabled }: UserEdit, authenticator: Authenticator): void {
   const isInFile = authenticator.fileEntriesOf(name).length > 0
-  if (disabled === true && (isInFile || name.includes(':'))) return
+  if (isInFile ? disabled !== undefined : disabled === true && name.includes(':')) return
   if (!isInFile) throw unknownUser(name)
   throw invalid(`${shown(name)} is only in the tokens file. Change it there, or import the file.`)
 }
