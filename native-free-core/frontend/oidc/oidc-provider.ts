@@ -106,7 +106,7 @@ export class OidcProvider implements IdentityProvider {
 
   again(principal: Principal): Principal | undefined {
     const issuer = this.issuerOf(principal)
-    if (issuer === undefined || this.hasExpired(principal)) return undefined
+    if (issuer === undefined || this.hasExpired(principal) || this.groupRefusal(issuer, principal)) return undefined
     const { name, memberOf = [], roles, expiresAtMs } = principal
     const isSame = rolesOf(memberOf, issuer.settings).join() === roles.join()
     return isSame ? principal : principalOf(issuer, name, memberOf, expiresAtMs!)
@@ -121,7 +121,8 @@ export class OidcProvider implements IdentityProvider {
   }
 
   whyEnded(principal: Principal): StreamBusError {
-    if (this.issuerOf(principal) !== undefined) return expired(principal.expiresAtMs!)
+    const issuer = this.issuerOf(principal)
+    if (issuer !== undefined) return this.groupRefusal(issuer, principal) ?? expired(principal.expiresAtMs!)
     return refused('its issuer was changed or removed in oidcIssuers', 'Sign in again.')
   }
 
@@ -168,7 +169,19 @@ export class OidcProvider implements IdentityProvider {
     const name = nameOf(claims, settings)
     if (expiresAtMs <= this.host.loop.timeMs()) throw refusalOfUser(name, await this.expiryError(issuer, expiresAtMs))
     const principal = principalOf(issuer, name, groupsOf(claims, settings), expiresAtMs)
+    const refusal = this.groupRefusal(issuer, principal)
+    if (refusal !== undefined) throw refusal
     return { principal, issuer, keySet }
+  }
+
+  /** An issuer without a prefix could name another issuer's group, and get its ACLs. */
+  private groupRefusal({ settings }: Issuer, { memberOf = [] }: Principal): StreamBusError | undefined {
+    if (settings.groupPrefix !== '') return undefined
+    const prefixes = this.issuers.flatMap((other) => other.settings.groupPrefix || [])
+    const group = memberOf.find((name) => prefixes.some((prefix) => name.startsWith(prefix)))
+    if (group === undefined) return undefined
+    const remedy = 'Rename the group, or give its own issuer a groupPrefix.'
+    return refused(`its group ${quoted(group)} begins with another issuer's groupPrefix`, remedy)
   }
 
   /** A client that can't get a new token shouldn't give up. */

@@ -64,6 +64,16 @@ describe('tokens of an OpenID provider', () => {
   })
   afterEach(() => provider.close())
 
+  it("refuses a group with another issuer's prefix, on open connections too", async () => {
+    const token = provider.sign('a', { groups: ['partner:ops'] })
+    const [posing, plain] = [await signIn(token), await signIn(provider.sign('b', { groups: ['team:ops'] }))]
+    const partner = { issuer: `${provider.url}/partner`, audience: 'a', namePrefix: 'p:', groupPrefix: 'partner:' }
+    oidc.configure(JSON.stringify([...JSON.parse(provider.setting()), partner]))
+    expect((await refusalOf(token)).message).to.include('"partner:ops"')
+    expect([oidc.again(posing), oidc.again(plain)]).to.deep.equal([undefined, plain])
+    expect(oidc.whyEnded(posing).message).to.include('"partner:ops"')
+  })
+
   it('takes the name, the groups and their roles from the claims, and follows the setting', async () => {
     const fields = { nameClaim: 'email', groupsClaim: 'realm.roles', groupPrefix: 'id:', audience: ['a', 'streambus'] }
     oidc.configure(provider.setting({ ...fields, roles: { admin: ['ops'], consume: ['Team A'] } }))
