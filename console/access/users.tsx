@@ -3,7 +3,7 @@
  * Runs on: browsers. Touches: the broker.
  */
 import { visibleInLine } from '#core/base/text/safe-text.js'
-import { loginsText } from '#core/frontend/access/logins-text.js'
+import { deletionWarning, loginsText } from '#core/frontend/access/logins-text.js'
 import type { UserRequest, UserView } from '#core/frontend/access/row-documents.js'
 import { describePage } from '#src/client/row-requests.js'
 import { address, hrefOf } from '../frame/address.js'
@@ -131,6 +131,7 @@ function Details({ user }: { user: UserView }) {
 
 function Actions({ user }: { user: UserView }) {
   const { name, disabled } = user
+  const effect = deletionWarning(user) ?? 'Its connections end at once.'
   const initial = Object.fromEntries(listFields.map(([key]) => [key, user[key].join(', ')]))
   return (
     <div class="actions">
@@ -156,7 +157,7 @@ function Actions({ user }: { user: UserView }) {
       <ChangeButton
         look="bad"
         title={`Delete ${name}`}
-        note="Its connections end at once, and its credentials are lost. Its ACLs and quotas stay."
+        note={`${effect} Credentials stored with the user are lost. Its ACLs and quotas stay.`}
         edits={() => [{ table: 'users', action: 'delete', row: { name } }]}
       />
     </div>

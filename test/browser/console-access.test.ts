@@ -122,4 +122,12 @@ describe('access in the console', () => {
     await room.see('This broker has no logins')
     await check('no logins')
   })
+
+  it("warns that deleting a provider's disabled user lets it in again", async () => {
+    await admin.ok('PATCH /v1/users/oidc:ana', { disabled: true })
+    await open('/access')
+    await follow('oidc:ana')
+    await click('Delete oidc:ana')
+    await room.see('Its OpenID provider will let it in again.')
+  })
 })

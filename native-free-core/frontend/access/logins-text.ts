@@ -12,7 +12,17 @@ export function loginsText(user: UserView, nowMs: number): string {
     counted(expired, 'expired token'),
     user.passwords.length > 0 && 'password',
     user.certificateNames.length > 0 && 'certificate',
-    user.isInTokensFile ? 'tokens file' : user.name.includes(':') && 'OpenID provider',
+    otherSourceOf(user),
   ]
   return parts.filter((part) => part !== false).join(', ')
+}
+
+/** Returns a warning if the name can log in after its user is deleted. */
+export function deletionWarning(user: UserView): string | undefined {
+  const source = otherSourceOf(user)
+  return source ? `Its ${source} will ${user.disabled ? 'let it in again' : 'still let it in'}.` : undefined
+}
+
+function otherSourceOf({ isInTokensFile, name }: UserView): string | false {
+  return isInTokensFile ? 'tokens file' : name.includes(':') && 'OpenID provider'
 }

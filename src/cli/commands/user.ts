@@ -5,7 +5,7 @@
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { RowsChanged, TokenView, UserFields, UserRequest, UserView } from '#core/frontend/access/row-documents.js'
-import { loginsText } from '#core/frontend/access/logins-text.js'
+import { deletionWarning, loginsText } from '#core/frontend/access/logins-text.js'
 import { scramMechanisms } from '#core/wire/kafka/scram-keys.js'
 import { userSecrets } from '#src/broker/security/user-secrets.js'
 import type { Client } from '#src/client/index.js'
@@ -76,8 +76,9 @@ export function deletePassword(invocation: Invocation, name: string): Promise<vo
 
 export function deleteUser(invocation: Invocation, name: string, { yes }: { readonly yes?: boolean }): Promise<void> {
   return withClient(invocation, async (client) => {
-    const { tokens } = await userNamed(client, name)
-    if (!yes && canAsk()) await confirm(`Delete user ${name} with ${countOf(tokens.length, 'token')}?`)
+    const user = await userNamed(client, name)
+    const question = `Delete user ${name} with ${countOf(user.tokens.length, 'token')}? ${deletionWarning(user) ?? ''}`
+    if (!yes && canAsk()) await confirm(question.trim())
     const result = await changeRows(client, [{ table: 'users', action: 'delete', row: { name } }], invocation)
     report(invocation, name, result, `deleted user ${name}`)
   })
