@@ -95,6 +95,7 @@ function App() {
       <main id="page" tabIndex={-1}>
         {state.kind === 'signed-out' && <SignIn error={state.error} />}
         {state.kind === 'refused' && <Refused error={state.error} />}
+        {state.kind === 'postponed' && <Title text="Waiting for your provider" />}
         {state.kind === 'connecting' && <Blank />}
       </main>
     </Frame>

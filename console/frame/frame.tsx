@@ -6,12 +6,13 @@ import { useSignalEffect } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect } from 'preact/hooks'
 import { OpenDialog, showDialog } from '../parts/dialog.js'
+import { refreshFailure } from '../sign-in/provider.js'
 import { timeText } from '../words.js'
 import { address } from './address.js'
 import { ClusterMark, CutOff, OtherConsoles } from './cluster-mark.js'
 import { Palette } from './palette.js'
 import { pages } from './pages.js'
-import { newRelease, offlineSinceMs, session } from './session.js'
+import { newRelease, offlineSinceMs, session, signOut } from './session.js'
 import { Icon, Tape } from './tape.js'
 
 const mark = 'M1 1.5h18v5H1zM1 7.5h11v5H1zM1 13.5h15v5H1z'
@@ -77,7 +78,9 @@ function Thumbs() {
 
 function Alert() {
   const sinceMs = offlineSinceMs.value
-  const hasData = session.value.kind === 'lost'
+  const state = session.value
+  const hasData = state.kind === 'lost'
+  const signInProblem = state.kind === 'postponed' ? state.reason : hasData && refreshFailure.value?.reason
   return (
     <div class="alert" role="alert">
       {newRelease.value !== '' && (
@@ -85,6 +88,14 @@ function Alert() {
           The broker is now release {newRelease.value}, and this page is older.{' '}
           <button type="button" class="button small" onClick={() => location.reload()}>
             Load the new one
+          </button>
+        </p>
+      )}
+      {signInProblem && (
+        <p class="news">
+          <b>Your sign-in has to wait,</b> because {signInProblem}. This page tries again by itself.{' '}
+          <button type="button" class="button small" onClick={signOut}>
+            Sign out
           </button>
         </p>
       )}

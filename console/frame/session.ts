@@ -5,7 +5,15 @@
 import { computed, signal } from '@preact/signals'
 import { type Client, connect, StreamBusError } from '#src/client/browser.js'
 import type { DescribeSessionResponse as Me } from '#core/wire/protocol/codecs.generated.js'
-import { accessToken, deleteGrant, hasGrant, isReturning, reasonOf, returnFromProvider } from '../sign-in/provider.js'
+import {
+  accessToken,
+  deleteGrant,
+  hasGrant,
+  isReturning,
+  reasonOf,
+  refreshFailure,
+  returnFromProvider,
+} from '../sign-in/provider.js'
 import { describeSession } from '../store/broker.js'
 import { OwnRights } from '#core/frontend/auth/own-rights.js'
 
@@ -16,6 +24,8 @@ export type SessionState =
   | { readonly kind: 'lost'; readonly client: Client; readonly me: Me; readonly sinceMs: number }
   /** No broker has answered this page yet. */
   | { readonly kind: 'unreachable'; readonly sinceMs: number }
+  /** The broker answers, but the page or the broker can't reach the provider. */
+  | { readonly kind: 'postponed'; readonly reason: string }
   /** The broker requires a token. `error` says why it rejected the last one. */
   | { readonly kind: 'signed-out'; readonly error: StreamBusError | undefined }
   | { readonly kind: 'refused'; readonly error: StreamBusError }
@@ -113,18 +123,27 @@ async function welcome(opened: Client, isCurrent: () => boolean): Promise<void> 
 }
 
 function ended(error: StreamBusError): void {
-  const { name } = error
-  if (name === 'AUTHENTICATION_REQUIRED' || name === 'SASL_AUTHENTICATION_FAILED') {
-    if (hasGrant()) providerProblem.value = `You are not signed in, because ${error.message}${error.remedy && '.'}`
+  const { name, message } = error
+  const failure = message.includes('the token expired') ? refreshFailure.peek() : undefined
+  // The broker postpones a sign-in with the error code of a lost connection.
+  const postponement = /signing in isn't possible at present: (.*)/.exec(message)?.[1]
+  const reason = failure?.reason ?? postponement ?? message
+  if (failure === undefined ? postponement !== undefined : !failure.isFinal) retryAs({ kind: 'postponed', reason })
+  else if (failure !== undefined || name === 'AUTHENTICATION_REQUIRED' || name === 'SASL_AUTHENTICATION_FAILED') {
+    if (hasGrant()) providerProblem.value = `You are not signed in, because ${reason}${error.remedy && '.'}`
     deleteGrant()
     const hadToken = hasToken()
     sessionStorage.removeItem(tokenKey)
     attempt++
     session.value = { kind: 'signed-out', error: hadToken ? error : undefined }
   } else if (unreachableErrors.has(name)) {
-    session.value = { kind: 'unreachable', sinceMs: offlineSinceMs.peek() || Date.now() }
-    setTimeout(() => void openSession(), retryMs)
+    retryAs({ kind: 'unreachable', sinceMs: offlineSinceMs.peek() || Date.now() })
   } else session.value = { kind: 'refused', error }
+}
+
+function retryAs(state: SessionState): void {
+  session.value = state
+  setTimeout(() => session.peek() === state && void openSession(), retryMs)
 }
 
 const rightsOf = (one: Me) => JSON.stringify([one.principal, one.roles, one.topics, new OwnRights(one).acls])

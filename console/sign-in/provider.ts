@@ -2,6 +2,7 @@
  * Signs a person in at an OpenID provider, by an authorization code with PKCE, and refreshes the access token.
  * Runs on: browsers. Touches: the provider's token endpoint, the address bar, this tab's session storage.
  */
+import { signal } from '@preact/signals'
 import * as oauth from 'oauth4webapi'
 import type { SignInOffer } from '#core/frontend/oidc/sign-in-offer.js'
 import { timesOf } from '#src/client/token-renewal.js'
@@ -27,6 +28,9 @@ const grantKey = 'streambus.grant'
 const returnPath = '/signed-in'
 /** Shorter than the client's timeout for connecting, so that the old token still gets its chance. */
 const timeoutMs = 8000
+
+/** Why the last refresh failed. It is final if the provider refused the refresh token. */
+export const refreshFailure = signal<{ readonly reason: string; readonly isFinal: boolean } | undefined>(undefined)
 
 let refreshing: Promise<void> | undefined
 
@@ -84,6 +88,7 @@ export function hasGrant(): boolean {
 
 export function deleteGrant(): void {
   sessionStorage.removeItem(grantKey)
+  refreshFailure.value = undefined
 }
 
 /** Returns the old token if there is no new one. The broker then decides how long the connection lasts. */
@@ -98,12 +103,16 @@ async function refreshIfDue(): Promise<void> {
   if (grant?.refreshToken === undefined || Date.now() < grant.refreshAtMs) return
   const { offer, refreshToken } = grant
   const [server, client] = partiesOf(offer)
-  const tokens = await oauth
-    .refreshTokenGrantRequest(server, client, oauth.None(), refreshToken, optionsOf(offer))
-    .then(tokensIn)
-    .catch(() => undefined)
-  // The person may have signed out meanwhile.
-  if (tokens !== undefined && hasGrant()) keep(offer, { refresh_token: refreshToken, ...tokens })
+  let isFinal = false
+  try {
+    const response = await oauth.refreshTokenGrantRequest(server, client, oauth.None(), refreshToken, optionsOf(offer))
+    isFinal = [400, 401, 403].includes(response.status)
+    const tokens = await tokensIn(response)
+    // The person may have signed out meanwhile.
+    if (hasGrant()) keep(offer, { refresh_token: refreshToken, ...tokens })
+  } catch (error) {
+    if (hasGrant()) refreshFailure.value = { reason: reasonOf(error), isFinal }
+  }
 }
 
 /** The page ignores the ID token. The broker verifies the access token, and says whom it stands for. */
@@ -120,6 +129,7 @@ function answerText(answer: { error: string; error_description?: string | undefi
 export function reasonOf(error: unknown): string {
   if (error instanceof oauth.AuthorizationResponseError) return answerText(error)
   if (error instanceof TypeError) return `the provider can’t be reached, or doesn’t allow the origin ${location.origin}`
+  if (error instanceof DOMException && error.name === 'TimeoutError') return 'the provider doesn’t answer'
   return error instanceof Error ? error.message : String(error)
 }
 
@@ -127,6 +137,7 @@ function keep(offer: SignInOffer, tokens: oauth.TokenEndpointResponse): void {
   const refreshAtMs = Date.now() + (timesOf(tokens.access_token).lifeMs || 0) / 3
   const grant: Grant = { offer, accessToken: tokens.access_token, refreshToken: tokens.refresh_token, refreshAtMs }
   sessionStorage.setItem(grantKey, JSON.stringify(grant))
+  refreshFailure.value = undefined
 }
 
 function storedGrant(): Grant | null {

@@ -44,6 +44,48 @@ describe('signing in to the console', () => {
     expect(room.complaints).to.deep.equal([])
   })
 
+  it('keeps its refresh token while the provider is out of reach, says why it waits, and signs out', async () => {
+    const { provider, broker } = fixture
+    const reloadExpired = async () => {
+      const accessToken = await provider.sign('alice', { exp: Math.floor(Date.now() / 1000) })
+      await room.page.evaluate(
+        (fields) => {
+          const key = 'streambus.grant'
+          sessionStorage[key] = JSON.stringify({ ...JSON.parse(sessionStorage[key]), ...fields })
+        },
+        { accessToken, refreshAtMs: 0 },
+      )
+      await room.page.reload()
+    }
+    provider.lifeSeconds = 3600
+    await room.open('/settings', broker.port)
+    await signIn()
+    await room.see('oidc:alice')
+    await room.page.route('**/token', (route) => route.abort())
+    await reloadExpired()
+    await room.see('the provider can’t be reached')
+    await room.page.unroute('**/token')
+    await room.see('oidc:alice')
+
+    const refusal = { statusCode: 400, body: { error: 'invalid_grant' } }
+    provider.service.once('beforeResponse', (response) => Object.assign(response, refusal))
+    await reloadExpired()
+    await room.see('not signed in, because the provider answered “invalid_grant”')
+    provider.lifeSeconds = 3
+    await signIn()
+    await room.see('oidc:alice')
+
+    provider.isDown = true
+    await until(() => fixture.logs.join().includes('The old keys stay in use'))
+    await room.page.reload()
+    await room.see('the provider can’t be reached')
+    expect(await room.page.textContent('body')).not.to.include('has not answered')
+    await room.expectAccessible('postponed')
+    await room.page.click('button >> text=Sign out')
+    await room.see('Sign in to this broker')
+    provider.isDown = false
+  })
+
   it("refuses an answer that it didn't ask for, and shows the provider's and the broker's reasons", async () => {
     const { provider, broker } = fixture
     const answerWith = (name: string, value: string) =>
