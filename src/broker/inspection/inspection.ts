@@ -46,6 +46,8 @@ export interface MachineFacts {
   readonly hasTimeServer: boolean
   /** Absent if the data folder's disk doesn't answer. */
   readonly volume?: VolumeFacts | undefined
+  /** Why the data folder or the archive's folder could not be examined. */
+  readonly folderError?: string
 }
 
 export interface VolumeFacts {

@@ -176,8 +176,10 @@ function* timeServer({ machine }: SurveyedBroker): Verdicts {
   yield ['unknown', "no sign of systemd-timesyncd, and others can't be seen", 'Run timedatectl on each machine.']
 }
 
-function* disk({ machine: { volume, platform }, status: { commitLatencyMs } }: SurveyedBroker): Verdicts {
-  if (volume === undefined) return yield ['fail', "the data or archive folder doesn't answer", 'Check its mount.']
+const silentFolder = "the data or archive folder doesn't answer"
+
+function* disk({ machine: { volume, platform, folderError }, status: { commitLatencyMs } }: SurveyedBroker): Verdicts {
+  if (volume === undefined) return yield ['fail', folderError ?? silentFolder, 'Check its mount.']
   const known = platform === 'linux' ? fileSystems.get(volume.type >>> 0) : undefined
   if (known === undefined) yield ['unknown', 'the file system is of an unknown kind', 'Prefer ext4 or xfs on Linux.']
   else if (known.trouble !== undefined) {
@@ -211,7 +213,9 @@ function* backups({ machine, status: { archive, uptimeMs } }: SurveyedBroker): V
   if ((archive.wholeMs ?? archive.region.followedMs) === undefined) {
     yield ['warn', 'the first backup is not complete', 'See: streambus backup status']
   }
-  if (machine.volume?.holdsArchive === true) {
+  if (machine.volume === undefined || machine.folderError !== undefined) {
+    yield ['unknown', `the archive's disk is unchecked: ${machine.folderError ?? silentFolder}`, 'Check its mount.']
+  } else if (machine.volume.holdsArchive) {
     yield ['fail', "the archive is on the data folder's disk", 'Set archiveUrl to a bucket, or to other storage.']
   }
   if (!archive.isEncrypted) yield ['warn', 'archiveKeyFile is not set', 'See docs/operating/backups.md.']

@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect } from 'chai'
-import { isOnDmCrypt } from '#src/broker/inspection/machine-facts.js'
+import { isOnDmCrypt, machineFactsOf } from '#src/broker/inspection/machine-facts.js'
 import { productionChecks, productionFindings } from '#src/cli/doctor/production-checks.js'
 import type { Survey } from '#src/cli/doctor/survey.js'
 import { readText } from '../../tidy/source-tree.js'
@@ -85,6 +85,19 @@ describe('doctor --production', () => {
       expect(openIn(survey)).to.have.members([expected, 'unknown restore', 'unknown alerts'])
     })
   }
+
+  it("names the error of a folder that it can't examine, and doesn't pass the backups", async () => {
+    const missing = `${tmpdir()}/streambus-missing-${process.pid}`
+    for (const [dataFolder, expected] of [
+      [missing, ['fail disk', 'unknown backups']],
+      [tmpdir(), ['unknown backups']],
+    ]) {
+      const survey = sound()
+      survey.answers[2].machine = await machineFactsOf({ dataFolder, archiveUrl: missing })
+      const named = productionFindings(survey).filter((finding) => JSON.stringify(finding).includes('ENOENT'))
+      expect(named.map(({ status, check }) => `${status} ${check}`)).to.deep.equal(expected)
+    }
+  })
 
   it('passes no line while a broker is missing', () => {
     expect(openIn({ ...sound(), missing: [{ brokerId: 4, why: 'down' }] })).to.have.length(productionChecks.length)
