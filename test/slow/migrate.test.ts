@@ -7,6 +7,8 @@ import type { FetchResponse } from '#core/wire/kafka/messages.generated.js'
 import { copyMark } from '#core/storage/log/copied-batch.js'
 import { RecordBatchView } from '#core/storage/log/record-batch.js'
 import { type Client, connect } from '#src/index.js'
+import { copyAccess, uncopiedLines } from '#src/tools/migrate/access-copier.js'
+import { setQuotas } from '#src/tools/migrate/kafka/access.js'
 import { alterSettings, describeSettings } from '#src/tools/migrate/kafka/admin.js'
 import type { KafkaCluster } from '#src/tools/migrate/kafka/cluster.js'
 import { Groups } from '#src/tools/migrate/kafka/groups.js'
@@ -568,5 +570,27 @@ describe('a migration', () => {
     }
     expect(seen).to.deep.equal([])
     expect(await differences(route)).to.deep.equal([])
+  })
+
+  it('leaves default quotas to the last topics that move', async () => {
+    await source.refresh()
+    const excludedTopics = [...source.topics.keys()]
+    const quotas = ['shop', null].map((user) => ({ user, values: { producer_byte_rate: 1e9 } }))
+    await setQuotas(source, quotas)
+    for (const name of ['early', 'late']) await clients.source.admin().createTopic({ name })
+    const move = async (name: string) => {
+      const route = routeOf(name, { excludedTopics })
+      start(route)
+      await lookUntil('ready')
+      const planner = new Planner(route)
+      const report = await copyAccess(route, planner.ledger, await planner.plans(), 'finish')
+      await migration!.finish()
+      await migration!.stop()
+      return report
+    }
+    const early = await move('early')
+    expect(early.quotas.map(({ user }) => user)).to.deep.equal(['shop'])
+    expect(uncopiedLines(early).join()).to.include('the copy of late')
+    expect((await move('late')).quotas.map(({ user }) => user)).to.deep.equal([null])
   })
 })

@@ -14,9 +14,9 @@ import { expected, failure } from './failure.js'
 import { createAcls, describeAcls, describeQuotas, setQuotas, usersWithPasswords } from './kafka/access.js'
 import type { Ledger } from './ledger.js'
 import { someOf } from './progress.js'
-import { copiesOf, type Route } from './route.js'
+import { copiesOf, isChosen, type Route } from './route.js'
 import { groupedBy } from './tasks.js'
-import type { TopicPlan } from './topic-plans.js'
+import { selectableTopics, type TopicPlan } from './topic-plans.js'
 
 export interface AccessReport {
   /** What is to be created, or was. */
@@ -158,12 +158,19 @@ class AccessCopier {
     const { wanted, existing, copied } = await this.read(describeQuotas, 'is older than 0.16')
     const present = new Map(existing.map(quotaRowOf).map((row) => [quotaKeyOf(row), row]))
     const missing: QuotaRow[] = []
+    const later = this.laterTopics()
     for (const quota of wanted) {
       try {
         const row = quotaRowOf(quota)
         const values: Readonly<Record<string, number>> | undefined = present.get(quotaKeyOf(row))?.values
         if (copied.has(quotaKeyOf(row))) continue
-        if (values === undefined) missing.push(row)
+        if (values === undefined && later.length > 0 && quota.entity.every(({ entityName }) => entityName === null)) {
+          const remedy = 'the last finish copies defaults, or use "streambus quota set"'
+          report.uncopied.push({
+            what: quotaText(quota),
+            why: `that would slow the copy of ${someOf(later)}; ${remedy}`,
+          })
+        } else if (values === undefined) missing.push(row)
         else if (quota.values.some(({ key, value }) => values[key] !== value))
           report.uncopied.push({ what: quotaText(quota), why: `${route.target.name} has its own` })
       } catch (error) {
@@ -176,6 +183,20 @@ class AccessCopier {
       await this.remember(missing.map(quotaKeyOf))
     }
     report.quotas = missing
+  }
+
+  /** Returns the topics that --topics leaves for another run. Those of --exclude aren't expected to move. */
+  private laterTopics(): string[] {
+    const { route, ledger } = this
+    const finished = new Set(
+      [...ledger.entries.values()].flatMap(({ note, endOffsets }) =>
+        endOffsets !== undefined && note.sourceCluster === route.source.clusterId ? note.topic : [],
+      ),
+    )
+    const whole = { ...route, topics: [] }
+    return selectableTopics(route.source)
+      .map(({ name }) => name)
+      .filter((name) => isChosen(whole, name) && !isChosen(route, name) && !finished.has(name))
   }
 
   private async notePasswords(): Promise<void> {

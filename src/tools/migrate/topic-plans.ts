@@ -62,6 +62,11 @@ export function isBegun(plan: TopicPlan): plan is BegunPlan {
   return plan.state === 'copying' || plan.state === 'finished'
 }
 
+export function selectableTopics({ topics }: KafkaCluster): TopicView[] {
+  const isOwn = ({ name, isInternal }: TopicView) => isInternal || isReservedTopicName(name) || name === ledgerTopic
+  return [...topics.values()].filter((view) => !isOwn(view))
+}
+
 export class Planner {
   readonly ledger: Ledger
   private readonly route: Route
@@ -78,8 +83,7 @@ export class Planner {
 
   /** The names of all source topics that can be selected. */
   get sourceNames(): string[] {
-    const isOwn = ({ name, isInternal }: TopicView) => isInternal || isReservedTopicName(name) || name === ledgerTopic
-    return [...this.route.source.topics.values()].filter((view) => !isOwn(view)).map(({ name }) => name)
+    return selectableTopics(this.route.source).map(({ name }) => name)
   }
 
   async plans(): Promise<TopicPlan[]> {
