@@ -5,6 +5,7 @@
  */
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { refusalOfUser } from '#core/frontend/auth/authentication-failures.js'
 import type { Principal } from '#core/frontend/auth/principal.js'
 import { type ScramMechanism, scramMechanisms } from '#core/wire/kafka/scram-keys.js'
 import type { ScramAccount } from './credentials.js'
@@ -75,7 +76,7 @@ function scram(mechanism: ScramMechanism, host: SaslHost): SaslStep {
         const signature = verify(mechanism, keys, `${bare},${challenge},${unproven}`, Buffer.from(proof, 'base64'))
         if (signature === undefined || principal === undefined) continue
         const current = authenticator.again(principal)
-        if (current === undefined) throw authenticator.whyEnded(principal)
+        if (current === undefined) throw refusalOfUser(principal.name, authenticator.whyEnded(principal))
         return { reply: `v=${signature}`, principal: current }
       }
       throw failed(

@@ -96,6 +96,13 @@ describe('security of the Kafka listener', () => {
     await until('it is audited', () => fixture.logs.some((line) => /"app".*"Authenticate".*"done"/.test(line)))
   })
 
+  it('audits the name of an expired token that SCRAM has proved', async () => {
+    await scram(await stranger(), 256, 'late', expired.token)
+    const entry = () => fixture.logs.find((line) => /"Authenticate".*expired at 2020/.test(line))
+    await until('it is audited', entry)
+    expect(entry()).to.contain('"late"')
+  })
+
   it('refuses wrong and expired tokens, tickets and foreign nonces, and then closes the connection', async () => {
     const ticket = await signTicket({ token: app.token, topic: 'orders', prefix: 'a/', may: ['read'], expiresIn: '5m' })
     const plain = (token: string) => async (client: KafkaClient) => (await client.login(token)).errorCode
