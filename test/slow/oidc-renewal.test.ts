@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { expect } from 'chai'
 import { connect } from '#src/index.js'
 import { Program } from '../kafka/program.js'
+import { askBroker } from '../support/console-client.js'
 import { JsonSocket } from '../support/json-socket.js'
 import { requestFrame } from '../support/kafka-client.js'
 import { bearerLogin, type OidcFixture, startOidcFixture } from '../support/oidc-fixture.js'
@@ -99,5 +100,31 @@ describe('short tokens of an OpenID provider', () => {
     expect((await waiting)[0].records).to.have.length(0)
     await bearerLogin(client, await provider.sign('shop'))
     expect((await client.fetch('orders', [0]))[0].records).not.to.have.length(0)
+  })
+
+  it("keeps a connection whose new token has a key that the broker can't fetch, and renews it later", async () => {
+    const { provider, server } = fixture
+    let kid: string | undefined
+    let tokenCount = 0
+    const token = () => provider.sign('shop', { jti: ++tokenCount }, kid)
+    const states: string[] = []
+    const client = await connect({ server, token, onStateChange: (state) => void states.push(state) })
+    const socket = await JsonSocket.open(server)
+    try {
+      await socket.ask({ op: 'hello', token: await token() })
+      provider.isDown = true
+      kid = (await provider.issuer.keys.generate('ES256')).kid
+      await until(() => tokenCount > 5)
+      expect(states).to.deep.equal(['connected'])
+      expect((await socket.ask({ op: 'authenticate', token: await token() })).error).to.include({ retriable: true })
+      expect(await socket.ask({ op: 'ping' })).to.include({ ok: true })
+      provider.groups['shop'] = ['platform']
+      provider.isDown = false
+      await until(async () => (await askBroker(client, 'DescribeSession', {})).isAdmin)
+      expect(states).to.deep.equal(['connected'])
+    } finally {
+      socket.close()
+      await client.close()
+    }
   })
 })

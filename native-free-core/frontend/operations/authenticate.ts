@@ -1,5 +1,6 @@
 /**
  * Authenticate: gives a connection its principal. Sessions answer a failure slowly, and then end the connection.
+ * A postponed renewal leaves it open.
  * Runs on: front-end threads. Touches: the connection.
  */
 import { StreamBusError } from '#core/base/errors/streambus-error.js'

@@ -237,7 +237,7 @@ export class BinarySession extends Session {
       // The connection can't continue without a protocol version that both sides support.
       if (apiNumber === helloApi) throw error
       const answer = (): void => this.answerError(apiNumber, correlationId, error, startedMs)
-      if (apiNumber === authenticateApi) this.reject(StreamBusError.from(error), answer)
+      if (apiNumber === authenticateApi && !this.outlasts(error)) this.reject(StreamBusError.from(error), answer)
       else answer()
     }
     try {

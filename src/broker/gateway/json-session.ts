@@ -166,7 +166,8 @@ export class JsonSession extends Session {
       else if (op === 'fetch') this.fetch(request, startedMs)
       else this.carryOut(operationByOp.get(op)!, request, startedMs)
     } catch (error) {
-      if (op === 'authenticate') this.refuseSlowly(request, StreamBusError.from(error), startedMs)
+      if (op === 'authenticate' && !this.outlasts(error))
+        this.refuseSlowly(request, StreamBusError.from(error), startedMs)
       else this.refuse(id, op, error, startedMs)
     }
   }

@@ -278,6 +278,11 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
     this.fail(this.context.authenticator.whyEnded(this.principal))
   }
 
+  /** A postponed renewal leaves the connection with its old token. */
+  protected outlasts(error: unknown): boolean {
+    return StreamBusError.from(error).retriable && this.context.authenticator.provider?.owns(this.principal) === true
+  }
+
   /** Rejects the connection after a delay: `answer` responds to the failed request, and then the connection closes. */
   protected reject(error: StreamBusError, answer: () => void): void {
     this.isRejected = true
