@@ -137,7 +137,8 @@ class RecordsReader {
     if (!scanner.enter(openBrace)) {
       throw invalid(`produce: records[${this.index}] is ${frame.shown(start, start + 80)}; expected an object`)
     }
-    starts.fill(-1)
+    // `fill` is a call into the runtime, which costs more than this loop.
+    for (let field = 0; field < starts.length; field++) starts[field] = -1
     return this.readFields()
   }
 
@@ -205,7 +206,7 @@ class RecordsReader {
     // Null is stored as JSON text only if the request explicitly sets the encoding json.
     if (this.isNull(valueAt) && (encoding !== 'json' || this.isMissing(encodingAt))) return null
     if (encoding !== 'json') return this.stringBytes(valueAt, encoding === 'base64')
-    return this.frame.bytes.subarray(this.starts[valueAt], this.ends[valueAt])
+    return this.frame.range(this.starts[valueAt]!, this.ends[valueAt]!)
   }
 
   private headers(): readonly HeaderBytes[] {

@@ -53,9 +53,18 @@ export function scannerFor(text: Uint8Array): JsonScanner {
 /** JSON text as bytes. */
 export class JsonBytes {
   readonly bytes: Buffer
+  private readonly memory: ArrayBufferLike
+  private readonly offset: number
 
   constructor(bytes: Uint8Array) {
-    this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    this.memory = bytes.buffer
+    this.offset = bytes.byteOffset
+    this.bytes = Buffer.from(this.memory, this.offset, bytes.byteLength)
+  }
+
+  /** Faster than a Buffer's `subarray`, which asks the runtime for its memory each time. */
+  range(start: number, end: number): Uint8Array {
+    return new Uint8Array(this.memory, this.offset + start, end - start)
   }
 
   /** Decodes a JSON string. The range includes its quotes. */
