@@ -86,6 +86,8 @@ describe('inspecting a cluster', () => {
     await cli('topic create orders --config key.index=latest')
     await cli('topic create lonely --replication-factor 1')
     await http('GET', '/metrics')
+    // The console's history has no copies, because each broker keeps its own.
+    await cluster.broker(0)['gateway']!['observer']['log'].create()
     const { stdout, stderr, exitCode } = await cli('doctor --production')
     for (const line of [
       /^ok +TLS/m,
@@ -101,6 +103,9 @@ describe('inspecting a cluster', () => {
       expect(stdout, stderr).to.match(line)
     }
     expect(exitCode).to.equal(1)
+    const repair = await cli(/Add copies with: streambus (.*)/.exec(stdout)![1]!)
+    expect(repair.exitCode, repair.stderr).to.equal(0)
+    await until('all copies exist', async () => /^ok +copies/m.test((await cli('doctor --production')).stdout))
   })
 
   it('bundles all brokers, without any secret or record', async () => {

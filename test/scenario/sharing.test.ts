@@ -47,6 +47,11 @@ describe('a shared broker', () => {
       quotas.map((row) => ({ table: 'quotas', action: 'edit', row })),
     )
     expect(warnings).to.deep.equal(["there is no user shop yet; for the provider's user, write oidc:shop"])
+    const acl = { permission: 'allow', operation: 'read', resource: 'topic', pattern: 'literal', name: 'x' } as const
+    const added = await sendChanges(fixture.root, [
+      { table: 'acls', action: 'set', row: { ...acl, principal: 'User:team' } },
+    ])
+    expect(added.warnings.join()).to.include('Group:team')
     expect((await disable('oidc:shpo')).warnings.join()).to.include("can't be checked")
   })
 

@@ -172,6 +172,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
       unsentBytes,
       isFull: unsentBytes > maxUnsentBytes && nowMs - this.progressMs > patienceMs,
       hasWaitingRequests: this.isInLine,
+      isAboveQuota: this.ownQuota?.isHolding === true,
     }
   }
 

@@ -53,7 +53,7 @@ function* ofAcl(context: OperationContext, edit: RowEdit): Generator<string> {
   const user = cluster.image().rows.users.get(name)
   if (authenticator.isFileAdmin(name) || user?.roles?.includes('admin') === true) {
     yield `the user ${name} is an admin, so ACLs have no effect on it`
-  } else yield* ofName(context, name)
+  } else yield* ofName(context, name, true)
 }
 
 function* ofQuota(context: OperationContext, edit: RowEdit): Generator<string> {
@@ -63,10 +63,16 @@ function* ofQuota(context: OperationContext, edit: RowEdit): Generator<string> {
   else if (!name.includes(':')) yield* ofName(context, name)
 }
 
-function* ofName({ authenticator, cluster, config }: OperationContext, name: string): Generator<string> {
+function* ofName(
+  { authenticator, cluster, config }: OperationContext,
+  name: string,
+  mayBeGroup = false,
+): Generator<string> {
   if (cluster.image().rows.users.get(name) !== undefined || authenticator.fileEntriesOf(name).length > 0) return
   const [issuer] = issuerSettingsOf(config.oidcIssuers)
-  yield `there is no user ${name} yet${issuer ? `; for the provider's user, write ${issuer.namePrefix}${name}` : ''}`
+  const user = issuer ? `; for the provider's user, write ${issuer.namePrefix}${name}` : ''
+  const group = issuer && mayBeGroup ? `, and for its group, Group:${issuer.groupPrefix}${name}` : ''
+  yield `there is no user ${name} yet${user}${group}`
 }
 
 function* ofDenial({ authorize, cluster }: OperationContext, edit: RowEdit, caller: Principal): Generator<string> {

@@ -34,6 +34,7 @@ export interface ListedConnection {
   readonly isFull: boolean
   /** Whether requests are waiting for the broker to get to them. */
   readonly hasWaitingRequests: boolean
+  readonly isAboveQuota?: boolean
 }
 
 /** A WebSocket connection, which admins can watch and close. */
@@ -124,7 +125,7 @@ export function stateOf(
 }
 
 function reasonOf(
-  { isFull, unsentBytes, hasWaitingRequests, subscriptions }: ListedConnection,
+  { isFull, unsentBytes, hasWaitingRequests, isAboveQuota, subscriptions }: ListedConnection,
   noCreditMs: number,
   noCreditCount: number,
   lateMs: number,
@@ -143,6 +144,7 @@ function reasonOf(
       : `${noCreditCount} of its ${subscriptions.size} subscriptions got ${since}: paused, or the program is busy`
     return { state: 'no credit', why }
   }
+  if (isAboveQuota === true) return { state: 'waits', why: 'Its requests wait because it is above a quota' }
   if (hasWaitingRequests) return { state: 'waits', why: 'Its requests wait for their turn: the broker is busy' }
   if (lag !== undefined) {
     const count = `${countText(lag.lagRecords)} record${lag.lagRecords === 1 ? '' : 's'}`

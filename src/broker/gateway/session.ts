@@ -418,7 +418,11 @@ export abstract class Session implements SocketHandler, Caller, Flushable, SeenC
   }
 
   get hasWaitingRequests(): boolean {
-    return this.inbox.isWaiting || this.ownQuota?.isHolding === true
+    return this.inbox.isWaiting || this.isAboveQuota
+  }
+
+  get isAboveQuota(): boolean {
+    return this.ownQuota?.isHolding === true
   }
 
   protected get heldBytes(): number {

@@ -8,6 +8,7 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { visibleInLine } from '#core/base/text/safe-text.js'
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import { homeOf } from '#core/cluster/placement/partition-load.js'
+import { isLocalTopic } from '#core/cluster/placement/replica-role.js'
 import type { Peers } from '#core/cluster/reports/peers.js'
 import { anonymous } from '#core/frontend/auth/principal.js'
 import type { ClusterAccess } from '#core/frontend/cluster-access.js'
@@ -65,7 +66,8 @@ async function factsOf({ broker, gateway: { health } }: Inspected): Promise<Insp
 }
 
 function withFewCopies({ topics, cluster }: MetadataImage): SomeTopics {
-  const found = topics.filter(({ partitions }) =>
+  const shared = topics.filter((topic) => !isLocalTopic(topic))
+  const found = shared.filter(({ partitions }) =>
     partitions.some((partition) => {
       if (cluster === undefined) return true
       const home = homeOf(partition)

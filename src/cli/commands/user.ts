@@ -145,7 +145,10 @@ function report(invocation: Invocation, user: string, result: RowsChanged, done:
 async function userNamed(client: Client, name: string): Promise<UserView> {
   const [user] = await describeRows(client, 'users', { name })
   if (user !== undefined) return user
-  throw new StreamBusError('RESOURCE_NOT_FOUND', `there is no user "${name}"`)
+  const remedy = name.includes(':')
+    ? "The cluster doesn't store a provider's users. See `streambus acl explain` for their rights."
+    : 'See `streambus user list`.'
+  throw new StreamBusError('RESOURCE_NOT_FOUND', `there is no user "${name}"`, { remedy })
 }
 
 const listText = (items: readonly string[]): string => items.join(',') || '-'

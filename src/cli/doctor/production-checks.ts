@@ -128,7 +128,7 @@ function* copies({ cluster, answers }: Survey): Verdicts {
   if (few !== undefined) {
     const names = `${few.firstNames.join(', ')}${few.count > few.firstNames.length ? ', ...' : ''}`
     const found = `${countOf(few.count, 'topic')} with fewer than three copies: ${names}`
-    yield ['fail', found, 'Add copies with: streambus cluster replicate']
+    yield ['fail', found, `Add copies with: streambus cluster replicate ${few.firstNames.join(' ')}`]
   }
   const late = cluster.sets
     .flatMap((set) => (set.partitions > 0 ? set.copies : []))
@@ -226,7 +226,8 @@ function* restore(): Verdicts {
 }
 
 function* settings(broker: SurveyedBroker): Verdicts {
-  if (settingOf(broker, 'chaos') === 'true') yield ['fail', 'admins may inject faults', 'Delete the setting chaos.']
+  if (settingOf(broker, 'chaos') === 'true')
+    yield ['fail', 'admins may inject faults', 'Delete the setting chaos, which `cluster local` sets.']
   const keys = broker.settings.flatMap(({ key, source }) => (source === runningSource ? [key] : []))
   if (keys.length === 0) return
   const remedy = 'Keep each with `streambus broker config set --cluster`, and then unset it on the broker.'

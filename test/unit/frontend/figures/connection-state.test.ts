@@ -90,6 +90,8 @@ describe('the state of a connection', () => {
     const late = { state: 'behind', nextOffset: 10, lateMs: 50_000 } as const
     expect(stateOf(connectionWith(late), ends, nowMs)).to.include({ state: 'own pace', behindRecords: 990 })
     expect(stateOf(connectionWith({}, { hasWaitingRequests: true }), ends, nowMs).state).to.equal('waits')
+    const throttled = connectionWith({}, { hasWaitingRequests: true, isAboveQuota: true })
+    expect(stateOf(throttled, ends, nowMs).why).to.include('quota')
   })
 
   it('is behind when its program has the records and does not finish them', () => {
