@@ -163,7 +163,9 @@ export class Connection {
         subscriptionEnded: (push) => this.subscriptions.get(push.subscriptionId)?.subscriptionEnded(push),
         pushed: (api, body) => {
           if (api === Api.Leaders) this.leadersPushed(body)
-          for (const user of [this.platform, ...this.users]) user.pushed?.(api, body)
+          // oxlint-disable-next-line no-unused-labels -- The bundles for browsers leave this statement out.
+          nodeOnly: this.platform.pushed?.(api, body)
+          for (const user of this.users) user.pushed?.(api, body)
         },
       },
     )
