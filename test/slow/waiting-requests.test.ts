@@ -272,6 +272,8 @@ describe('requests that wait for a turn', () => {
         else void client.produce(0, batchOf(1), acks)
       }
       client.ws.close()
+      // It doesn't wait for the broker to confirm the close.
+      ;(client.ws as any)._socket.end()
       await until(() => session.isClosed)
       return seen
     }

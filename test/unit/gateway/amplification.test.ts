@@ -7,7 +7,8 @@ import { ByteReader } from '#core/base/bytes/byte-reader.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { FrameWriter } from '#core/wire/protocol/frame.js'
-import { type Answer, apiOf, codeOf, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
+import { type Answer, apiOf, codeOf, frontEnds, GatewayFixture, type RawClient } from '../../support/gateway-fixture.js'
+import { until } from '../../support/until.js'
 
 describe('requests that ask for much', () => {
   let fixture: GatewayFixture
@@ -83,11 +84,25 @@ describe('requests that ask for much', () => {
     expect((await client.closed).code).to.equal(4429)
   })
 
-  it('closes a connection whose requests pile up', async () => {
-    await open({ config: { maxFrameBytes: 64 * 1024 } })
+  async function pileUp(frontEnd: 'uws' | 'ws'): Promise<void> {
+    await open({ config: { frontEnd, maxFrameBytes: 64 * 1024 } })
     stopTurns()
     for (let index = 0; index < 3; index++) client.send(pings(5000))
-    expect((await client.closed).code).to.equal(4429)
-    expect(client.failure()?.code).to.equal(codeOf('THROTTLING_QUOTA_EXCEEDED'))
+  }
+
+  it('stops reading a connection whose requests pile up', async () => {
+    await pileUp('ws')
+    const [session]: Iterable<any> = fixture.gateway['connections'].all
+    await until(() => session.socket.ws.isPaused)
+    expect(session.inbox.heldBytes).to.be.within(60_000, 3 * 64 * 1024)
+    expect(session.isClosed).to.equal(false)
   })
+
+  if (frontEnds.includes('uws')) {
+    it("closes it on uws, which can't stop reading", async () => {
+      await pileUp('uws')
+      expect((await client.closed).code).to.equal(4429)
+      expect(client.failure()?.code).to.equal(codeOf('THROTTLING_QUOTA_EXCEEDED'))
+    })
+  }
 })
