@@ -91,7 +91,7 @@ export class KafkaConnection implements KafkaCaller, Connection {
   private isAdvanceDue = false
   private isAtGate = false
   private hasClientLeft = false
-  /** The client left while a quota held it. Its writes could land after a newer connection's, so only acks=0 goes on. */
+  /** The client left while a quota held it. Only acks=0 goes on: writes could land after a newer connection's. */
   private isAbandoned = false
   private movesRecords = false
 
