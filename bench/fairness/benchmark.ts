@@ -13,6 +13,8 @@ import { electionsOf, type Layout, type Stage, startStage } from './stage.js'
 import { guideQuota } from './teams.js'
 
 const subjects = ['streambus']
+/** Three brokers that still compile their code are slow, which would raise the bound of every row. */
+const clusterWarmUpSeconds = 45
 
 export const benchmark = defineBenchmark({
   rounds: 3,
@@ -39,6 +41,7 @@ export const benchmark = defineBenchmark({
             )
           const stage = await start()
           flooded = apart ? await start() : stage
+          if (cluster) await measureProbes(stage.probes, clusterWarmUpSeconds)
           usual = await usualOf(stage.probes, seconds)
           return { ...stage, admin: flooded.admin, noisy: flooded.noisy }
         },
