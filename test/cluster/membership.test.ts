@@ -94,6 +94,17 @@ describe('the members of a cluster', () => {
     await write(0, 'safe', 'one')
   })
 
+  it('count on a follower that has not reported since the election as an heir, for a second', () => {
+    const hasHandedOver = (raftId: number, behindMs: number): boolean => {
+      const members = [{ raftId, isVoter: true, isInSync: false, behindMs }]
+      const control = Object.create(cluster.broker(1).member!.control)
+      control.ownShards = () => [{ copies: [{ raftId: voters()[1], leader: 1, lead: { members } }] }]
+      return control.leadsNothing()
+    }
+    expect(hasHandedOver(voters()[0]!, 70)).to.equal(false)
+    expect(hasHandedOver(voters()[0]!, 1000)).to.equal(true)
+  })
+
   it('hand over the metadata before they stop', async () => {
     const leading = () => cluster.running.find((one) => one.member!.quorumStatus.leader === one.brokerId)
     await until('a broker leads', leading)

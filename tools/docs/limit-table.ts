@@ -453,7 +453,7 @@ export const limitTable: Readonly<Record<string, readonly LimitRow[]>> = {
       what: 'Requests of one connection that wait for their turn on the main thread',
       limit: '100,000 frames; with `frontEnd: uws`, also twice `maxFrameBytes`',
       effect: 'The broker closes the connection with `THROTTLING_QUOTA_EXCEEDED` (close code 4429).',
-      test: 'unit/gateway/amplification.test.ts > stops reading a connection whose requests pile up',
+      test: 'unit/gateway/amplification.test.ts > closes it on uws',
     },
     {
       what: 'Record batch',

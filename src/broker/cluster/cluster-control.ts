@@ -5,9 +5,11 @@
  */
 import type { BrokerReport, KafkaAddresses } from '#core/cluster/reports/broker-report.js'
 import type { ClusterDocument } from '#core/cluster/status/cluster-document.js'
+import { brokerOfCopy } from '#core/cluster/placement/cluster-image.js'
 import { ClusterState } from '#core/cluster/placement/cluster-state.js'
+import { inSyncMs } from '#core/cluster/replica-set/followers.js'
 import { LeaderTable } from '#core/cluster/reports/leader-table.js'
-import type { ShardReport } from '#core/cluster/reports/shard-report.js'
+import type { MemberProgress, ShardReport } from '#core/cluster/reports/shard-report.js'
 import { ClusterEvents } from '#core/cluster/status/cluster-events.js'
 import { describeCluster } from '#core/cluster/status/describe-cluster.js'
 import { eventLoop } from '../gateway/event-loop.js'
@@ -101,10 +103,18 @@ export class ClusterControl {
   /** Whether this broker has handed over every set that another broker could lead. */
   leadsNothing(): boolean {
     const copies = this.ownShards().flatMap((shard) => shard.copies)
+    // Right after an election no follower has reported yet, so none is in sync.
+    const mayTakeOver = ({ raftId, isVoter, isInSync, behindMs }: MemberProgress): boolean =>
+      isVoter && (isInSync || (behindMs < inSyncMs && this.isUp(brokerOfCopy(raftId))))
     return copies.every(({ raftId, leader, lead }) => {
       if (leader !== this.options.config.brokerId) return true
-      return lead?.members.every((other) => other.raftId === raftId || !other.isVoter || !other.isInSync) ?? false
+      return lead?.members.every((other) => other.raftId === raftId || !mayTakeOver(other)) ?? false
     })
+  }
+
+  /** Whether a copy of this broker knows no leader, and so may become one. */
+  isElecting(): boolean {
+    return this.ownShards().some(({ copies }) => copies.some(({ leader }) => leader < 0))
   }
 
   /** Returns the brokers that should get no new partitions. A broker that has just started can't know them yet. */

@@ -202,7 +202,10 @@ export class ClusterMember {
     this.quorum.handOver()
     const leadsNothing = () => this.control.leadsNothing() && this.quorum.status.leader !== brokerId
     const hasHeirs = () => this.othersUp.some((other) => !this.leaving.has(other))
-    while (!leadsNothing() && hasHeirs() && performance.now() < untilMs) await delay(pollMs)
+    // A set without a majority elects nobody, so this wait is short.
+    const electedByMs = performance.now() + electionTimeoutMs
+    const mayBeElected = (): boolean => performance.now() < electedByMs && this.control.isElecting()
+    while ((!leadsNothing() || mayBeElected()) && hasHeirs() && performance.now() < untilMs) await delay(pollMs)
   }
 
   /** Also stops the metadata worker, which releases the data folder, so stop the shards first. */
