@@ -115,6 +115,18 @@ describe('the members of a cluster', () => {
     await cluster.start(brokerId)
   })
 
+  it('wait for a running election before they stop, and give up if it never finishes', async () => {
+    await cluster.ready()
+    const { brokerId, member } = cluster.running.find((one) => one.member!.quorumStatus.leader !== one.brokerId)!
+    member!.control.ownShards = (): any => [{ copies: [{ leader: -1 }] }]
+    const startMs = performance.now()
+    await member!.leave()
+    const waitedMs = performance.now() - startMs
+    await cluster.abandon(brokerId)
+    await cluster.start(brokerId)
+    expect(waitedMs).to.be.at.least(member!['options'].config.electionTimeoutMs)
+  })
+
   it('start again after all have crashed; the first serves reads, and is ready with a majority', async () => {
     const { version } = cluster.broker(1).image()
     await Promise.all([0, 1, 2].map((id) => cluster.abandon(id)))

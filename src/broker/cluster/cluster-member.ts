@@ -202,7 +202,7 @@ export class ClusterMember {
     this.quorum.handOver()
     const leadsNothing = () => this.control.leadsNothing() && this.quorum.status.leader !== brokerId
     const hasHeirs = () => this.othersUp.some((other) => !this.leaving.has(other))
-    // A set without a majority elects nobody, so this wait is short.
+    // Wait at most one timeout for a running election: without a majority it would never finish.
     const electedByMs = performance.now() + electionTimeoutMs
     const mayBeElected = (): boolean => performance.now() < electedByMs && this.control.isElecting()
     while ((!leadsNothing() || mayBeElected()) && hasHeirs() && performance.now() < untilMs) await delay(pollMs)
