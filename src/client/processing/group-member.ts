@@ -251,6 +251,7 @@ export class GroupMember implements ConsumerDriver {
     if (this.settings.request.topics.includes(topic) || this.moreTopics.has(topic)) return
     this.moreTopics.add(topic)
     this.isSubscriptionNew = true
+    this.consumer.feed.setMayEnd(false)
     this.syncSoon()
   }
 
@@ -333,7 +334,8 @@ export class GroupMember implements ConsumerDriver {
     if (toGive.length > 0) void this.handOver(toGive)
     await this.adopt(answer.assigned.filter((one) => !revoked.has(keyOf(one))))
     if (!feed.isUntilEnd) return
-    const hasAll = answer.isStable && this.leaving.size === 0
+    // The response says nothing about a topic that was added in the meantime.
+    const hasAll = answer.isStable && this.leaving.size === 0 && !this.isSubscriptionNew
     feed.setMayEnd(hasAll)
     // Poll, because there is no notification when the group becomes stable without a change for this member.
     if (!hasAll) this.syncLater(settledPollMs)

@@ -480,6 +480,36 @@ describe('a group', () => {
       expect(await readAll()).to.deep.equal([])
     })
 
+    for (const when of ['before', 'while'] as const) {
+      it(`reads a letter that was sent back if the group proves stable ${when} it adds their topic`, async () => {
+        await fill('orders', 1, 5)
+        const failed = { retry: false as const, deadLetters: 'orders.dead' }
+        await member({ untilEnd: true }).run({ ...failed, eachRecord: failing(2, []) })
+        const letters = client.consumer({ topic: 'orders.dead', untilEnd: true })
+        for await (const letter of letters.records()) await client.producer().send(redriven(letter, 'shop'))
+        const consumer = member({ untilEnd: true })
+        type Driver = { isSubscriptionNew: boolean; syncSoon(): void; adopt(): Promise<unknown> }
+        const { feed } = consumer as unknown as { feed: { isAllRead(): boolean; driver: Driver } }
+        await until(() => feed.isAllRead())
+        if (when === 'while') {
+          // A sync takes its response, and finishes only after the topic was added.
+          const { driver } = feed
+          const adopt = driver.adopt.bind(driver)
+          await new Promise<void>((isSyncing) => {
+            driver.adopt = () => {
+              driver.adopt = adopt
+              isSyncing()
+              return until(() => driver.isSubscriptionNew)
+            }
+            driver.syncSoon()
+          })
+        }
+        const again: string[] = []
+        await consumer.run({ ...failed, eachRecord: (record) => void again.push(placeOf(record)) })
+        expect(again).to.deep.equal(['orders-0/2'])
+      })
+    }
+
     it('warns of records that are no dead letters in the topic that it took for theirs', async () => {
       await fill('orders', 1, 2)
       await fill('invoices', 1, 3)
