@@ -22,6 +22,16 @@ describe('a load', () => {
 
   const run = (load: LoadOptions): Promise<RunResult> => runLoad({ server: broker.address }, load)
 
+  /** Without a rate, the count depends on the machine. So a run with too few records is repeated, twice as long. */
+  async function runBeyond(count: number, load: LoadOptions & { topic: string }): Promise<RunResult> {
+    for (let { seconds } = short; ; seconds *= 2) {
+      const result = await run({ ...load, ...short, seconds })
+      expect({ ...whole, ...result.records }).to.include({ ...whole, failed: 0 })
+      if ((result.records.delivered ?? result.records.acknowledged) > count || seconds > 3) return result
+      broker.topics.delete(load.topic)
+    }
+  }
+
   it('produces at a rate over threads, connections, topics and keys, after a warm-up that does not count', async () => {
     const many = { threads: 2, connections: 4, topics: 2, partitions: 3, keys: 7, recordBytes: '30..60', topic: 'many' }
     const result = await run({ kind: 'produce', rate: 2000, ...many, ...short, warmUpSeconds: 0.1 })
@@ -40,7 +50,7 @@ describe('a load', () => {
   })
 
   it('produces flat out, with a codec, and deletes the topics that it created', async () => {
-    const result = await run({ kind: 'produce', topic: 'gone', deleteTopics: true, compression: 'gzip', ...short })
+    const result = await runBeyond(100, { kind: 'produce', topic: 'gone', deleteTopics: true, compression: 'gzip' })
     expect(result.records.acknowledged).to.be.greaterThan(100)
     expect(result.records).to.include(whole)
     expect(result.latency).to.deep.equal({})
@@ -48,14 +58,14 @@ describe('a load', () => {
   })
 
   it('replays batches, and says that it did', async () => {
-    const result = await run({ kind: 'replay', topic: 'replayed', batchBytes: 4096, ...short })
+    const result = await runBeyond(100, { kind: 'replay', topic: 'replayed', batchBytes: 4096 })
     expect(result.load.kind).to.equal('replay')
     expect(result.records.acknowledged).to.be.greaterThan(100)
     expect(result.records).to.not.have.property('lost')
   })
 
   it('fills a topic and reads it again and again', async () => {
-    const result = await run({ kind: 'consume', topic: 'filled', fill: 500, decode: true, ...short })
+    const result = await runBeyond(500, { kind: 'consume', topic: 'filled', fill: 500, decode: true })
     expect(broker.topics.get('filled')!.partitions[0]!.endOffset).to.equal(500)
     expect(result.records.delivered).to.be.greaterThan(500)
   })
@@ -64,7 +74,7 @@ describe('a load', () => {
     const atRate = await run({ kind: 'e2e', topic: 'way', partitions: 2, threads: 2, rate: 500, ...short })
     expect(atRate.records).to.deep.equal({ sent: 100, acknowledged: 100, failed: 0, delivered: 100, ...whole })
     expect(atRate.latency.endToEnd!.count).to.equal(100)
-    const inTurn = await run({ kind: 'e2e', topic: 'turn', oneAtATime: true, ...short })
+    const inTurn = await runBeyond(5, { kind: 'e2e', topic: 'turn', oneAtATime: true })
     expect(inTurn.records.delivered).to.be.greaterThan(5)
     expect(inTurn.records).to.include(whole)
     expect(inTurn.load).to.include({ oneAtATime: true, lingerMs: 0 })
