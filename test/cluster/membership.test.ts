@@ -118,6 +118,7 @@ describe('the members of a cluster', () => {
   it('wait for a running election before they stop, and give up if it never finishes', async () => {
     await cluster.ready()
     const { brokerId, member } = cluster.running.find((one) => one.member!.quorumStatus.leader !== one.brokerId)!
+    // The report is partial, because leaving reads only the leader of each copy.
     member!.control.ownShards = (): any => [{ copies: [{ leader: -1 }] }]
     const startMs = performance.now()
     await member!.leave()

@@ -488,6 +488,7 @@ describe('a group', () => {
         const letters = client.consumer({ topic: 'orders.dead', untilEnd: true })
         for await (const letter of letters.records()) await client.producer().send(redriven(letter, 'shop'))
         const consumer = member({ untilEnd: true })
+        // The test uses private members, because no public call can force this order of events.
         type Driver = { isSubscriptionNew: boolean; syncSoon(): void; adopt(): Promise<unknown> }
         const { feed } = consumer as unknown as { feed: { isAllRead(): boolean; driver: Driver } }
         await until(() => feed.isAllRead())
