@@ -98,6 +98,7 @@ module.exports = {
         pathNot: [
           '^node_modules/(@marcbachmann/cel-js|@peculiar/x509|fastest-validator|re2js|reflect-metadata|yaml)/',
           '^node_modules/(@bufbuild/protobuf|@kubernetes/client-node|@opentelemetry|jose)/',
+          '^node_modules/(@cfworker/json-schema|avsc|protobufjs)/',
         ],
       },
     },

@@ -5,10 +5,13 @@
  */
 export const bundledPackages = [
   '@bufbuild/protobuf',
+  '@cfworker/json-schema',
   '@marcbachmann/cel-js',
   'fastest-validator',
   'fflate',
   'jose',
+  'long',
+  'protobufjs',
   're2js',
   'yaml',
   // For `certificate create`: @peculiar/x509, and all that it needs.
