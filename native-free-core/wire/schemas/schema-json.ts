@@ -1,0 +1,52 @@
+/**
+ * The JSON in which Avro and JSON Schema are written.
+ * Runs on: every thread, and browsers. Touches: nothing.
+ */
+import { schemaLimits } from '#core/base/config/schema-limits.js'
+import { SchemaProblem } from './schema-problem.js'
+
+export type JsonObject = Readonly<Record<string, unknown>>
+
+/** Matches each token of valid JSON. */
+export const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[\w.+-]+|\S/g
+const integerMark = '\0integer'
+
+export function isObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** Integers beyond 2^53 become bigints, because the largest long is a common default. Throws SchemaProblem. */
+export function parseSchemaJson(text: string): unknown {
+  try {
+    JSON.parse(text)
+  } catch (error) {
+    throw new SchemaProblem(`it isn't JSON: ${error instanceof Error ? error.message : ''}`)
+  }
+  let depth = 0
+  const marked = text.replace(jsonTokens, (token) => {
+    if (token === '}' || token === ']') depth--
+    if ((token === '{' || token === '[') && ++depth > schemaLimits.depth)
+      throw new SchemaProblem(`it is nested more than ${schemaLimits.depth} levels deep`)
+    const isLarge = /^-?\d{16,40}$/.test(token) && !Number.isSafeInteger(Number(token))
+    return isLarge ? JSON.stringify({ [integerMark]: token }) : token
+  })
+  if (marked === text) return JSON.parse(text)
+  return JSON.parse(marked, (_key, value: unknown) =>
+    isObject(value) && typeof value[integerMark] === 'string' ? BigInt(value[integerMark]) : value,
+  )
+}
+
+/** Equal values have equal texts, whatever the order of their keys. */
+export function sortedJson(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(sortedJson).join()}]`
+  if (!isObject(value)) return typeof value === 'bigint' ? String(value) : JSON.stringify(value)
+  const keys = Object.keys(value).filter((key) => value[key] !== undefined)
+  const members = keys.sort().map((key) => `${JSON.stringify(key)}:${sortedJson(value[key])}`)
+  return `{${members.join()}}`
+}
+
+/** Assigning to `__proto__` would change the prototype instead. */
+export function setOwn(object: Record<string, unknown>, key: string, value: unknown): void {
+  if (key !== '__proto__') object[key] = value
+  else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
+}
