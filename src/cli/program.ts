@@ -17,6 +17,7 @@ import { addCluster } from './program/cluster.js'
 import { addCompletion } from './program/completion.js'
 import { addConfig } from './program/config.js'
 import { addConformance } from './program/conformance.js'
+import { addConnect } from './program/connect.js'
 import { addConsume } from './program/consume.js'
 import { addContext } from './program/context.js'
 import { addDeadLetters } from './program/dead-letters.js'
@@ -61,6 +62,7 @@ export function buildProgram(environment: CliEnvironment): Command {
   program.commandsGroup('Records:')
   addProduce(program, environment)
   addConsume(program, environment)
+  addConnect(program, environment)
   program.commandsGroup('Topics, groups and cluster:')
   addTopic(program, environment)
   addCluster(program, environment)

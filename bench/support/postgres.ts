@@ -1,0 +1,94 @@
+/**
+ * A real PostgreSQL with logical replication, in a temporary folder.
+ * Runs on: main. Touches: processes, a temporary folder, loopback.
+ */
+import { type ChildProcess, execFileSync, type SpawnOptions } from 'node:child_process'
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import pg from 'pg'
+import { freePort } from '#src/tools/bench/free-port.js'
+import { end, isRunning, runTool, Said, start } from './processes.js'
+import { until } from './until.js'
+
+const debianFolder = '/usr/lib/postgresql'
+
+function programOf(name: string): string {
+  const versions = existsSync(debianFolder) ? readdirSync(debianFolder).reverse() : []
+  const folders = [...process.env['PATH']!.split(delimiter), ...versions.map((one) => join(debianFolder, one, 'bin'))]
+  const folder = folders.find((one) => existsSync(join(one, 'initdb')))
+  if (folder === undefined) throw new Error('PostgreSQL is not installed: apt install postgresql')
+  return join(folder, name)
+}
+
+export class Postgres {
+  readonly port: number
+  readonly folder = mkdtempSync(join(tmpdir(), 'streambus-postgres-'))
+  private readonly options: SpawnOptions = { cwd: this.folder }
+  private child: ChildProcess | undefined
+
+  private constructor(port: number) {
+    this.port = port
+    if (process.getuid?.() !== 0) return
+    // PostgreSQL refuses to run as root.
+    const idOf = (flag: string): number => Number(execFileSync('id', [flag, 'nobody']))
+    chownSync(this.folder, (this.options.uid = idOf('-u')), (this.options.gid = idOf('-g')))
+  }
+
+  static async create(): Promise<Postgres> {
+    const postgres = new Postgres(await freePort())
+    const args = ['-D', '.', '-U', 'postgres', '-A', 'trust', '-E', 'UTF8', '--no-locale', '--no-sync']
+    await runTool(programOf('initdb'), args, postgres.options)
+    await postgres.start()
+    return postgres
+  }
+
+  url(database: string = 'postgres'): string {
+    return `postgres://postgres@127.0.0.1:${this.port}/${database}`
+  }
+
+  async start(): Promise<void> {
+    const settings = ['--wal_level=logical', '--max_replication_slots=50', '--max_wal_senders=50']
+    const args = ['-D', '.', '-h', '127.0.0.1', '-p', `${this.port}`, '-k', '', ...settings]
+    let said: Said | undefined
+    await until('PostgreSQL answers', async () => {
+      // After a kill, it refuses to start until the last of its old processes is gone.
+      if (this.child === undefined || !isRunning(this.child)) {
+        this.child = start(programOf('postgres'), args, this.options)
+        said = new Said(this.child)
+      }
+      return (await this.query('SELECT 1').catch(() => [])).length > 0
+    }).catch((error: Error) => Promise.reject(new Error(`${error.message}\n${said?.text}`)))
+  }
+
+  /** Runs statements on a new connection. Returns the rows of the last one. */
+  async query(text: string, database?: string): Promise<pg.QueryResultRow[]> {
+    // The query rejects with the same error.
+    const client = new pg.Client(this.url(database)).on('error', () => {})
+    await client.connect()
+    try {
+      return [await client.query<pg.QueryResultRow>(text)].flat().at(-1)!.rows
+    } finally {
+      await client.end()
+    }
+  }
+
+  /** Sends SIGKILL to the server and all its processes. */
+  async kill(): Promise<void> {
+    const child = this.child!
+    child.kill('SIGSTOP')
+    const children = await runTool('ps', ['-o', 'pid=', '--ppid', `${child.pid}`])
+    for (const pid of children.trim().split(/\s+/)) process.kill(Number(pid), 'SIGKILL')
+    await end(child, 'SIGKILL')
+  }
+
+  /** Shuts down in order, which waits for the readers of slots. */
+  stop(): Promise<void> {
+    return end(this.child!, 'SIGINT')
+  }
+
+  async close(): Promise<void> {
+    await end(this.child!, 'SIGQUIT')
+    rmSync(this.folder, { recursive: true, force: true })
+  }
+}

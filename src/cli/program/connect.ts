@@ -1,0 +1,41 @@
+/**
+ * `connect`.
+ * Runs on: main. Touches: nothing until it is run.
+ */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { asPort, collectList } from '../arguments.js'
+import { type CliEnvironment, invocationOf } from '../environment.js'
+import { examples } from './examples.js'
+
+function asGroup(text: string): string {
+  if (/^[a-z\d-]{1,40}$/i.test(text)) return text
+  throw new InvalidArgumentError('Expected up to 40 letters, digits and "-".')
+}
+
+export function addConnect(program: Command, environment: CliEnvironment): void {
+  const connect = program
+    .command('connect')
+    .description('run connectors: PostgreSQL in, webhooks out')
+    .option('--config <FILE>', 'create or update the connectors of this YAML file')
+    .option('--group <NAME>', 'share connectors only with workers of this name', asGroup)
+    .option('--port <PORT>', "serve Kafka Connect's REST API", asPort)
+    .option('--host <HOST>', 'the address of that API', '127.0.0.1')
+    .option('--api-cert <FILE>', 'serve it over TLS, with this certificate')
+    .option('--api-key <FILE>', 'the key of that certificate')
+    .option('--insecure', 'serve it to a network without TLS or tokens')
+    .option('--allow-host <HOST,...>', 'hosts that connectors outside the file may reach', collectList)
+    .option('--allow-env <NAME,...>', 'variables that connectors outside the file may read', collectList)
+    .addOption(
+      new Option('--delete <NAME>', 'delete a connector with its position and slot, and exit').conflicts('port'),
+    )
+    .option('--force', "with --delete: also if the slot can't be dropped")
+    .action(async (options, command) => {
+      const { runConnect } = await import('../commands/connect.js')
+      await runConnect(invocationOf(command, environment), options)
+    })
+  examples(connect, environment, [
+    ['connect --config connectors.yaml'],
+    ['connect --port 8083 --allow-host db --allow-env DATABASE_URL'],
+    ['connect --config connectors.yaml --delete shop'],
+  ])
+}

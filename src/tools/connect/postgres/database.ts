@@ -1,0 +1,111 @@
+/**
+ * Connections to PostgreSQL, which print values in the same form whatever the server's defaults are.
+ * Runs on: main. Touches: the database.
+ */
+import { createHash } from 'node:crypto'
+import type { Client, ClientConfig } from 'pg'
+import type { Task } from '../connector.js'
+
+export type Database = Client
+
+const sessionSettings = Object.entries({
+  DateStyle: 'ISO',
+  TimeZone: 'UTC',
+  IntervalStyle: 'iso_8601',
+  bytea_output: 'hex',
+  extra_float_digits: '3',
+  lc_monetary: 'C',
+  statement_timeout: '0',
+  idle_in_transaction_session_timeout: '0',
+  wal_sender_timeout: '60s',
+  synchronize_seqscans: 'off',
+  // A policy then fails the snapshot, instead of hiding rows from it.
+  row_security: 'off',
+})
+  .map(([name, value]) => `SET ${name} = '${value}'`)
+  .join(';')
+
+/** Other parameters are refused, because they could name another host than the allowed one, or a file. */
+export function checkDatabaseUrl(value: string): string | undefined {
+  const form = 'postgres://USER:PASSWORD@HOST:PORT/DATABASE, with special characters percent-encoded'
+  try {
+    const url = new URL(value)
+    const { host, user, database } = addressOf(url)
+    if (!/^postgres(ql)?:$/.test(url.protocol) || !host || !user || !database || url.hash) return form
+    return /^(\?sslmode=(disable|require|verify-full|no-verify))?$/.test(url.search)
+      ? undefined
+      : 'no parameter but sslmode, with disable, require, verify-full or no-verify'
+  } catch {
+    return form
+  }
+}
+
+function addressOf(url: URL): ClientConfig {
+  const password = decodeURIComponent(url.password)
+  return {
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(url.port || 5432),
+    user: decodeURIComponent(url.username),
+    // With a function, the driver doesn't fall back on the worker's PGPASSWORD or .pgpass.
+    password: () => password,
+    database: decodeURIComponent(url.pathname.slice(1)),
+  }
+}
+
+export function shortHashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 12)
+}
+
+export function withDatabase<Result>(task: Task, act: (database: Database) => Promise<Result>): Promise<Result> {
+  return withConnection(task, {}, act)
+}
+
+export function withReplication<Result>(task: Task, act: (database: Database) => Promise<Result>): Promise<Result> {
+  return withConnection(task, { replication: 'database' }, act)
+}
+
+/** The task's signal closes the connection, which rejects the query in progress. */
+async function withConnection<Result>(
+  { name, store, settings, signal }: Task,
+  mode: object,
+  act: (database: Database) => Promise<Result>,
+): Promise<Result> {
+  const { default: pg } = await import('pg')
+  signal.throwIfAborted()
+  const url = new URL(settings['database.url']!)
+  const address = addressOf(url)
+  const ca = settings['database.ca'] || undefined
+  const sslMode = url.searchParams.get('sslmode') ?? (ca === undefined ? 'disable' : 'verify-full')
+  const database = new pg.Client({
+    ...address,
+    ...mode,
+    ssl: sslMode !== 'disable' && { ca, host: address.host, rejectUnauthorized: sslMode !== 'no-verify' },
+    // It identifies the connections of this connector's earlier owners.
+    application_name: `streambus ${shortHashOf(store.client.clusterId + store.idOf(name))} ${name}`.slice(0, 63),
+    connectionTimeoutMillis: 10_000,
+    keepAlive: true,
+    keepAliveInitialDelayMillis: 30_000,
+  })
+  // The current or the next query rejects as well.
+  database.on('error', () => {})
+  const destroy = (): void => void database.connection.stream.destroy()
+  signal.addEventListener('abort', destroy)
+  try {
+    await database.connect()
+    await database.query(sessionSettings)
+    return await act(database)
+  } finally {
+    signal.removeEventListener('abort', destroy)
+    void database.end()
+    // A server that hangs would never close its side.
+    setTimeout(destroy, 1000).unref()
+  }
+}
+
+export async function select<Row extends object>(
+  database: Database,
+  text: string,
+  ...values: unknown[]
+): Promise<Row[]> {
+  return (await database.query<Row>(text, values)).rows
+}

@@ -1,0 +1,141 @@
+/**
+ * Runs one revision of a connector: restarts it after transient errors, and publishes its status.
+ * Runs on: main. Touches: the store, timers.
+ */
+import { setTimeout as delay } from 'node:timers/promises'
+import { backoffMs } from '#core/client/backoff.js'
+import { type Allowed, checkConfig, plainSecretsOf } from './check-config.js'
+import { type ConnectorClass, isTransient, reasonOf, type Task } from './connector.js'
+import { type Status, statusIntervalMs, type Store, type StoredConnector } from './store.js'
+
+export interface WorkerContext {
+  readonly id: string
+  readonly store: Store
+  readonly allowed: Allowed
+  log(message: string): void
+}
+
+const backoff = { firstMs: 250, maxMs: 15_000 }
+const GiB = 2 ** 30
+
+export class Runner {
+  readonly stored: StoredConnector
+  private readonly name: string
+  private readonly worker: WorkerContext
+  private readonly stopping = new AbortController()
+  private readonly ended: Promise<unknown>
+  private status: Status
+  private publishing: Promise<void> = Promise.resolve()
+  private isPublishDue = false
+
+  /** It begins when `previous`, the end of the revision before, has resolved. */
+  constructor(worker: WorkerContext, name: string, stored: StoredConnector, previous: Promise<void> | undefined) {
+    this.worker = worker
+    this.name = name
+    this.stored = stored
+    this.status = { version: 1, revision: stored.revision, state: 'RESTARTING', worker: worker.id }
+    this.ended = Promise.resolve(previous).then(() =>
+      Promise.all([
+        this.run().catch((error: unknown) =>
+          this.report(stored.target === 'RUNNING' ? 'FAILED' : stored.target, reasonOf(error)),
+        ),
+        this.repeat(() => this.publish()),
+      ]),
+    )
+  }
+
+  async stop(): Promise<void> {
+    this.stopping.abort()
+    await this.ended
+    await this.publishing
+  }
+
+  /** Stops, and publishes that the connector has no worker. */
+  async handOver(): Promise<void> {
+    await this.stop()
+    this.report('UNASSIGNED')
+    await this.publishing
+  }
+
+  private async run(): Promise<void> {
+    const { config, target } = this.stored
+    const { store, allowed } = this.worker
+    const { kind, settings } = checkConfig(config, allowed)
+    const task: Task = {
+      name: this.name,
+      settings,
+      store,
+      signal: this.stopping.signal,
+      log: (message) => this.log(message),
+      report: (trouble) => this.report('RUNNING', trouble),
+    }
+    for (const key of plainSecretsOf(config, kind)) {
+      this.log(`warning: readers of ${store.connectors.name} can see the secret in ${key}; use \${env:NAME}`)
+    }
+    void this.repeat(() => this.measure(kind, task))
+    if (target === 'RUNNING') await this.keepRunning(kind, task)
+    else this.report(target)
+  }
+
+  private async keepRunning(kind: ConnectorClass, task: Task): Promise<void> {
+    const { name, store, signal } = task
+    for (let failures = 0; !signal.aborted; failures++) {
+      const startedMs = performance.now()
+      try {
+        // Write, then read: whoever stops the connector now either sees this status and waits, or is seen here.
+        await store.putStatus(name, this.status)
+        if ((await store.connectors.get(name))?.revision === this.stored.revision) await kind.run(task)
+      } catch (error) {
+        if (signal.aborted) return
+        if (!isTransient(error)) throw error
+        this.report('RESTARTING', reasonOf(error))
+      }
+      if (performance.now() - startedMs > backoff.maxMs) failures = 0
+      await this.pause(backoffMs(failures, backoff, Math.random()))
+    }
+  }
+
+  private async measure(kind: ConnectorClass, task: Task): Promise<void> {
+    // The figure is left out while the database can't be reached.
+    const retainedBytes = await kind.retainedBytes?.(task).catch(() => undefined)
+    const wholeGiB = Math.floor((retainedBytes ?? 0) / GiB)
+    if (wholeGiB * GiB > (this.status.retainedBytes ?? 0)) {
+      this.log(
+        `warning: the database keeps over ${wholeGiB} GiB of its log until this connector has read it, or is deleted`,
+      )
+    }
+    if (task.signal.aborted || retainedBytes === this.status.retainedBytes) return
+    this.status = { ...this.status, retainedBytes }
+    await this.publish()
+  }
+
+  private report(state: Status['state'], reason?: string): void {
+    const trace = reason?.slice(0, 2000)
+    if (state === this.status.state && trace === this.status.trace) return
+    this.status = { ...this.status, state, trace }
+    this.log(`${state.toLowerCase()}${trace === undefined ? '' : `: ${trace}`}`)
+    void this.publish()
+  }
+
+  private publish(): Promise<void> {
+    if (this.isPublishDue) return this.publishing
+    this.isPublishDue = true
+    return (this.publishing = this.publishing.then(() => {
+      this.isPublishDue = false
+      // If this fails, the next interval repeats it.
+      return this.worker.store.putStatus(this.name, this.status).catch(() => {})
+    }))
+  }
+
+  private async repeat(step: () => Promise<void>): Promise<void> {
+    for (; !this.stopping.signal.aborted; await this.pause(statusIntervalMs)) await step()
+  }
+
+  private pause(waitMs: number): Promise<void> {
+    return delay(waitMs, undefined, { signal: this.stopping.signal }).catch(() => {})
+  }
+
+  private log(message: string): void {
+    this.worker.log(`${this.name}: ${message}`)
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * What the workers of a group share: configurations in one compacted topic, statuses and positions in another.
+ * Runs on: main. Touches: those topics.
+ */
+import { randomUUID } from 'node:crypto'
+import { partitionForKey } from '#core/storage/log/murmur2.js'
+import { type Client, json, type ProducerRecord, StreamBusError, type TypedTopic } from '#src/client/index.js'
+import { failure, isObject } from './connector.js'
+import type { Config } from './settings.js'
+
+export type TargetState = 'RUNNING' | 'PAUSED' | 'STOPPED'
+
+export interface Wanted {
+  readonly config: Config
+  readonly target: TargetState
+}
+
+export interface StoredConnector extends Wanted {
+  readonly version: 1
+  /** Differs after each write. The owner restarts the connector then. */
+  readonly revision: string
+}
+
+export interface Status {
+  readonly version: 1
+  readonly revision: string
+  readonly state: TargetState | 'RESTARTING' | 'FAILED' | 'UNASSIGNED'
+  readonly worker: string
+  readonly trace?: string | undefined
+  readonly retainedBytes?: number | undefined
+}
+
+/** An owner repeats each status this often. After three intervals, it counts as gone. */
+export const statusIntervalMs = 10_000
+const partitions = 16
+const maxConnectors = 256
+
+export function partitionOf(name: string): number {
+  return partitionForKey(Buffer.from(name), partitions)
+}
+
+function versioned<Value>(client: Client, topic: string): TypedTopic<Value, string> {
+  const validate = (value: unknown): Value => {
+    if (isObject(value) && value['version'] === 1) return value as Value
+    throw new Error('it is not in format 1; a newer release or another program wrote it')
+  }
+  return client.topic(topic, { value: json({ validate }) })
+}
+
+export class Store {
+  readonly client: Client
+  readonly group: string
+  readonly connectors: TypedTopic<StoredConnector, string>
+  private readonly state: TypedTopic<Status, string>
+
+  private constructor(client: Client, suffix: string) {
+    this.client = client
+    this.group = `streambus-connect${suffix}`
+    this.connectors = versioned(client, `_connectors${suffix}`)
+    this.state = versioned(client, `_connector_state${suffix}`)
+  }
+
+  static async open(client: Client, group?: string): Promise<Store> {
+    const store = new Store(client, group === undefined ? '' : `-${group}`)
+    const configs = { 'cleanup.policy': 'compact', 'key.index': 'latest' } as const
+    for (const { name } of [store.connectors, store.state]) {
+      await client.admin().createTopic({ name, partitions, configs, ifNotExists: true })
+      const found = await client.admin().describeTopic(name)
+      const isRight = Object.entries(configs).every(([key, value]) => found.configs[key] === value)
+      if (isRight && found.partitions.length === partitions) continue
+      throw failure(
+        `the topic ${name} has other settings than workers need`,
+        `Give it ${partitions} partitions, cleanup.policy=compact and key.index=latest, or use --group.`,
+      )
+    }
+    return store
+  }
+
+  /** The transactional id of a source, and the consumer group of a sink. */
+  idOf(name: string): string {
+    return `${this.group}.${name}`
+  }
+
+  async list(): Promise<ReadonlyMap<string, StoredConnector>> {
+    const map = await this.connectors.liveMap({ onDecodeError: () => 'skip' })
+    await map.close()
+    return map
+  }
+
+  /** Stores what `decide` returns, unless that is its argument. It is called again if another write came between. */
+  async change(name: string, decide: (before: StoredConnector | undefined) => Wanted): Promise<StoredConnector> {
+    for (;;) {
+      const before = await this.connectors.getEntry(name)
+      const wanted = decide(before?.value)
+      if (wanted === before?.value) return before.value
+      if (before === undefined && (await this.list()).size >= maxConnectors) {
+        throw failure(
+          `there are ${maxConnectors} connectors already`,
+          'Delete one, or start workers with another --group.',
+        )
+      }
+      const stored: StoredConnector = { ...wanted, version: 1, revision: randomUUID() }
+      try {
+        await this.connectors.put(name, stored, { ifOffset: before?.offset ?? null })
+        return stored
+      } catch (error) {
+        if (StreamBusError.from(error).name !== 'KEY_CHANGED') throw error
+      }
+    }
+  }
+
+  async delete(name: string): Promise<void> {
+    for (const key of [`position/${name}`, `status/${name}`]) await this.state.delete(key)
+    await this.connectors.delete(name)
+  }
+
+  /** Undefined if no worker has the connector. */
+  async status(name: string): Promise<Status | undefined> {
+    const entry = await this.state.getEntry(`status/${name}`)
+    if (entry === undefined || entry.value.state === 'UNASSIGNED') return undefined
+    return Date.now() - entry.timestampMs > 3 * statusIntervalMs ? undefined : entry.value
+  }
+
+  async putStatus(name: string, status: Status): Promise<void> {
+    await this.state.put(`status/${name}`, status, { signal: AbortSignal.timeout(statusIntervalMs / 2) })
+  }
+
+  /** A read by key waits for open transactions, so it never returns an outdated position. */
+  position<Position>(name: string): Promise<Position | undefined> {
+    return versioned<Position>(this.client, this.state.name).get(`position/${name}`)
+  }
+
+  positionRecord(name: string, position: { readonly version: 1 } | null): ProducerRecord {
+    return { topic: this.state.name, key: `position/${name}`, value: position && JSON.stringify(position) }
+  }
+}
