@@ -1,5 +1,5 @@
 /**
- * `config check`, `explain`, `print`.
+ * `config check`, `explain`, `print`, `convert`.
  * Runs on: main. Touches: nothing until it is run.
  */
 import type { Command } from 'commander'
@@ -10,7 +10,7 @@ import { localHelp } from './help-style.js'
 const fileHelp = 'the configuration file; default: only the environment'
 
 export function addConfig(program: Command, environment: CliEnvironment): void {
-  const config = program.command('config').description('check, explain or print configuration files')
+  const config = program.command('config').description('check, explain, print or convert configuration files')
   const check = config
     .command('check')
     .argument('[FILE]', fileHelp)
@@ -36,7 +36,16 @@ export function addConfig(program: Command, environment: CliEnvironment): void {
       const { printConfig } = await import('../commands/config.js')
       printConfig(invocationOf(command, environment), file, options)
     })
-  for (const command of [check, explain, print]) localHelp(command)
+  const convert = config
+    .command('convert')
+    .argument('<FILE>', "a Kafka broker's server.properties")
+    .description("convert Kafka's configuration, and account for every key")
+    .action(async (file, _options, command) => {
+      const { convertConfig } = await import('../commands/config-convert.js')
+      convertConfig(invocationOf(command, environment), file)
+    })
+  for (const command of [check, explain, print, convert]) localHelp(command)
+  examples(convert, environment, [['config convert server.properties > broker.yaml']])
   examples(check, environment, [['config check config/broker.yaml']])
   examples(explain, environment, [
     ['config explain', 'list all keys'],

@@ -5,24 +5,13 @@
 import { defaultFactor } from '#core/cluster/placement/copy-rules.js'
 import { type BrokerConfig, brokerConfigOf } from '#core/base/config/broker-config.js'
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
+import { brokerKeysByKafkaName, topicDefaultNames } from '#core/base/config/kafka-broker-names.js'
 import { type DescribedSetting, describeKafkaSettings } from '#core/base/config/kafka-topic-config.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import { groupConfigsRow } from '#core/frontend/auth/authorize.js'
 import { addressText } from '#core/frontend/workers/advertised.js'
 import type { ListenerCall } from '../api.js'
 import type { KafkaThread } from '../kafka-thread.js'
-
-/** Kafka's broker-level name for the default of each topic setting. */
-const defaultNames: Readonly<Record<string, string>> = {
-  'cleanup.policy': 'log.cleanup.policy',
-  'compression.type': 'compression.type',
-  'max.message.bytes': 'message.max.bytes',
-  'message.timestamp.type': 'log.message.timestamp.type',
-  'min.insync.replicas': 'min.insync.replicas',
-  'retention.bytes': 'log.retention.bytes',
-  'retention.ms': 'log.retention.ms',
-  'segment.bytes': 'log.segment.bytes',
-}
 
 const deleteOperation = 1
 
@@ -58,19 +47,11 @@ export function checkBrokerEdits(
 
 function valuesOf(config: BrokerConfig): Record<string, string | number | boolean> {
   return {
-    'auto.create.topics.enable': config.kafkaAutoCreateTopics,
-    'broker.rack': config.rack,
+    ...Object.fromEntries(Object.entries(brokerKeysByKafkaName).map(([name, key]) => [name, config[key]])),
     'connections.max.idle.ms': fixedLimits.kafkaIdleMs,
     'delete.topic.enable': true,
-    'fetch.max.bytes': config.maxFetchBytes,
-    'max.connections': config.maxConnections,
-    'num.partitions': config.kafkaDefaultPartitions,
     // Rounded up: 0 is not valid in Kafka.
     'offsets.retention.minutes': Math.ceil(config.offsetsRetentionMs / 60_000),
-    'producer.id.expiration.ms': config.producerIdExpirationMs,
-    'socket.request.max.bytes': config.maxKafkaRequestBytes,
-    'transaction.max.timeout.ms': config.maxTransactionTimeoutMs,
-    'transactional.id.expiration.ms': config.transactionalIdExpirationMs,
   }
 }
 
@@ -96,8 +77,8 @@ export function brokerSettings(thread: KafkaThread): DescribedSetting[] {
     const isDefault = value === defaultValues[name]
     return { name, value: String(value), isDefault, type: typeOf(name, value), documentation: '' }
   })
-  const defaults = describeKafkaSettings({}).filter(({ name }) => name in defaultNames)
-  return [...own, ...defaults.map((setting) => ({ ...setting, name: defaultNames[setting.name]! }))]
+  const defaults = describeKafkaSettings({}).filter(({ name }) => name in topicDefaultNames)
+  return [...own, ...defaults.map((setting) => ({ ...setting, name: topicDefaultNames[setting.name]! }))]
 }
 
 /** All groups have the same settings, whether they exist or not. */
