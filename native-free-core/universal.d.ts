@@ -15,3 +15,5 @@ declare class TextDecoder {
   constructor(label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean })
   decode(input?: ArrayBufferView | ArrayBufferLike, options?: { stream?: boolean }): string
 }
+
+declare function atob(base64: string): string

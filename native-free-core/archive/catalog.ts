@@ -88,7 +88,7 @@ export interface HeadRegion extends Pick<RegionImage, 'role' | 'term' | 'peerId'
   readonly isReady?: boolean | undefined
 }
 
-/** The users, ACLs, quotas or settings of a point. */
+/** The users, ACLs, quotas, settings or schemas of a point. */
 export interface StoredTable {
   readonly count: number
   readonly digest: string
@@ -97,7 +97,7 @@ export interface StoredTable {
 }
 
 /** A table is absent if the cluster couldn't have such rows, which is not the same as having none. */
-export type StoredTables = Readonly<Partial<Record<TableName, StoredTable>>>
+export type StoredTables = Readonly<Partial<Record<TableName | 'schemas', StoredTable>>>
 
 export interface PointHead extends Omit<PointRef, 'name'> {
   readonly clusterId: Uuid

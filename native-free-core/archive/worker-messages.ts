@@ -7,6 +7,7 @@ import type { Holder } from '#core/cluster/placement/replica-role.js'
 import type { MetadataCommand } from '#core/cluster/metadata/metadata-command.js'
 import type { ArchiveQuestion, FromArchive } from '#core/threads/mailbox/archive-messages.js'
 import type { ArchiveStatus } from './archive-api.js'
+import type { RegistryCopy } from '#core/wire/schemas/registry-rows.js'
 
 /** The part of the status that only the archivist knows. */
 export type ArchiveReport = Pick<
@@ -41,6 +42,8 @@ export type MainTask =
   | ({ readonly task: 'ask'; readonly brokerId: number; readonly timeoutMs: number } & WorkerCall)
   | { readonly task: 'coordinate'; readonly partitionId: number; readonly api: number; readonly body: Uint8Array }
   | { readonly task: 'createGroupsTopic' }
+  | { readonly task: 'readSchemas'; readonly known: string | undefined }
+  | { readonly task: 'writeSchemas'; readonly copy: RegistryCopy }
 
 export interface WorkerCall {
   readonly call: string

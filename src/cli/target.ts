@@ -101,11 +101,11 @@ export function tlsOf(...sources: readonly (GlobalOptions | Context | undefined)
   }
 }
 
-function readGiven(option: string, path: string): string {
+export function readGiven(option: string, path: string): string {
   return configText(readBytes(option, path), `${option} ${path}`, 'latin1')
 }
 
-function readBytes(option: string, path: string): Buffer {
+export function readBytes(option: string, path: string): Buffer {
   try {
     return readFileSync(path)
   } catch (cause) {

@@ -6,7 +6,7 @@
  * the newest ones, whichever point its records come from.
  */
 import type { PlannedAccess, RestoreRequest } from '#core/archive/archive-api.js'
-import { type StoredCatalog, summaryOf, tableObjectsOf } from '#core/archive/catalog.js'
+import { type StoredCatalog, summaryOf } from '#core/archive/catalog.js'
 import { isSettingAmong, machineSettings, ownSettings } from '#core/archive/copied-rows.js'
 import type { RestoreJob } from '#core/cluster/metadata/archive-image.js'
 import { requireLevel } from '#core/cluster/metadata/feature-level.js'
@@ -38,8 +38,8 @@ export async function planAccess(
   const { access, topics, takeOver = false } = request
   const isAsked = access !== undefined
   const { head, name } = isAsked ? points.chosen : points.latest
-  if (access === false || (!isAsked && (topics !== undefined || tableObjectsOf(head).length === 0)))
-    return { notes: [] }
+  const hasRows = tableNames.some((table) => head.tables?.[table]?.name !== undefined)
+  if (access === false || (!isAsked && (topics !== undefined || !hasRows))) return { notes: [] }
   if (head.tables === undefined)
     throw refusal(
       `point ${head.number} is from a release without ${subject}`,

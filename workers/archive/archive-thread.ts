@@ -21,6 +21,7 @@ import type { ArchiveClock, ArchiveHost } from './host.js'
 import { type Rings, ShardLogs } from './shard-logs.js'
 import { openStore } from './stores/open-store.js'
 import { TieredReads } from './tiered-reads.js'
+import type { RegistryCopies, RegistryCopy } from '#core/wire/schemas/registry-rows.js'
 
 export class ArchiveThread implements ArchiveHost {
   readonly config: BrokerConfig
@@ -134,6 +135,12 @@ export class ArchiveThread implements ArchiveHost {
   }
 
   // ---- ArchiveHost
+
+  // Main answers with the results of the registry's own methods.
+  readonly schemas = {
+    read: (known: string | undefined) => this.calls.call({ task: 'readSchemas', known }),
+    write: (copy: RegistryCopy) => this.calls.call({ task: 'writeSchemas', copy }),
+  } as RegistryCopies
 
   image(): MetadataImage {
     return this.current

@@ -21,6 +21,7 @@ import { linkOf, type OpenedArchive, type Ownership } from './ownership.js'
 import { storeTables } from './stored-tables.js'
 import { moveStarts } from './topic-starts.js'
 import { uploadBudgetMs } from './uploader.js'
+import { storeSchemas } from './stored-schemas.js'
 
 /** What an operator's command asks of the next point. */
 export interface RoundWishes {
@@ -177,11 +178,13 @@ export class PointWriter {
     const source = job && job.from === undefined ? await this.archives.at('own').catalog(job.point.name) : undefined
     const first = { horizon: 0, oldestMs: timeMs, horizonMs: timeMs - host.config.backupRetentionMs }
     const horizon = parent === undefined ? first : await this.horizon.next(parent, beforeMs)
-    const tables = await storeTables(host, this.archives.own.objects, parent)
+    const schemas = await storeSchemas(host, this.archives.own.objects, parent)
+    const rows = await storeTables(host, this.archives.own.objects, parent)
+    const tables = schemas.table === undefined ? rows : { ...rows, schemas: schemas.table }
     const image = host.image()
     const topics = nextTopics(image, noted, round.results, source)
     const number = (parent?.number ?? -1) + 1
-    const isWhole = this.isWhole(round, topics)
+    const isWhole = schemas.isCurrent && this.isWhole(round, topics)
     const head: PointHead = {
       ...owner,
       eras: Array.from({ length: owner.era + 1 }, (_, era) => parent?.eras[era] ?? number),

@@ -17,6 +17,7 @@ import type { RoundOutcome } from './point-writer.js'
 import { listText, refusal, timeText } from './refusal.js'
 import type { Rounds } from './rounds.js'
 import { eachOf } from './tasks.js'
+import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
 
 /** Whether the other region has followed this one, and has since become the primary without a switch. */
 export function isSuperseded(host: ArchiveHost, peer: PointLink): boolean {
@@ -99,6 +100,9 @@ export class Regions {
     const { users, acls, quotas } = this.host.image().rows
     if (users.size + acls.size + quotas.size > 0)
       throw refusal("this cluster has users, ACLs or quotas, which the primary's would replace", 'Delete them first')
+    const registry = hasRegistry(this.host.image()) ? await this.host.schemas.read(undefined) : undefined
+    if (registry?.rows?.some(({ kind }) => kind === 'schema'))
+      throw refusal("this cluster has schemas, which the primary's would replace", 'Delete them permanently first')
     const { archiveId, region } = await this.archives.at('peer').requireNewest('peerArchiveUrl')
     if (region.role !== 'primary') throw refusal(`the other region is ${roleText(region)}`, 'Follow a primary')
     if (archiveId === (await this.rounds.request({})).catalog.head.archiveId) {

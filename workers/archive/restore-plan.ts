@@ -22,6 +22,7 @@ import { Leaps } from './leaps.js'
 import { listText, refusal, timeText } from './refusal.js'
 import type { Repository } from './repository.js'
 import { creationOf, shapeOf } from './topic-copies.js'
+import { restoreSchemas } from './stored-schemas.js'
 
 export interface PlannedRestore {
   readonly plan: RestorePlan
@@ -65,7 +66,7 @@ export class RestorePlanner {
     const catalog = await this.choosePoint(latest)
     const sources = this.select(catalog, latest)
     const { access, rows, notes } = await planAccess(host, repository.objects, request, { chosen: catalog, latest })
-    this.notes.push(...notes)
+    this.notes.push(...notes, ...(await restoreSchemas(host, repository.objects, catalog.head, request, 'plan')))
     for (const { name, state } of topics === undefined ? catalog.topics.values() : []) {
       if (state === 'restoring') this.notes.push(`${name} was being restored at that point. Restore it again by name.`)
     }

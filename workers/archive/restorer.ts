@@ -1,7 +1,7 @@
 /**
  * Carries out the restore that the metadata holds. Every step can be repeated, so any archivist continues it:
  *
- *   check, delete what is replaced -> create -> users, ACLs, quotas, settings -> a point adopts the chunks
+ *   check, schemas, delete what is replaced -> create -> users, ACLs, quotas, settings -> a point adopts the chunks
  *     -> fill, leap -> groups' offsets -> open
  *
  * Runs on: the archivist. Touches: the metadata, the stores (reads), the archive workers of all brokers.
@@ -25,6 +25,7 @@ import type { Rounds } from './rounds.js'
 import { copyTables } from './stored-tables.js'
 import { eachOf } from './tasks.js'
 import { creationOf, type FillOutcome, fillOnce, followStarts } from './topic-copies.js'
+import { restoreSchemas } from './stored-schemas.js'
 
 const placeOf = ({ from }: RestoreJob): Place => (from === undefined ? 'own' : { url: from })
 
@@ -85,6 +86,8 @@ export class Restorer {
     const sources = sourcesOf(catalog, job).filter((source) => liveOf(source)?.archive?.state !== 'restoring')
     const replacing = sources.filter((source) => job.replace && liveOf(source) !== undefined)
     if (!(await this.areReadable(job, replacing, archiveRevision))) return true
+    const notes = await restoreSchemas(host, this.archives.at(placeOf(job)).objects, catalog.head, job, 'add')
+    for (const note of notes) host.log('info', `archive: ${note}`)
     await eachOf(sources, 32, async (source) => {
       const live = liveOf(source)
       if (live !== undefined && !job.replace && live.archive?.state !== 'deleting') {

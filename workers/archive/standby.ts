@@ -22,6 +22,7 @@ import { Staging } from './staging.js'
 import { logEnds, StandbyTopics } from './standby-topics.js'
 import { copyTables, lacksLoginsFor } from './stored-tables.js'
 import { type FillOutcome, fillOnce, followStarts, longLeap } from './topic-copies.js'
+import { followSchemas } from './stored-schemas.js'
 
 const noLogins: ArchiveProblem = {
   severity: 'warning',
@@ -47,6 +48,7 @@ export class Standby {
   private first: { readonly catalog: StoredCatalog; isDone: boolean } | undefined
   /** The staged point that has been applied. */
   private appliedName = ''
+  private followedSchemas = ''
 
   constructor(host: ArchiveHost, archives: Archives, rounds: Rounds) {
     this.host = host
@@ -167,10 +169,14 @@ export class Standby {
   private async followRows(place: Place, { head }: StoredCatalog, revision: number, isLossy?: boolean): Promise<void> {
     try {
       const refused = await copyTables(this.host, this.archives.at(place).objects, head, ownSettings, revision)
+      const schemas = `${head.tables?.schemas?.name} ${isLossy}`
+      if (schemas !== this.followedSchemas)
+        await followSchemas(this.host, this.archives.at(place).objects, head, isLossy === true)
+      this.followedSchemas = schemas
       this.rowProblems = lacksLoginsFor(this.host, head) ? [noLogins, ...refused] : refused
     } catch (error) {
       if (StreamBusError.from(error).retriable || isLossy === false) throw error
-      const problem = problemOf("This region's users, ACLs, quotas and settings are out of date", error)
+      const problem = problemOf("This region's schemas, users, ACLs, quotas and settings are out of date", error)
       if (isLossy === true) this.host.log('warn', `archive: ${problem.what}`)
       this.rowProblems = [problem]
       this.staging.distrust()

@@ -23,6 +23,7 @@ import { FilterOpenings } from './filter-openings.js'
 import { SearchSlots } from './search-slots.js'
 import { UnpackedBatches } from './unpacked-batches.js'
 import { FilteredSubscription, type FilteredSubscriptionContext } from './filtered-subscription.js'
+import { DecodingThroughMain } from './decoding-through-main.js'
 
 /** A fetch at the end of a partition waits this long in its shard before it is repeated. */
 const maxFetchWaitMs = 30_000
@@ -81,13 +82,22 @@ export class FilterThread {
     }
     const othersSearch = (account: Account): boolean => this.othersSearch(account, loop.nowMs())
     const { turns, subscriptions } = this.router
-    this.context = { loop, turns, subscriptions, send, worksFor, othersSearch }
+    this.context = {
+      loop,
+      turns,
+      subscriptions,
+      send,
+      worksFor,
+      othersSearch,
+      decoding: new DecodingThroughMain(progress, send),
+    }
     this.openings = new FilterOpenings(turns, this.accounts, (message) => this.handle(message))
     this.router.start()
   }
 
   receive(message: ToFilter | FetchedForFilter): void {
     if (message.kind === 'fetched') return this.throughMain.receive(message)
+    if (message.kind === 'decoded') return this.context.decoding.receive(message)
     this.openings.receive(message)
   }
 

@@ -19,6 +19,7 @@ import type { BatchSearch } from './batch-search.js'
 import { FilterError } from './filter.js'
 import { FoundBatches } from './found-batches.js'
 import type { SearchSlots } from './search-slots.js'
+import { type DecodingThroughMain, pairsOf } from './decoding-through-main.js'
 
 /**
  * A turn ends after `sharedTurnMs`, or after `loneTurnMs` while no other account searches. Records that arrive at the
@@ -36,11 +37,14 @@ const maxFetchBytes = 1024 * 1024
 /** The longest delays before sending matches, and before reporting progress without matches. */
 const foundDelayMs = 20
 const progressIntervalMs = 100
+/** The pause while the schema registry can't answer. */
+const retryMs = 500
 
 export interface FilteredSubscriptionContext {
   readonly loop: EventLoop
   readonly turns: ThreadGate
   readonly subscriptions: Subscriptions
+  readonly decoding: DecodingThroughMain
   send(message: FromFilter, transfer?: ArrayBuffer): void
   /** Records which filter the thread is working for, or 0 for none. */
   worksFor(id: number): void
@@ -78,6 +82,7 @@ export class FilteredSubscription implements Subscriber {
   private isPreparing = false
   /** Whether the filter seems to name fields of the value. A wrong guess only costs time. */
   private readonly readsJson: boolean
+  private readonly sendsDecoded: boolean
 
   constructor(
     context: FilteredSubscriptionContext,
@@ -89,6 +94,7 @@ export class FilteredSubscription implements Subscriber {
     this.context = context
     this.id = id
     this.readsJson = /\bvalue[.[]/.test(request.filter)
+    this.sendsDecoded = request.decode === true
     this.account = slots.account
     this.endOffset = endOffset
     this.search = search
@@ -116,6 +122,7 @@ export class FilteredSubscription implements Subscriber {
 
   close(): void {
     this.context.subscriptions.remove(this.subscription)
+    this.context.decoding.cancel(this.id)
     this.endTurn()
   }
 
@@ -145,9 +152,14 @@ export class FilteredSubscription implements Subscriber {
     this.isCut = !hasTurn && (slots.isPaused || !turns.tryEnter(account, 'filter'))
     try {
       for (let at = from; at < to && !this.isCut; at += batchSizeBytes(block.view, at)) {
+        if (this.context.decoding.hasSchemas && this.search.namesSchemas(this.batch.over(block.bytes, at))) {
+          this.isCut = true
+          if (hasTurn) void this.keepTurn(this.searchDecoded(new Uint8Array(block.bytes.subarray(at, to))))
+          break
+        }
         if (isShared && this.readsJson && this.search.isUnprepared(this.batch.over(block.bytes, at))) {
           this.isCut = true
-          if (hasTurn) void this.prepare(block.bytes.slice(at, at + this.batch.sizeBytes))
+          if (hasTurn) void this.keepTurn(this.prepare(block.bytes.slice(at, at + this.batch.sizeBytes)))
           break
         }
         const lastOffset = batchLastOffset(block.view, at)
@@ -169,13 +181,42 @@ export class FilteredSubscription implements Subscriber {
     if (this.isCut || !this.isAtEnd) loop.nextTurn(() => this.continue())
   }
 
-  /** Keeps the turn's slot meanwhile, which bounds the copies. The next turn fetches the batch again. */
-  private async prepare(copy: Uint8Array): Promise<void> {
+  /** Keeps the turn's slot during the work, which bounds the copies. The next turn fetches what is left. */
+  private async keepTurn(work: Promise<void>): Promise<void> {
     this.isPreparing = true
-    await this.context.turns.finish(this.account, 'filter', this.search.prepare(new RecordBatchView(copy)))
+    await work
     this.isPreparing = false
+    this.sendIfDue()
     this.endTurn()
     this.continue()
+  }
+
+  private async prepare(copy: Uint8Array): Promise<void> {
+    await this.context.turns.finish(this.account, 'filter', this.search.prepare(new RecordBatchView(copy)))
+  }
+
+  private async searchDecoded(stored: Uint8Array): Promise<void> {
+    const { decoding, loop, turns, worksFor } = this.context
+    const isOver = (): boolean => turns.isOver()
+    this.subscription.creditBytes = fullBytes / 2
+    try {
+      const decoded = await decoding.decode(this.id, stored, this.nextOffset)
+      for (const [batch, original] of pairsOf(decoded, stored)) {
+        while (this.nextOffset <= batch.lastOffset) {
+          await turns.turn(this.account, 'filter')
+          if (this.subscription.state === 'ended') return
+          worksFor(this.id)
+          const fromOffset = Math.max(this.nextOffset, batch.baseOffset)
+          const source = this.sendsDecoded ? undefined : original
+          this.nextOffset = this.search.search(batch, fromOffset, this.found, isOver, source)
+          worksFor(0)
+        }
+      }
+    } catch (error) {
+      worksFor(0)
+      if (!StreamBusError.is(error) || !error.retriable) return this.fail(error)
+      await new Promise<void>((resolve) => loop.after(retryMs, resolve))
+    }
   }
 
   /** `bytesPerFound` is the number of bytes searched per byte of matches. */

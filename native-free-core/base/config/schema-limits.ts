@@ -12,6 +12,7 @@ export const schemaLimits = {
   /** Of the brackets in a schema, and of the parts of a value. */
   depth: 200,
   subjectCharacters: 500,
+  versions: 10_000,
   registryBytes: 64 * MiB,
   /** What each schema, version and setting counts for, besides its text. */
   rowBytes: 300,

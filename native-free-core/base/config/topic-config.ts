@@ -66,6 +66,9 @@ export const topicConfigTable = {
     'The size of a partition above which its oldest segments are deleted. -1: no limit.', false),
   'retention.ms': integerRow(7 * dayMs, -1, most, 'ms',
     'The age at which segments are deleted. -1: no limit.', false),
+  'schema.validation': choiceRow('none', ['none', 'id', 'value'],
+    'Refuses a record unless its value names a schema of the subject TOPIC-value (id), and also fits it (value). '
+    + 'Kafka has no such setting.', false),
   'segment.bytes': integerRow(1_073_741_824, 65_536, 2_147_483_647, 'bytes',
     'The size at which the next segment begins.', false),
   'segment.index.bytes': integerRow(10_485_760, 4096, 1 << 30, 'bytes', 'The largest size of an index file.', false),

@@ -16,6 +16,7 @@ const fixedSettings: Readonly<Record<string, readonly [string, string]>> = {
   migrating: ['false', 'only plain records can be copied'],
   'retention.bytes': ['-1', cutsStreams],
   'retention.ms': ['-1', cutsStreams],
+  'schema.validation': ['none', 'an append is a piece of a stream, and not a value'],
 }
 
 /** Space is freed in whole segments, so they are smaller. */

@@ -24,7 +24,7 @@ const settingsOfLevel1 = new Set([
   'segment.ms',
 ])
 
-const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14', 6: '0.16' }
+const releaseOfLevel = { 2: '0.8', 3: '0.9', 4: '0.10', 5: '0.14', 6: '0.16', 7: '0.18' }
 
 export function hasTransactions({ cluster }: MetadataImage): boolean {
   return cluster === undefined || cluster.featureLevel >= 3
@@ -46,7 +46,11 @@ export function requireLevel2(image: MetadataImage, what: string): void {
   requireLevel(image, 2, what)
 }
 
-export function requireLevel({ cluster, brokers }: MetadataImage, level: 2 | 3 | 4 | 5 | 6, what: string): void {
+export function requireLevel(
+  { cluster, brokers }: MetadataImage,
+  level: keyof typeof releaseOfLevel,
+  what: string,
+): void {
   if (cluster === undefined || cluster.featureLevel >= level) return
   const old = brokers.filter(({ featureLevel = 0 }) => featureLevel < level).map(({ brokerId }) => brokerId)
   const release = releaseOfLevel[level]
@@ -73,6 +77,7 @@ export function checkFeatureLevel(image: MetadataImage, command: MetadataCommand
   if (command.type === 'changeRows') requireLevel(image, 6, 'storing users, ACLs, quotas or settings')
   if (!('configs' in command)) return
   if ('backup.enable' in command.configs || isTiered(command.configs)) requireLevel(image, 5, 'the archive')
+  if ('schema.validation' in command.configs) requireLevel(image, 7, 'checking schemas')
   if ('migrating' in command.configs) requireLevel(image, 3, 'a migration')
   const inForce = effectiveTopicConfig(command.configs)
   for (const [name, text] of Object.entries(command.configs)) {

@@ -7,6 +7,7 @@
  * flag.
  */
 import { collisionKeyOf } from './topic-name.js'
+import type { MetadataImage } from './metadata-image.js'
 
 export interface InternalTopicRow {
   /** Fixed when the topic is created. */
@@ -41,10 +42,17 @@ export const internalTopicTable = {
     configs: { flush: 'commit', 'segment.ms': '86400000', 'segment.bytes': String(64 << 20) },
     about: 'Who changed what, who logged in, and what was refused.',
   },
+  __streambus_schemas: {
+    partitions: 1,
+    // The registry keeps the topic small itself, as coordinators do.
+    configs: { flush: 'commit', 'retention.ms': '-1', 'segment.bytes': String(16 << 20) },
+    about: 'The schemas, versions and settings of the schema registry.',
+  },
 } as const satisfies Record<string, InternalTopicRow>
 
 export type InternalTopicName = keyof typeof internalTopicTable
 export const auditTopicName = '__streambus_audit'
+export const schemasTopicName = '__streambus_schemas'
 export const internalTopicRows: Readonly<Record<InternalTopicName, InternalTopicRow>> = internalTopicTable
 export const internalTopicNames = Object.keys(internalTopicTable) as readonly InternalTopicName[]
 
@@ -55,4 +63,9 @@ const reservedKeys: ReadonlySet<string> = new Set(internalTopicNames.map(collisi
  */
 export function isReservedTopicName(name: string): boolean {
   return reservedKeys.has(collisionKeyOf(name))
+}
+
+/** Whether the schema registry was ever written to. */
+export function hasRegistry(image: MetadataImage): boolean {
+  return image.topicByName(schemasTopicName)?.isInternal === true
 }

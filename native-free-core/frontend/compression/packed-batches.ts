@@ -1,5 +1,5 @@
 /**
- * Decompresses batches on their way to a shard, and checks their records before they enter its ring.
+ * Decompresses batches on their way to a shard, and checks their records and schemas before they enter its ring.
  * Runs on: front-end threads; codecs on threads of their own. Touches: the shards' proxies.
  *
  * A shard can't do this: its event loop never turns, and native codecs free their memory only when it does. A
@@ -31,6 +31,9 @@ import type { StoreTracer } from '../tracing/store-tracer.js'
 import type { Account } from '../fair/account.js'
 import { payerOf } from '../shards/sender.js'
 import { addTo } from '../shards/add-to.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
+import type { TopicImage } from '#core/cluster/metadata/metadata-image.js'
+import type { SchemaChecks } from '../schemas/schema-checks.js'
 
 /** Rejects for bytes that can't be unpacked, or that unpack to more than `maxBytes` where the codec has a limit. */
 export type Unpack = (bytes: Uint8Array, maxBytes: number) => Promise<Uint8Array>
@@ -56,6 +59,9 @@ interface WaitingBatch {
   verdict: BatchProblem | 'ok' | undefined
   /** The record with the problem, or -1. */
   record: number
+  /** Its topic, until the batch is known to fit that topic's schemas. */
+  unchecked: TopicImage | undefined
+  error?: StreamBusError
 }
 
 interface SenderQueue {
@@ -79,6 +85,7 @@ export class PackedBatches {
   readonly unpackingBudget: UnpackingBudget
   /** If set, sampled records are noted while their batch is unpacked. */
   tracer: StoreTracer | undefined
+  schemas: SchemaChecks | undefined
 
   /** `flushShards` wakes the shards that got batches. */
   constructor(
@@ -96,8 +103,17 @@ export class PackedBatches {
     this.codecs = codecs
   }
 
-  /** Returns whether the batch must go through this class, because it is compressed or follows one that is. */
-  concerns(owner: BatchOwner, { bytes, start, length }: ProducedBatch): boolean {
+  /** Returns whether a client's batch must go through this class. */
+  concerns(owner: BatchOwner, produced: ProducedBatch): boolean {
+    if (this.mustUnpack(owner, produced)) return true
+    const topic = this.schemas?.topicOf(produced.partitionId)
+    if (topic === undefined) return false
+    const { bytes, start, length } = produced
+    return !this.schemas!.passes(topic, new RecordBatchView(bytes.subarray(start, start + length)))
+  }
+
+  /** Returns whether the batch is compressed, or follows one that waits here. */
+  mustUnpack(owner: BatchOwner, { bytes, start, length }: ProducedBatch): boolean {
     const isCompressed =
       length > batchHeaderBytes && (bytes[start + BatchLayout.attributesAt + 1]! & BatchAttribute.codecMask) !== 0
     return isCompressed || this.isWaiting(owner)
@@ -112,7 +128,7 @@ export class PackedBatches {
   }
 
   /** Like `ShardProxy.produce`. The owner is notified of a refusal later, never during the call. */
-  produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch): number {
+  produce(proxy: ProduceTarget, owner: BatchOwner, produced: ProducedBatch, origin?: 'forwarded'): number {
     const { bytes, start, length } = produced
     if (length > proxy.largestBatchBytes) return errorTable.MESSAGE_TOO_LARGE.code
     const queue = this.queues.get(owner) ?? { account: payerOf(owner), batches: [], sizeBytes: 0 }
@@ -130,10 +146,13 @@ export class PackedBatches {
       needsKeys: this.needsKeys(produced.partitionId),
       verdict: undefined,
       record: -1,
+      unchecked: origin === 'forwarded' ? undefined : this.schemas?.topicOf(produced.partitionId),
     }
     queue.batches.push(batch)
-    void this.check(batch, owner.account ?? queue.account).then((verdict) => {
-      batch.verdict = verdict
+    const account = owner.account ?? queue.account
+    void this.check(batch, account).then(async (verdict) => {
+      batch.verdict =
+        verdict === 'ok' && batch.unchecked ? await this.checkSchemas(batch, batch.unchecked, account) : verdict
       this.release(owner, queue)
     })
     return 0
@@ -154,18 +173,37 @@ export class PackedBatches {
   }
 
   private handOver(owner: BatchOwner, batch: WaitingBatch): void {
-    const { proxy, produced, verdict, record } = batch
+    const { proxy, produced, verdict, record, error } = batch
     const { token, partitionId, acks, length: batchBytes, startedMs } = produced
-    const code = verdict === 'ok' ? proxy.produce(owner, produced) : refusalCode(verdict!)
+    const code = error?.code ?? (verdict === 'ok' ? proxy.produce(owner, produced) : refusalCode(verdict!))
     if (code === 0 || acks === 0) return
-    owner.produced({ token, code, baseOffset: record, logStartOffset: -1, partitionId, batchBytes, startedMs })
+    owner.produced({
+      token,
+      code,
+      baseOffset: record,
+      logStartOffset: -1,
+      partitionId,
+      batchBytes,
+      startedMs,
+      ...(error && { error }),
+    })
+  }
+
+  /** It runs outside the unpacking budget, so that a slow schema holds up no other topic. */
+  private async checkSchemas(waiting: WaitingBatch, topic: TopicImage, account: Account): Promise<BatchProblem | 'ok'> {
+    const batch = new RecordBatchView(waiting.produced.bytes)
+    const problem = batch.validate()
+    if (problem !== 'ok' || (batch.codec === 0 && this.schemas!.passes(topic, batch))) return problem
+    const refusal = await this.schemas!.refusalOf(topic, batch.bytes, account)
+    if (refusal !== undefined) Object.assign(waiting, { error: refusal.error, record: refusal.index })
+    return 'ok'
   }
 
   /** Lets through batches that the shard will refuse anyway, so that the shard reports the reason. */
   private async check(waiting: WaitingBatch, account: Account): Promise<BatchProblem | 'ok'> {
     this.codecs.prepare()
     const batch = new RecordBatchView(waiting.produced.bytes)
-    if (batch.validate() !== 'ok' || batch.codec === 0) return 'ok'
+    if (batch.bytes.length < batchHeaderBytes || batch.codec === 0 || batch.validate() !== 'ok') return 'ok'
     const checkHeader = isCopied(batch.view, batch.position, batch.sizeBytes) ? checkCopiedBatch : checkProducedBatch
     if (checkHeader(batch.view, batch.position) !== 'ok') return 'ok'
     const packed = batch.bytes.subarray(batchHeaderBytes, batch.sizeBytes)
@@ -175,8 +213,12 @@ export class PackedBatches {
     if (sizeBytes < batch.recordCount * minRecordBytes) return 'packedCount'
     const unpack = this.codecs.unpackerOf(batch.codec)
     if (unpack === undefined) return 'ok'
-    const inspect = async (): Promise<BatchProblem | 'ok'> =>
-      checkRecords(waiting, batch, await unpack(packed, sizeBytes), () => this.turns.turn(account, 'records'))
+    const inspect = async (): Promise<BatchProblem | 'ok'> => {
+      const records = await unpack(packed, sizeBytes)
+      const problem = await checkRecords(waiting, batch, records, () => this.turns.turn(account, 'records'))
+      if (waiting.unchecked && this.schemas!.passes(waiting.unchecked, batch, records)) waiting.unchecked = undefined
+      return problem
+    }
     return this.unpackingBudget.run(account, sizeBytes, inspect).catch(() => 'packed')
   }
 }

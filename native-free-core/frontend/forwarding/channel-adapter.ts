@@ -4,7 +4,7 @@
  * release may be newer.
  * Runs on: main. Touches: the router, the group proxy.
  */
-import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { auditTopicName, schemasTopicName } from '#core/cluster/metadata/internal-topics.js'
 import { encodeUtf8 } from '#core/base/bytes/utf8.js'
 import { peerLimits } from '#core/base/config/peer-limits.js'
 import { errorTable } from '#core/base/errors/error-table.js'
@@ -137,12 +137,12 @@ export class ChannelAdapter {
   private produce(sender: RemoteSender, token: number, { subject: partitionId, first: acks, bytes }: Message): void {
     const { loop, cluster } = this.services.context
     const topic = cluster.image().partitionById(partitionId)?.topic
-    // The other broker refuses its clients' batches for the audit topic, so this one is its own.
-    const isAudit = topic?.isInternal === true && topic.name === auditTopicName
-    if (topic?.isInternal === true && !isAudit) throw malformed(`a batch for ${topic.name}`)
+    // The other broker refuses its clients' batches for these topics, so this one is its own.
+    const isOwn = topic?.isInternal === true && (topic.name === auditTopicName || topic.name === schemasTopicName)
+    if (topic?.isInternal === true && !isOwn) throw malformed(`a batch for ${topic.name}`)
     if (acks !== 0 && acks !== 1 && acks !== -1) throw malformed(`a batch with acks ${acks}`)
     const batch = { token, partitionId, acks, bytes, start: 0, length: bytes.length, startedMs: loop.nowMs() }
-    const refusal = isAudit ? undefined : this.writeRefusal('produce', partitionId, batch)
+    const refusal = isOwn ? undefined : this.writeRefusal('produce', partitionId, batch)
     const code = refusal?.code ?? this.store(sender, batch)
     if (code !== 0 && acks !== 0) this.answer(sender, token, answerOf(code))
   }
@@ -151,15 +151,16 @@ export class ChannelAdapter {
   private store(sender: RemoteSender, batch: ProducedBatch): number {
     const { packed, context } = this.services
     const { proxy } = context.router.shardFor(batch.partitionId)
-    const mustUnpack = context.router.tracer !== undefined && packed.concerns(sender, batch)
-    return mustUnpack ? packed.produce(proxy, sender, batch) : proxy.produce(sender, batch)
+    const mustUnpack = context.router.tracer !== undefined && packed.mustUnpack(sender, batch)
+    return mustUnpack ? packed.produce(proxy, sender, batch, 'forwarded') : proxy.produce(sender, batch)
   }
 
   /** The shard answers for a partition that this broker doesn't know. */
   private writeRefusal(kind: WriteKind, partitionId: number, batch?: BatchBytes): StreamBusError | undefined {
     const { admission, context } = this.services
     const topic = context.cluster.image().partitionById(partitionId)?.topic
-    if (topic === undefined) return undefined
+    // Only the other broker's registry trims its topic.
+    if (topic === undefined || (topic.isInternal === true && topic.name === schemasTopicName)) return undefined
     const write = { kind, topic, principal: undefined, batch }
     return admission.ruleAgainst(write)?.error(write, context.cluster.image())
   }

@@ -6,14 +6,26 @@ import { StreamBusError } from '#core/base/errors/streambus-error.js'
 import type { Authenticator } from '../auth/authenticator.js'
 import { nobody, type Principal } from '../auth/principal.js'
 import type { Exchange } from './exchange.js'
+import { isRegistryPath } from '../schemas/registry-error.js'
 
 export function tokenIn(header = ''): string | undefined {
   return /^Bearer +(\S+)$/i.exec(header)?.[1]
 }
 
+/** The registry's clients log in with Basic, so there the password counts as a bearer token. */
+export function authorizationOf(exchange: Exchange): string {
+  const header = exchange.header('authorization') ?? ''
+  if (!isRegistryPath(exchange.path) || !/^Basic /i.test(header)) return header
+  try {
+    return `Bearer ${atob(header.slice(6)).replace(/^.*:/s, '')}`
+  } catch {
+    return header
+  }
+}
+
 /** Returns undefined if `bearerOf` can answer now, or a promise that resolves when it can. */
 export function prepareBearer(authenticator: Authenticator, exchange: Exchange): Promise<void> | undefined {
-  const token = tokenIn(exchange.header('authorization'))
+  const token = tokenIn(authorizationOf(exchange))
   return token === undefined ? undefined : authenticator.prepare(token, exchange.remoteAddress)
 }
 

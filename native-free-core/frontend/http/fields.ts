@@ -52,7 +52,12 @@ function converted(text: string, { type }: Schema): string | number | boolean {
  * `{}`.
  */
 export async function readJson<Body>(call: Call, schema: Schema): Promise<Body> {
-  const bytes = utf8Of(await call.body(fixedLimits.requestBytes), 'the body', charsetOf(call))
+  return jsonIn(call, await call.body(fixedLimits.requestBytes), schema)
+}
+
+/** Like `readJson`, for a body that has been read. */
+export function jsonIn<Body>(call: Call, body: Uint8Array, schema: Schema): Body {
+  const bytes = utf8Of(body, 'the body', charsetOf(call))
   if (!isUtf8(bytes, 0, bytes.length)) throw invalid("the JSON isn't UTF-8")
   const text = textOfUtf8(bytes, 0, bytes.length)
   let value: Body

@@ -12,7 +12,7 @@ import type { ListedConnection } from '../figures/connection-state.js'
 import type { FrontEndServices } from '../requests/front-end-services.js'
 import { stopping } from '../requests/operation-texts.js'
 import { Backlog } from './backlog.js'
-import { bearerOf, prepareBearer, requireKnown } from './bearer.js'
+import { authorizationOf, bearerOf, prepareBearer, requireKnown } from './bearer.js'
 import type { Call } from './call.js'
 import { RequestTurns } from '../fair/request-turns.js'
 import type { Exchange } from './exchange.js'
@@ -192,9 +192,7 @@ export class HttpApi implements CallOwner {
   /** Returns false on failure, in which case the request is answered after a delay. */
   private authenticate(call: OpenCall): boolean {
     try {
-      call.become(
-        bearerOf(this.options.authenticator, call.header('authorization') ?? '', call.exchange.certificateName),
-      )
+      call.become(bearerOf(this.options.authenticator, authorizationOf(call.exchange), call.exchange.certificateName))
       requireKnown(call.principal)
       return true
     } catch (error) {

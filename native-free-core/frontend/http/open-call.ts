@@ -24,6 +24,7 @@ import { beginSse } from './sse.js'
 import { CallQuota } from '../quotas/call-quota.js'
 import { quotaLimits } from '../quotas/quota-limits.js'
 import { WriteLine } from '../quotas/write-line.js'
+import { isRegistryPath, registryProblemOf, registryType } from '../schemas/registry-error.js'
 
 export interface CallOwner {
   readonly services: FrontEndServices
@@ -244,6 +245,10 @@ export class OpenCall extends HttpCaller implements Call, ExchangeListener {
     const elsewhere = status === 503 && this.isAdmitted ? this.otherBrokers() : undefined
     const problem = problemText(error, status, elsewhere)
     if (elsewhere !== undefined) this.sendAway()
+    if (isRegistryPath(this.path) && !this.isStreaming) {
+      const [code, text] = registryProblemOf(error, status)
+      return this.answer(code, { ...problemHeaders(code), 'content-type': registryType, ...headers }, text)
+    }
     if (!this.isStreaming) return this.answer(status, { ...problemHeaders(status), ...headers }, `${problem}\n`)
     if (this.framing === undefined) return this.abort()
     this.exchange.write(this.framing.failure(problem))

@@ -12,6 +12,7 @@ import { recordRoutes } from './routes/records.js'
 import { streamRoutes } from './routes/streams.js'
 import { topicRoutes } from './routes/topics.js'
 import { userRoutes } from './routes/users.js'
+import { registryRoutes } from './routes/registry.js'
 
 export const routeTable: readonly Route[] = [
   ...recordRoutes,
@@ -19,6 +20,7 @@ export const routeTable: readonly Route[] = [
   ...keyRoutes,
   ...topicRoutes,
   ...groupRoutes,
+  ...registryRoutes,
   ...userRoutes,
   ...accessRoutes,
   ...clusterRoutes,

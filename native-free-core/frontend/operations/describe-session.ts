@@ -2,7 +2,7 @@
  * DescribeSession: who the caller is, what it may do, and what the broker supports.
  * Runs on: front-end threads. Touches: nothing.
  */
-import { auditTopicName } from '#core/cluster/metadata/internal-topics.js'
+import { auditTopicName, hasRegistry } from '#core/cluster/metadata/internal-topics.js'
 import * as codecs from '#core/wire/protocol/codecs.generated.js'
 import { tracingLinkFeature } from '#core/wire/protocol/tracing.js'
 import { everyTopic, type Principal } from '../auth/principal.js'
@@ -45,6 +45,7 @@ export const describeSession: Operation<codecs.DescribeSessionRequest, codecs.De
     const { principal, connectionId } = caller
     const offered = cluster.leaders === undefined ? [...features] : [...features, 'cluster']
     if (services.context.audit.topic && authorize(principal, 'read', 'topic', auditTopicName)) offered.push('audit')
+    if (hasRegistry(cluster.image())) offered.push('schemas')
     // Tickets go to the visitors of web pages, who shouldn't learn internal addresses.
     if (config.tracingLink !== '' && principal.ticket === undefined)
       offered.push(tracingLinkFeature + config.tracingLink)

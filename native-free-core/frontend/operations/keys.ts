@@ -73,7 +73,8 @@ export const putKey: Operation<codecs.PutKeyRequest, codecs.PutKeyResponse> = {
       admission.capacity.requireRunning()
       const traced = tracedBatch(batch, traceHeadersOf(caller, services.context.config), maxMessageBytesOf(topic))
       const spans = services.context.router.tracer?.begin(caller, { partitionId, ...wholeBatch(traced) })
-      const offset = await services.keys.of(caller).write(partitionId, traced, expectedOffset).catch(spans?.fail)
+      const write = (bytes: Uint8Array) => services.keys.of(caller).write(partitionId, bytes, expectedOffset)
+      const offset = await services.schemaChecks.write(caller, partitionId, traced, write).catch(spans?.fail)
       spans?.end(0, offset)
       services.context.router.fetches.knownEnds.saw(partitionId, offset + 1)
       caller.traffic.writtenRecords++

@@ -27,7 +27,7 @@ import { deleteRecords, listOffsets } from './offsets.js'
 import { ping } from './ping.js'
 import { produce } from './produce.js'
 import { describeRows, changeRows } from './rows.js'
-import { subscribeFiltered } from './subscribe-filtered.js'
+import { subscribeFiltered, subscribeDecoded } from './subscribe-filtered.js'
 import { subscribe } from './subscribe.js'
 import { createTopic, deleteTopic, describeTopic, alterTopicConfig, addPartitions } from './topics.js'
 import { initTransactions, commitInTransaction, endTransaction, listTransactions, abortTransaction } from './transactions.js'
@@ -87,6 +87,7 @@ export const messages: readonly Message[] = [
   injectFault,
   closeConnection,
   subscribeFiltered,
+  subscribeDecoded,
   getKey,
   putKey,
   listKeys,

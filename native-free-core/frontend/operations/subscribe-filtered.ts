@@ -1,5 +1,5 @@
 /**
- * SubscribeFiltered: sends the records of a partition that match a filter.
+ * SubscribeFiltered and SubscribeDecoded: send the records of a partition that match a filter.
  * Runs on: front-end threads. Touches: the caller's subscriptions, the filters' thread.
  */
 import { fixedLimits } from '#core/base/config/fixed-limits.js'
@@ -12,6 +12,7 @@ import { addSubscription, subscribe, type Subscribed, type SubscribeRequest } fr
 
 interface FilteredRequest extends SubscribeRequest {
   readonly filter: string
+  readonly decode?: boolean | undefined
 }
 
 const { filterCharacters } = fixedLimits
@@ -29,18 +30,30 @@ export const subscribeFiltered: Operation<FilteredRequest, Subscribed> = {
     }),
   },
   run(services, caller, request) {
-    const { filter, partitionId } = request
+    const { filter, decode, partitionId } = request
     if (filter.length > filterCharacters) {
       const what = `the filter has ${filter.length} characters; expected at most ${filterCharacters}`
       throw new StreamBusError('INVALID_FILTER', what)
     }
-    return addSubscription(services, caller, request, ({ partition: { partition } }, offset, endOffset) =>
-      services.context.filters.open(
-        { filter, partitionId, partition, offset, endOffset },
-        senderOf(caller),
-        caller.account,
-      ),
+    const { context } = services
+    return addSubscription(
+      services,
+      caller,
+      request,
+      async ({ topic, partition: { partition } }, offset, endOffset) => {
+        const search = { filter, ...(decode === true && { decode }), partitionId, partition, offset, endOffset }
+        const source = await context.filters.open(search, senderOf(caller), caller.account)
+        source.decode = async (batches, from) =>
+          (await context.loadRegistry()).records.decode(caller, topic.name, batches, from)
+        return source
+      },
     )
   },
   answered: (services, response) => subscribe.answered!(services, response),
+}
+
+export const subscribeDecoded: Operation<FilteredRequest, Subscribed> = {
+  ...subscribeFiltered,
+  name: 'SubscribeDecoded',
+  run: (services, caller, request) => subscribeFiltered.run(services, caller, { ...request, decode: true }),
 }

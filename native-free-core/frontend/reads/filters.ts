@@ -60,6 +60,7 @@ export class Filters {
   private port: FilterPort | undefined
   private stopLooking: (() => void) | undefined
   private nextId = 1
+  private hasSchemas = false
   private lastCount = 0
   private looksWithoutProgress = 0
   private idleSinceMs = 0
@@ -101,16 +102,29 @@ export class Filters {
     this.port.post(message)
   }
 
+  /** From now on, the thread looks for records that name a schema. */
+  expectSchemas(): void {
+    this.hasSchemas = true
+    if (this.port !== undefined) Atomics.store(new Int32Array(this.port.progress), FilterProgress.hasSchemasIndex, 1)
+  }
+
   private start(): FilterPort {
     const port = this.options.start({
       received: (message) => {
         // Ignore late messages from a terminated thread. The new one finds the same records again.
-        if (this.port === port) this.sources.get(message.id)?.received(message)
+        const source = this.port === port ? this.sources.get(message.id) : undefined
+        if (message.kind !== 'decode') return source?.received(message)
+        const { id, batches, fromOffset } = message
+        source?.decode?.(batches, fromOffset).then(
+          (decoded) => port.post({ kind: 'decoded', id, code: 0, decoded }),
+          (error: unknown) => port.post({ kind: 'decoded', id, code: StreamBusError.from(error).code }),
+        )
       },
       ended: () => {
         if (this.port === port) this.startAgain()
       },
     })
+    Atomics.store(new Int32Array(port.progress), FilterProgress.hasSchemasIndex, Number(this.hasSchemas))
     this.stopLooking = this.options.loop.every(lookIntervalMs, () => this.look())
     return port
   }
@@ -168,6 +182,8 @@ export class FilteredSource implements SubscriptionSource {
   readonly sender: unknown
   /** The thread ended while it worked for this filter. */
   isSuspect = false
+  /** Decodes batches with the subscriber's rights. It is set before the first search. */
+  decode: ((batches: Uint8Array, fromOffset: number) => Promise<Uint8Array>) | undefined
   private readonly filters: Filters
   private readonly id: number
   readonly request: OpenMessage
@@ -186,7 +202,7 @@ export class FilteredSource implements SubscriptionSource {
     this.opened = opened
   }
 
-  received(message: FromFilter): void {
+  received(message: Exclude<FromFilter, { kind: 'decode' }>): void {
     if (message.kind === 'opened') return this.opened.resolve()
     if (message.kind === 'refused') {
       this.filters.delete(this.id)

@@ -38,12 +38,25 @@ import { ShardQueries } from '../shards/shard-queries.js'
 import { Quotas } from '../quotas/quotas.js'
 import { ClusterUsage } from '../quotas/cluster-usage.js'
 import { UsageBoard } from '../quotas/usage-board.js'
+import type { Account } from '../fair/account.js'
+import type { Registry } from '../schemas/registry.js'
+import { SchemaChecks } from '../schemas/schema-checks.js'
+import type { BatchCheck, CheckedBatch } from '../workers/schema-messages.js'
 
 /** What every front end has, in whichever thread it runs. */
 export interface BaseOperationContext
   extends Pick<
     OperationContext,
-    'loop' | 'codecs' | 'config' | 'authenticator' | 'authorize' | 'audit' | 'router' | 'metrics' | 'isStopping'
+    | 'loop'
+    | 'codecs'
+    | 'config'
+    | 'authenticator'
+    | 'authorize'
+    | 'audit'
+    | 'router'
+    | 'metrics'
+    | 'isStopping'
+    | 'checkSchemas'
   > {
   readonly cluster: TopicAccess
 }
@@ -55,6 +68,9 @@ export interface OperationContext {
   readonly authenticator: Authenticator
   /** Loads what serves DescribeRows and ChangeRows. */
   loadRows(): Promise<RowService>
+  loadRegistry(): Promise<Registry>
+  /** Has the registry on main check a batch. Rejects if it can't. */
+  checkSchemas(account: Account, check: BatchCheck): Promise<CheckedBatch>
   readonly config: BrokerConfig
   readonly cluster: ClusterAccess
   readonly authorize: Authorize
@@ -82,6 +98,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
   readonly rowAdmin: RowAdmin
   readonly questions: ShardQueries
   readonly packed: PackedBatches
+  readonly schemaChecks: SchemaChecks
   readonly groups: GroupProxy
   readonly transactions: TransactionProxy
   readonly transactionalWrites: TransactionalWrites
@@ -104,6 +121,7 @@ export class BaseServices<Context extends BaseOperationContext = BaseOperationCo
     const thread = { turns: router.turns, nowMs: loop.nowMs }
     this.packed = new PackedBatches(thread, router.waitingBudget, () => router.flushShards(), codecs, needsKeys)
     this.packed.tracer = router.tracer
+    this.packed.schemas = this.schemaChecks = new SchemaChecks(context)
   }
 
   /** Authorizes first, so that the error doesn't reveal whether the topic exists. */

@@ -20,6 +20,11 @@ export class AsyncGate {
     return this.gate.waitingCountOf(account)
   }
 
+  /** Adds a cost that is known only afterwards. */
+  charge(account: Account, cost: number): void {
+    this.gate.charge(account, cost)
+  }
+
   /** Starts the task during the call if the window has room for `size`. The account pays `cost`. */
   async run<Result>(account: Account, task: () => Promise<Result>, size = 1, cost = size): Promise<Result> {
     const { gate } = this

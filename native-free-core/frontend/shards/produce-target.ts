@@ -4,6 +4,7 @@
  */
 import type { SampledRecords } from '../tracing/sampled-records.js'
 import type { Sender } from './sender.js'
+import type { StreamBusError } from '#core/base/errors/streambus-error.js'
 
 /** A record batch on its way to a shard: bytes[start, start + length). */
 export interface ProducedBatch {
@@ -30,6 +31,8 @@ export interface ProduceOutcome {
   code: number
   /** After an error, this holds the error's detail number, or -1. */
   baseOffset: number
+  /** Set if the front end has refused the batch for its schemas. `baseOffset` is then the record's index, or -1. */
+  error?: StreamBusError | undefined
   logStartOffset: number
   /** The time that the broker gave the records, or -1 if they keep their producer's. Only a local shard reports it. */
   appendMs?: number

@@ -23,8 +23,11 @@ export interface FilterSettings {
   readonly progress: SharedArrayBuffer
 }
 
-/** Two words: a progress count that only grows, and the id of the filter that the thread is running, or 0 if none. */
-export const FilterProgress = { countIndex: 0, idIndex: 1, sizeBytes: 8 } as const
+/**
+ * Three words: a progress count that only grows, the id of the filter that the thread is running or 0 if none, and a 1
+ * from main once the cluster has schemas.
+ */
+export const FilterProgress = { countIndex: 0, idIndex: 1, hasSchemasIndex: 2, sizeBytes: 12 } as const
 
 /** In a cluster, main fetches what this broker's own copy doesn't have. */
 export type FetchForFilter =
@@ -42,6 +45,8 @@ export type ToFilter =
       readonly kind: 'open'
       readonly id: number
       readonly filter: string
+      /** Filters always look at decoded records. With this, the subscriber also receives them. */
+      readonly decode?: boolean | undefined
       readonly payer: AccountTag
       readonly partitionId: number
       /** The partition's number in its topic. */
@@ -53,9 +58,11 @@ export type ToFilter =
   /** The subscription can take the next matches. */
   | { readonly kind: 'more'; readonly id: number }
   | { readonly kind: 'close'; readonly id: number }
+  | { readonly kind: 'decoded'; readonly id: number; readonly code: number; readonly decoded?: Uint8Array }
 
 export type FromFilter =
   | { readonly kind: 'opened'; readonly id: number }
+  | { readonly kind: 'decode'; readonly id: number; readonly batches: Uint8Array; readonly fromOffset: number }
   | { readonly kind: 'refused'; readonly id: number; readonly message: string }
   | {
       readonly kind: 'found'

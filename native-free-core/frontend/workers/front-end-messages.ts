@@ -17,6 +17,8 @@ import type { ShardChannel } from '#core/threads/mailbox/control.js'
 import type { StoreSpan } from '../tracing/tracing-messages.js'
 import type { QuotaReport } from '../quotas/quotas.js'
 import type { UsageReport } from '../quotas/usage-board.js'
+import type { AccountTag } from '../fair/account.js'
+import type { BatchCheck, CheckedBatch } from './schema-messages.js'
 
 /** The options of a secure context in Node.js. With `ca`, every client needs a certificate. */
 export interface FrontEndTls {
@@ -63,10 +65,11 @@ export interface CoordinatorCall {
 export type MainCall =
   | MetadataCommand
   | { readonly type: 'audit'; readonly entry: AuditEntry }
+  | { readonly type: 'checkSchemas'; readonly payer: AccountTag; readonly check: BatchCheck }
   | CoordinatorCall
   | 'producerId'
   | 'quorum'
-export type MainCallResult = CommandValue | Uint8Array | number | QuorumProgress | void
+export type MainCallResult = CommandValue | Uint8Array | number | QuorumProgress | CheckedBatch | void
 
 export type ToFrontEnd =
   | { readonly kind: 'changes'; readonly changes: string }

@@ -3386,6 +3386,62 @@ export function readSubscribeFilteredResponse(reader: ByteReader): SubscribeFilt
   }
 }
 
+/** Like SubscribeFiltered, but keys and values that name a registered schema arrive as JSON. An empty filter matches every record. */
+export interface SubscribeDecodedRequest {
+  /** Any number that no other subscription of this connection has. */
+  readonly subscriptionId: number
+  /** The partition's id from Metadata. It is never reused in a cluster. */
+  readonly partitionId: number
+  /** The first offset to look at. -1: latest. -2: earliest. */
+  readonly offset: number
+  /** How many bytes the broker may send before it needs more credit. While there is none left, it stops looking. */
+  readonly creditBytes: number
+  /** Words, or an expression. docs/using/filters.md explains the language. */
+  readonly filter: string
+}
+
+export function writeSubscribeDecodedRequest(writer: ByteWriter, value: SubscribeDecodedRequest): void {
+  writer.u32(value.subscriptionId)
+  writer.u32(value.partitionId)
+  writer.i64(value.offset)
+  writer.u32(value.creditBytes)
+  writer.string(value.filter)
+}
+
+export function readSubscribeDecodedRequest(reader: ByteReader): SubscribeDecodedRequest {
+  return {
+    subscriptionId: reader.u32(),
+    partitionId: reader.u32(),
+    offset: reader.i64(),
+    creditBytes: reader.u32(),
+    filter: reader.string(),
+  }
+}
+
+/** The answer to SubscribeDecoded. */
+export interface SubscribeDecodedResponse {
+  /** The first offset that the broker will look at. */
+  readonly offset: number
+  /** The offset after the last readable record. An open transaction holds it back. */
+  readonly highWatermark: number
+  /** The first readable offset. */
+  readonly logStartOffset: number
+}
+
+export function writeSubscribeDecodedResponse(writer: ByteWriter, value: SubscribeDecodedResponse): void {
+  writer.i64(value.offset)
+  writer.i64(value.highWatermark)
+  writer.i64(value.logStartOffset)
+}
+
+export function readSubscribeDecodedResponse(reader: ByteReader): SubscribeDecodedResponse {
+  return {
+    offset: reader.i64(),
+    highWatermark: reader.i64(),
+    logStartOffset: reader.i64(),
+  }
+}
+
 /** Returns the latest record of a key. The topic needs a key index. */
 export interface GetKeyRequest {
   /** The partition's id from Metadata. It is never reused in a cluster. */
@@ -3940,6 +3996,7 @@ export const Api = {
   InjectFault: 80,
   CloseConnection: 48,
   SubscribeFiltered: 50,
+  SubscribeDecoded: 52,
   GetKey: 110,
   PutKey: 111,
   ListKeys: 112,
@@ -4017,6 +4074,7 @@ export const codecs = {
   InjectFault: { request: { write: writeInjectFaultRequest, read: readInjectFaultRequest }, response: { write: writeInjectFaultResponse, read: readInjectFaultResponse } },
   CloseConnection: { request: { write: writeCloseConnectionRequest, read: readCloseConnectionRequest }, response: { write: writeCloseConnectionResponse, read: readCloseConnectionResponse } },
   SubscribeFiltered: { request: { write: writeSubscribeFilteredRequest, read: readSubscribeFilteredRequest }, response: { write: writeSubscribeFilteredResponse, read: readSubscribeFilteredResponse } },
+  SubscribeDecoded: { request: { write: writeSubscribeDecodedRequest, read: readSubscribeDecodedRequest }, response: { write: writeSubscribeDecodedResponse, read: readSubscribeDecodedResponse } },
   GetKey: { request: { write: writeGetKeyRequest, read: readGetKeyRequest }, response: { write: writeGetKeyResponse, read: readGetKeyResponse } },
   PutKey: { request: { write: writePutKeyRequest, read: readPutKeyRequest }, response: { write: writePutKeyResponse, read: readPutKeyResponse } },
   ListKeys: { request: { write: writeListKeysRequest, read: readListKeysRequest }, response: { write: writeListKeysResponse, read: readListKeysResponse } },

@@ -161,6 +161,10 @@ export const exampleMessages: Examples = {
     request: { subscriptionId: 1, partitionId: 7, offset: -2, creditBytes: 1_048_576, filter: 'value.total > 100' },
     response: { offset: 0, highWatermark: 1, logStartOffset: 0 },
   },
+  SubscribeDecoded: {
+    request: { subscriptionId: 1, partitionId: 7, offset: -2, creditBytes: 1_048_576, filter: '' },
+    response: { offset: 0, highWatermark: 1, logStartOffset: 0 },
+  },
   Unsubscribe: { request: { subscriptionId: 1 }, response: {} },
   Credit: { request: { subscriptionId: 1, creditBytes: 524_288 }, response: undefined },
   Delivery: { request: { subscriptionId: 1, highWatermark: 1, batches: batch }, response: undefined },

@@ -350,6 +350,24 @@ export const structRows: Readonly<Record<string, readonly FieldRow[]>> = {
   ],
 }
 
+const filteredSubscription = {
+  fields: [
+    field('subscriptionId', 'u32', 'Any number that no other subscription of this connection has.'),
+    partition,
+    field('offset', 'i64', 'The first offset to look at. -1: latest. -2: earliest.'),
+    field('creditBytes', 'u32', 'How many bytes the broker may send before it needs more credit. While there is none '
+      + 'left, it stops looking.'),
+    field('filter', 'string', 'Words, or an expression. docs/using/filters.md explains the language.'),
+  ],
+  response: [
+    field('offset', 'i64', 'The first offset that the broker will look at.'),
+    highWatermark,
+    logStartOffset,
+  ],
+  errors: ['INVALID_FILTER', 'UNKNOWN_TOPIC_ID', 'OFFSET_OUT_OF_RANGE', 'SUBSCRIPTION_EXISTS', 'INVALID_CREDIT',
+    'TOPIC_RESTORING', 'THROTTLING_QUOTA_EXCEEDED', ...noLeader],
+} as const
+
 export const messageRows: Readonly<Record<string, MessageRow>> = {
   Hello: {
     api: 0, kind: 'request', since: 1, operation: 'none', resource: 'none',
@@ -1017,21 +1035,13 @@ export const messageRows: Readonly<Record<string, MessageRow>> = {
     api: 50, kind: 'request', since: 2, operation: 'read', resource: 'topic',
     about: 'Starts sending the records of a partition that match a filter, within the credit. Everything else is as '
       + 'with Subscribe.',
-    fields: [
-      field('subscriptionId', 'u32', 'Any number that no other subscription of this connection has.'),
-      partition,
-      field('offset', 'i64', 'The first offset to look at. -1: latest. -2: earliest.'),
-      field('creditBytes', 'u32', 'How many bytes the broker may send before it needs more credit. While there is none '
-        + 'left, it stops looking.'),
-      field('filter', 'string', 'Words, or an expression. docs/using/filters.md explains the language.'),
-    ],
-    response: [
-      field('offset', 'i64', 'The first offset that the broker will look at.'),
-      highWatermark,
-      logStartOffset,
-    ],
-    errors: ['INVALID_FILTER', 'UNKNOWN_TOPIC_ID', 'OFFSET_OUT_OF_RANGE', 'SUBSCRIPTION_EXISTS', 'INVALID_CREDIT',
-      'TOPIC_RESTORING', 'THROTTLING_QUOTA_EXCEEDED', ...noLeader],
+    ...filteredSubscription,
+  },
+  SubscribeDecoded: {
+    api: 52, kind: 'request', since: 3, operation: 'read', resource: 'topic',
+    about: 'Like SubscribeFiltered, but keys and values that name a registered schema arrive as JSON. An empty filter '
+      + 'matches every record.',
+    ...filteredSubscription,
   },
   GetKey: {
     api: 110, kind: 'request', since: 3, operation: 'read', resource: 'topic',

@@ -66,3 +66,6 @@ export function messageIndexesAt(bytes: Uint8Array, start: number, end: number):
   const indexes = count === 0 ? [0] : Array.from({ length: count }, () => next(Infinity))
   return { indexes, end: at }
 }
+
+/** A record that the broker has decoded gets these headers, with the schema's id as text. */
+export const decodedHeaders = { key: 'streambus-key-schema', value: 'streambus-value-schema' } as const

@@ -50,3 +50,26 @@ export function setOwn(object: Record<string, unknown>, key: string, value: unkn
   if (key !== '__proto__') object[key] = value
   else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true })
 }
+
+/** Lays out valid JSON without changing a number. A short field or property stays on one line. */
+export function indentedJson(text: string): string {
+  const tokens = text.match(jsonTokens) ?? []
+  let at = 0
+  const value = (depth: number): string => {
+    const open = tokens[at++]!
+    if (open !== '{' && open !== '[') return open
+    const parts: string[] = []
+    while (tokens[at] !== '}' && tokens[at] !== ']') {
+      const name = open === '{' ? `${tokens[((at += 2)) - 2]}: ` : ''
+      parts.push(name + value(depth + 1))
+      if (tokens[at] === ',') at++
+    }
+    const close = tokens[at++]!
+    const isShort = parts.reduce((sum, { length }) => sum + length + 2, 0) <= 90
+    if (isShort && (depth > 1 || (depth > 0 && !parts.some((part) => part.endsWith('}')))))
+      return open + parts.join(', ') + close
+    const line = `\n${'  '.repeat(Math.min(depth, 12))}`
+    return parts.reduce((all, part, index) => `${all}${index > 0 ? ',' : ''}${line}  ${part}`, open) + line + close
+  }
+  return value(0)
+}

@@ -151,13 +151,17 @@ export class BinarySession extends Session {
     if (error !== undefined && batch.acks !== 0) this.answerError(produceApi, correlationId, error, startedMs)
   }
 
-  protected answerProduce({ token, code, baseOffset, logStartOffset, partitionId, startedMs }: ProduceOutcome): void {
+  protected answerProduce(outcome: ProduceOutcome): void {
+    const { token, code, baseOffset, logStartOffset, partitionId, startedMs } = outcome
     if (code === 0) {
       const body = this.out.begin(produceApi, MessageFlag.response, token)
       body.i64(baseOffset)
       body.i64(logStartOffset)
       this.out.end()
-    } else this.out.error(produceApi, token, this.errorBodyOf(this.services.refusalOf(code, partitionId, baseOffset)))
+    } else {
+      const error = outcome.error ?? this.services.refusalOf(code, partitionId, baseOffset)
+      this.out.error(produceApi, token, this.errorBodyOf(error))
+    }
     this.context.metrics.answered(produceKind, performance.now() - startedMs, code !== 0)
     this.context.router.flushLater(this)
   }

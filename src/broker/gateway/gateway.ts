@@ -67,6 +67,8 @@ import {
   type TransportOptions,
   type UpgradeRequest,
 } from './transport.js'
+import { SchemasProxy } from '../threads/schemas-proxy.js'
+import { hasRegistry } from '#core/cluster/metadata/internal-topics.js'
 
 export interface GatewayOptions {
   readonly config: BrokerConfig
@@ -78,7 +80,7 @@ export interface GatewayOptions {
   readonly startReader: () => ReadRings
   /** Starts the thread that runs filters, when there is one. */
   readonly startFilters: (listener: FilterListener, router: Router) => FilterPort
-  /** Starts the socket threads. */
+  /** Starts the socket threads, and the schemas worker. */
   readonly startWorker: StartWorker
   readonly localKeys?: KeyTarget
   readonly tracer?: StoreTracer | undefined
@@ -145,6 +147,7 @@ export class Gateway {
   private readonly transport: Transport
   private readonly router: Router
   private readonly filters: Filters
+  private readonly schemas: SchemasProxy
   private readonly context: GatewayContext
   private readonly authenticator: Authenticator
   private readonly oidc: LazyOidc
@@ -281,6 +284,7 @@ export class Gateway {
       loop: eventLoop,
       isKnown,
     })
+    this.schemas = new SchemasProxy(options.startWorker, (message) => options.log.warn(message))
     this.context = {
       loop: eventLoop,
       codecs,
@@ -291,6 +295,8 @@ export class Gateway {
       authorize: options.authorize ?? authorizeByRole,
       audit,
       loadRows: () => loadRows(this.services),
+      loadRegistry: () => this.schemas.loadRegistry(this.services),
+      checkSchemas: async (account, check) => (await this.context.loadRegistry()).records.check(account, check),
       figures: this.observer,
       warn: (message) => options.log.warn(message),
       router: this.router,
@@ -475,6 +481,7 @@ export class Gateway {
     this.audit.stop()
     this.router.stop()
     this.filters.close()
+    this.schemas.close()
     this.gauges.stop()
     this.observer.stop()
   }
@@ -541,6 +548,7 @@ export class Gateway {
 
   /** Call it whenever the metadata has changed. */
   rowsChanged(): void {
+    if (hasRegistry(this.context.cluster.image())) this.filters.expectSchemas()
     if (!this.authenticator.takeChange()) return
     if (this.authenticator.refusesAll) this.context.warn(loginsOffText)
     this.reviewAccess()

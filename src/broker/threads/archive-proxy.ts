@@ -18,7 +18,7 @@ import type { DeleteTopic, MetadataCommand } from '#core/cluster/metadata/metada
 import type { MetadataImage } from '#core/cluster/metadata/metadata-image.js'
 import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import { brokerCaller } from '#core/frontend/groups/broker-caller.js'
-import type { BaseServices } from '#core/frontend/requests/front-end-services.js'
+import type { FrontEndServices } from '#core/frontend/requests/front-end-services.js'
 import type { ScrapedSample } from '#core/threads/metrics/prometheus.js'
 import type { ClusterMember } from '../cluster/cluster-member.js'
 import type { Log } from '../process/log-sink.js'
@@ -52,7 +52,7 @@ export class ArchiveProxy {
   private readonly key: Uint8Array | undefined
   private calls: PortCalls<messages.WorkerCall, messages.MainTask> | undefined
   /** Set once the broker serves. */
-  private services: BaseServices | undefined
+  private services: FrontEndServices | undefined
   private report: { readonly report: messages.ArchiveReport; readonly receivedMs: number } | undefined
   private counters: messages.ArchiveCounters | undefined
   private timer: NodeJS.Timeout | undefined
@@ -78,7 +78,7 @@ export class ArchiveProxy {
     })
   }
 
-  serve(services: BaseServices): void {
+  serve(services: FrontEndServices): void {
     this.services = services
     this.timer = setInterval(() => this.check(), leaderCheckMs).unref()
     this.check()
@@ -203,6 +203,8 @@ export class ArchiveProxy {
     if (task.task === 'change') return this.options.change(task.command)
     if (task.task === 'ask') return this.ask(task.brokerId, { call: task.call, args: task.args }, task.timeoutMs)
     const { groups, context } = this.services!
+    if (task.task === 'readSchemas') return (await context.loadRegistry()).copies.read(task.known)
+    if (task.task === 'writeSchemas') return (await context.loadRegistry()).copies.write(task.copy)
     if (task.task === 'createGroupsTopic') return void (await groups.stateTopic())
     const answer = groups.send({ ...brokerCaller, isClosed: true }, task.partitionId, task.api, task.body)
     context.router.flushShards()

@@ -30,6 +30,7 @@ import type { Log } from '../process/log-sink.js'
 import type { Security } from '../security/security.js'
 import type { FrontEndChannel, FrontEndRings, FrontEndWorker, WorkerFleet } from './worker-fleet.js'
 import type { TracingProxy } from './tracing-proxy.js'
+import { Accounts } from '#core/frontend/fair/accounts.js'
 
 /** What the broker gives to the proxy of each front end. */
 export interface FrontEndHost {
@@ -73,6 +74,8 @@ export abstract class FrontEndProxy<Listening = unknown> {
   private sentView = ''
   private readonly searches = new Map<number, (found: ConnectionsFound | undefined) => void>()
   private lastSearchId = 0
+  /** Stands for the worker's accounts at main's gates. */
+  private readonly payers = new Accounts()
 
   constructor(host: FrontEndHost, options: FrontEndProxyOptions) {
     this.host = host
@@ -249,6 +252,8 @@ export abstract class FrontEndProxy<Listening = unknown> {
     if (call === 'producerId') return broker.nextProducerId()
     if (call === 'quorum') return this.host.describeQuorum()
     if (call.type === 'audit') return this.host.gateway.audit.topic!.store(call.entry)
+    if (call.type === 'checkSchemas')
+      return this.host.gateway.services.context.checkSchemas(this.payers.tagged(call.payer), call.check)
     return call.type === 'coordinate' ? this.coordinate(call) : broker.change(call)
   }
 

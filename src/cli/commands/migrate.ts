@@ -34,6 +34,7 @@ import { MigrationScreen } from '../migrate/migration-screen.js'
 import { commandFor, type RouteOptions, withRoute } from '../migrate/with-route.js'
 import { countOf, notice, onInterrupt, printJson, printLine, printOutcome } from '../output.js'
 import { startProgress } from '#src/terminal/progress.js'
+import { migrateSchemas } from '../migrate/migrate-schemas.js'
 
 interface CopyOptions extends RouteOptions {
   readonly rate?: number
@@ -61,6 +62,7 @@ function printLines(lines: readonly string[]): void {
 
 export function plan(invocation: Invocation, options: RouteOptions): Promise<void> {
   return withRoute(invocation, options, async (route) => {
+    await migrateSchemas(invocation, options, 'plan')
     const seen = await preview(route, new Planner(route))
     const { topics, groups, access, notes, warnings, problems } = seen
     if (problems.length > 0) invocation.environment.end(ExitCode.failed)
@@ -84,6 +86,7 @@ export function copy(invocation: Invocation, options: CopyOptions): Promise<void
     const lines = previewLines(route, isRefused ? seen : { ...seen, problems: [] })
     for (const line of lines) if (line !== '' || !invocation.isJson) notice(invocation, visibleInLine(line))
     if (isRefused) throw failure('nothing was copied', 'Remove what is in the way, and run this again.')
+    await migrateSchemas(invocation, options, 'copy')
     if (seen.access.acls.length > 0) {
       const access = await copyAccess(route, planner.ledger, await checkedPlans(route, planner), 'copy')
       const news = uncopiedLines(access).filter((line) => !seen.notes.includes(line))
@@ -175,6 +178,7 @@ export function verify(invocation: Invocation, options: RouteOptions & { readonl
   return withRoute(invocation, options, async (route) => {
     const planner = new Planner(route)
     const plans = await begunPlans(invocation, options, route, planner)
+    await migrateSchemas(invocation, options, 'verify')
     const begun = plans.filter(isBegun)
     const total = begun.reduce((sum, { source }) => sum + source.partitions.length, 0)
     const bar = await startProgress({ title: 'Comparing', total, unit: 'partitions' })
@@ -227,6 +231,7 @@ export function finish(invocation: Invocation, options: FinishOptions): Promise<
     const progress = await follow(migration, screen, (now) => mayFinish(now) || now.phase === 'blocked' || isLate())
     if (progress === undefined) throw failure('interrupted; nothing was finished', 'Run this again when you are ready.')
     if (!mayFinish(progress)) throw unfinished(route, progress)
+    await migrateSchemas(invocation, options, 'copy')
     const access = await copyAccess(route, planner.ledger, migration.plans, 'finish')
     const plans = await migration.finish()
     const topics = plans.map(({ name }) => name)

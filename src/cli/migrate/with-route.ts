@@ -19,6 +19,8 @@ export interface RouteOptions {
   readonly from?: string
   readonly to?: string
   readonly kafkaConfig?: string
+  /** The address of the schema registry that goes with the Kafka. */
+  readonly registry?: string
   readonly topics?: readonly string[]
   readonly exclude?: readonly string[]
   readonly excludeGroups?: readonly string[]
@@ -104,6 +106,7 @@ export function commandFor({ typed }: Invocation, step: 'copy' | 'verify' | 'fin
     ['--from', options.from],
     ['--to', options.to],
     ['--kafka-config', options.kafkaConfig],
+    ['--registry', options.registry],
     ['--topics', options.topics?.join()],
     ['--exclude', options.exclude?.join()],
     ['--exclude-groups', step === 'verify' ? undefined : options.excludeGroups?.join()],

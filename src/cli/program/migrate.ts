@@ -38,6 +38,7 @@ function step(migrate: Command, name: string, description: string): Command {
     .option('--from <HOST:PORT,...>', 'move from this Kafka to StreamBus')
     .option('--to <HOST:PORT,...>', 'move from StreamBus to this Kafka')
     .option('--kafka-config <FILE>', "a Kafka client's properties, for TLS and SASL")
+    .option('--registry <URL>', "that Kafka's schema registry; all schemas move with their ids")
     .option('--topics <PATTERN,...>', 'only these topics; * stands for any text', collectList)
     .option('--exclude <PATTERN,...>', 'leave these topics out', collectList)
     .option(

@@ -107,6 +107,8 @@ class Production {
       answer.logStartOffset = outcome.logStartOffset
       answer.logAppendTimeMs = outcome.appendMs ?? -1
       if (outcome.code === errorTable.NOT_LEADER_OR_FOLLOWER.code) this.caller.notLeaderOf(partition.partitionId)
+      if (outcome.error !== undefined && outcome.baseOffset >= 0)
+        answer.recordErrors = [{ batchIndex: outcome.baseOffset, batchIndexErrorMessage: outcome.error.message }]
       if (outcome.code !== 0) this.refuse(answer, this.refusalOf(outcome), errorCodeIn(outcome.code))
       this.settleOne()
     }
@@ -130,8 +132,8 @@ class Production {
   }
 
   private refusalOf(outcome: ProduceOutcome): Refusal {
-    const { code, partitionId, baseOffset } = outcome
-    const explain = (): string => this.broker.services.refusalOf(code, partitionId, baseOffset).message
+    const { code, partitionId, baseOffset, error } = outcome
+    const explain = (): string => (error ?? this.broker.services.refusalOf(code, partitionId, baseOffset)).message
     // Clients treat that code as success, but a producer that began mid-sequence may never have stored the batch.
     if (code === errorTable.DUPLICATE_SEQUENCE_NUMBER.code)
       return { code: errorTable.OUT_OF_ORDER_SEQUENCE_NUMBER.code, explain }

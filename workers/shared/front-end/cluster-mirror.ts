@@ -16,6 +16,7 @@ import type { CommandValue } from '#core/cluster/metadata/metadata-state.js'
 import type { QuorumProgress } from '#core/cluster/quorum/quorum-progress.js'
 import type { SendToCoordinator } from '#core/frontend/transactions/transaction-proxy.js'
 import type { MainPort } from './main-port.js'
+import type { BaseOperationContext } from '#core/frontend/requests/front-end-services.js'
 
 type ClusterMessage = Extract<ToFrontEnd, { kind: 'changes' | 'image' | 'view' | 'answer' | 'refusal' }>
 
@@ -69,6 +70,9 @@ export class ClusterMirror<View extends ClusterView = ClusterView> implements To
   describeQuorum(): Promise<QuorumProgress> {
     return this.ask('quorum')
   }
+
+  readonly checkSchemas: BaseOperationContext['checkSchemas'] = ({ tag }, check) =>
+    this.ask({ type: 'checkSchemas', payer: tag, check })
 
   readonly coordinate: SendToCoordinator = ({ principal }, partitionId, api, body) =>
     this.ask({ type: 'coordinate', principal: principal.name, partitionId, api, body })

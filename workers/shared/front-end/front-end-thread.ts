@@ -180,6 +180,7 @@ export abstract class FrontEndThread<
       loop: eventLoop,
       authenticator: this.authenticator,
       authorize: authorizeByRole,
+      checkSchemas: cluster.checkSchemas,
       isStopping: () => this.isStopping,
     })
   }

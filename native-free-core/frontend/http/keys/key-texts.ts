@@ -3,10 +3,11 @@
  * Runs on: main. Touches: the call's answer.
  */
 import type { ReadEncoding } from '../../requests/json-rules.js'
-import type { KeyRecord } from '../../keys/key-index.js'
+import { type KeyRecord, keyRecordsIn } from '../../keys/key-index.js'
 import type { Call } from '../call.js'
 import { ndjsonFraming, ndjsonType } from '../records/live-answer.js'
 import { beginSse } from '../sse.js'
+import { requestEnded } from '../request-body.js'
 
 export interface PlacedRecord {
   readonly partition: number
@@ -18,7 +19,8 @@ export async function textsOf(call: Call, records: readonly PlacedRecord[], enco
   const all: string[] = []
   for (const { partition, record } of records) {
     await call.formats.turn(call)
-    const texts = call.formats.read(call, record.batch, { partition, offset: record.offset, encoding })
+    const { batch } = call.query['decode'] === true ? await decoded(call, record) : record
+    const texts = call.formats.read(call, batch, { partition, offset: record.offset, encoding })
     try {
       for (const { text } of await texts.next(1)) all.push(text)
     } finally {
@@ -26,6 +28,13 @@ export async function textsOf(call: Call, records: readonly PlacedRecord[], enco
     }
   }
   return all
+}
+
+/** Returns the record with JSON in place of what names a schema. */
+export async function decoded(call: Call, record: KeyRecord): Promise<KeyRecord> {
+  const { records } = await call.services.context.loadRegistry()
+  if (call.isClosed) throw requestEnded()
+  return keyRecordsIn(await records.decode(call, call.params['topic']!, new Uint8Array(record.batch), 0))[0] ?? record
 }
 
 export function sendItems(call: Call, items: readonly string[], next: string | number | null): void {

@@ -27,6 +27,7 @@ export interface ListFields {
   readonly limit?: number
   readonly partition?: string
   readonly live?: 'sse' | 'body'
+  readonly decode?: boolean
   readonly encoding?: ReadEncoding
 }
 
@@ -62,14 +63,14 @@ export class KeyListing {
 
   private async sendLive(form: 'sse' | 'body'): Promise<void> {
     const { call, topic } = this
-    const { prefix, encoding = readDefaults.encoding } = this.fields
+    const { prefix, decode, encoding = readDefaults.encoding } = this.fields
     if (this.hasStreams) throw invalid(`a list of streams can't be live; follow /v1/topics/${topic.name}/records`)
     const ends = await placesOf(call, topic, this.partitions, 'latest')
     const resumed = this.resumedOffsets(ends)
     for (const { partition, endOffset } of ends) this.endOffsets.set(partition, endOffset)
     const answer = resumed === undefined ? await this.sendSnapshot(form, offsetsOf(ends)) : new LiveAnswer(call, form)
-    const filter = prefix ? `key.startsWith(${JSON.stringify(prefix)})` : undefined
-    const tail = new TopicTail(call, topic, { filter, encoding })
+    const filter = prefix ? `key.startsWith(${JSON.stringify(prefix)})` : decode ? '' : undefined
+    const tail = new TopicTail(call, topic, { filter, decode, encoding })
     try {
       await this.sendChanges(answer, await tail.open(resumed ?? offsetsOf(ends)))
     } finally {

@@ -9,11 +9,12 @@ import { type KeyRange, type KeyRecord, keyRecordsIn } from '../../keys/key-inde
 import type { Call } from '../call.js'
 import { invalid, shown } from '../problem.js'
 import { readDefaults } from '../records/read-records.js'
-import { LiveAnswer, sendItems, textsOf } from './key-texts.js'
+import { LiveAnswer, sendItems, textsOf, decoded } from './key-texts.js'
 import { type KeyFields, offsetOfTag, OneKey } from './one-key.js'
 
 export interface ReadKeyFields extends KeyFields {
   readonly format?: 'value' | 'record'
+  readonly decode?: boolean
   readonly encoding?: ReadEncoding
   readonly live?: 'long-poll' | 'sse' | 'body'
   readonly waitMs?: number
@@ -51,8 +52,10 @@ async function sendValue(key: OneKey, fields: ReadKeyFields): Promise<void> {
   }
   const etag = `"${record.offset}"`
   if (isKnown(record)) return call.answer(304, { etag })
-  if (fields.format !== 'record')
-    return call.answer(200, { etag, 'content-type': typeOf(record.value!) }, record.value!)
+  if (fields.format !== 'record') {
+    const { value } = fields.decode === true ? await decoded(call, record) : record
+    return call.answer(200, { etag, 'content-type': typeOf(value!) }, value!)
+  }
   call.answer(200, { etag, 'content-type': 'application/json' }, `${await textOf(key, record, fields)}\n`)
 }
 

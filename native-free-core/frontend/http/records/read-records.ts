@@ -21,6 +21,7 @@ export interface ReadFields {
   readonly before?: string
   readonly partition?: string
   readonly filter?: string
+  readonly decode?: boolean
   readonly live?: 'long-poll' | 'sse' | 'body'
   readonly limit?: number
   readonly waitMs?: number
@@ -37,10 +38,10 @@ interface Found {
 }
 
 export async function readRecords(call: Call, fields: ReadFields): Promise<void> {
-  const { live, filter, limit, waitMs, encoding } = { ...readDefaults, ...fields }
+  const { live, filter, decode, limit, waitMs, encoding } = { ...readDefaults, ...fields }
   const topic = call.services.topicNamed(call, call.params['topic']!)
   const direction = fields.before === undefined ? 'forward' : 'backward'
-  const request = { topic, direction, limit, filter: filter || undefined, encoding } as const
+  const request = { topic, direction, limit, filter: filter || (decode ? '' : undefined), decode, encoding } as const
   const places = await placesOf(call, topic, partitionsOf(call, topic, fields.partition), startOf(call, topic, fields))
   // Records have expired that this reader hasn't seen, and it must know.
   const overtaken = places.find(({ offset, startOffset }) => offset < startOffset)

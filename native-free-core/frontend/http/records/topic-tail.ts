@@ -18,6 +18,8 @@ import { eachOf } from './partition-ranges.js'
 
 export interface ReadOptions {
   readonly filter?: string | undefined
+  /** It needs a filter, which may be empty. */
+  readonly decode?: boolean | undefined
   readonly encoding: ReadEncoding
 }
 
@@ -87,7 +89,7 @@ export class TopicTail {
 
   private async follow(partition: number, offset: number): Promise<void> {
     const { call, topic } = this
-    const { filter, encoding } = this.options
+    const { filter, decode, encoding } = this.options
     const request = {
       subscriptionId: call.newSubscriptionId(),
       partitionId: topic.partitions[partition]!.partitionId,
@@ -98,7 +100,7 @@ export class TopicTail {
     }
     const subscribed = await (filter === undefined
       ? subscribe.run(call.services, call, request)
-      : subscribeFiltered.run(call.services, call, { ...request, filter }))
+      : subscribeFiltered.run(call.services, call, { ...request, filter, decode }))
     this.offsets[partition] = subscribed.offset
     this.ends.set(partition, subscribed.highWatermark)
     subscribe.answered!(call.services, subscribed)

@@ -16,7 +16,7 @@ const path = '/v1/topics/{topic}/keys/{key*}'
 const errors = ['UNKNOWN_TOPIC_OR_PARTITION', 'KEY_INDEX_OFF', 'KEY_INDEX_BUILDING', 'NOT_LEADER_OR_FOLLOWER'] as const
 const etag = { ETag: "The offset of the key's value, in quotes." }
 const liveContent = { 'text/event-stream': { type: 'string' }, [ndjsonType]: {} } as const
-const { encoding, waitMs } = readFields
+const { decode, encoding, waitMs } = readFields
 const limit = { ...readFields.limit, maximum: fixedLimits.keyPageRecords }
 
 const keyFields = {
@@ -69,6 +69,7 @@ export const keyRoutes: readonly Route[] = [
       limit,
       partition: partitionList,
       live: text('Send all keys, and then every change.', { enum: ['sse', 'body'] }),
+      decode,
       encoding,
     },
     headers: { 'Last-Event-ID': 'With `live`, it overrides `after`.' },
@@ -92,6 +93,7 @@ export const keyRoutes: readonly Route[] = [
     query: {
       ...keyFields,
       format: text('The bare value, or the whole record as JSON.', { enum: ['value', 'record'], default: 'value' }),
+      decode,
       encoding,
       live: text('Wait for a new value, or keep sending values.', { enum: ['long-poll', 'sse', 'body'] }),
       waitMs,

@@ -63,6 +63,7 @@ export const readFields = {
   }),
   partition: partitionList,
   filter: text('Only records that match this filter.', { maxLength: fixedLimits.filterCharacters }),
+  decode: flag('Return keys and values that name a registered schema as JSON.'),
   live: text('Wait for new records.', { enum: ['long-poll', 'sse', 'body'] }),
   waitMs: integer('How long a long poll waits.', { minimum: 0, maximum: 55_000, default: readDefaults.waitMs }),
   encoding: text('How values are written. `auto` tries JSON, then text, then base64.', {

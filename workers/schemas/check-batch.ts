@@ -1,0 +1,49 @@
+/**
+ * Finds the first record of a batch whose value doesn't fit its topic's schemas.
+ * Runs on: the schemas worker. Touches: the batch.
+ */
+import { schemaLimits } from '#core/base/config/schema-limits.js'
+import { RecordSchema } from '#core/frontend/schemas/record-schema.js'
+import { plainKey, type ResultOf, type TaskOf } from '#core/frontend/workers/schema-messages.js'
+import { RecordBatchView, RecordReader } from '#core/storage/log/record-batch.js'
+import type { SchemaKey } from '#core/wire/schemas/framing.js'
+import { unpack } from '../shared/unpack.js'
+import type { ValueReader } from './format.js'
+import { readerOf, reasonOf } from './readers.js'
+
+const place = new RecordSchema('value')
+
+export function checkBatch(task: TaskOf<'check'>): ResultOf<'check'> {
+  const record = new RecordReader().over(new RecordBatchView(task.batches), unpack)
+  const readers = new Map<SchemaKey, ValueReader | null | undefined>()
+  let isComplete = true
+  for (let index = 0; record.next(); index++) {
+    const key = place.keyOf(record) ?? plainKey
+    if (place.start < 0) continue
+    let reader = readers.get(key)
+    if (reader === undefined && !readers.has(key)) {
+      if (readers.size === schemaLimits.schemasPerBatch) {
+        if (!isComplete) break
+        return { bad: { index, key, problem: `a batch may use at most ${readers.size} schemas` } }
+      }
+      readers.set(key, (reader = readerOf(task, 'value', key)))
+    }
+    isComplete &&= reader !== undefined
+    if (!isComplete) continue
+    const problem = reader && task.checksValues ? problemOf(reader, record.bytes) : undefined
+    if (reader === null || problem !== undefined) return { bad: { index, key, problem } }
+  }
+  return isComplete ? { bad: undefined } : { needs: { key: [], value: [...readers.keys()] } }
+}
+
+function problemOf(reader: ValueReader, bytes: Uint8Array): string | undefined {
+  const sizeBytes = place.end - place.start
+  if (sizeBytes > schemaLimits.valueBytes)
+    return `it has ${sizeBytes} bytes; at most ${schemaLimits.valueBytes} are checked`
+  try {
+    reader.check(bytes, place)
+    return undefined
+  } catch (error) {
+    return reasonOf(error)
+  }
+}
