@@ -40,6 +40,17 @@ describe("the operator's schedule", () => {
     expect(await round(failing)).to.equal('abc 0')
   })
 
+  it('reaches the last resource although the first ones keep changing', async () => {
+    const resources = resourcesOf('abcdef', 'False')
+    let turns = ''
+    for (let count = 0; count < 4; count++) {
+      turns += await round(resources)
+      for (const { metadata } of resources.slice(0, 3)) metadata.generation++
+    }
+    expect(turns).to.include('f')
+    expect(await round(resources)).to.include('c')
+  })
+
   it('compares settled resources every 30 s, and at once for a new authority', async () => {
     const settled = resourcesOf('abcd', 'True')
     expect([await round(settled), await round(settled)]).to.deep.equal(['abc 0', 'd 30000'])
