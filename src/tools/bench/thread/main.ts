@@ -13,6 +13,8 @@ import { ringUntilStopped } from './pacer.js'
 import { ProducingDriver } from './producing.js'
 import { ReplayingDriver } from './replaying.js'
 import type { LoadThreadData, ThreadAnswer, ThreadData, ThreadRequest } from './thread-data.js'
+import { setTimeout as delay } from 'node:timers/promises'
+import { clockMs } from '../clock.js'
 
 const drivers = {
   produce: ProducingDriver,
@@ -36,6 +38,8 @@ function runLoad(data: LoadThreadData): void {
   const act = async (request: ThreadRequest): Promise<void> => {
     if (request.type === 'stop') return driver.stop()
     if (request.type === 'run') {
+      // The phase's time counts from its start, so a load without a rate must not begin earlier.
+      while (data.plan.rate === undefined && clockMs() < request.phase.startMs) await delay(1)
       await driver.run(request.phase)
       return answer({ type: 'done', firstError: driver.firstError })
     }
