@@ -34,6 +34,8 @@ export const catalog: Readonly<Record<string, Entry>> = {
     'the operator beside the plain files; start it with npm run bench:kubernetes',
     () => import('../kubernetes/benchmark.js'),
   ],
+  schemas: ['checks of ids and Avro values, and filters that decode', () => import('../schemas/benchmark.js')],
+  connect: ['the PostgreSQL connector beside Debezium', () => import('../connect/benchmark.js')],
   tracing: ["the broker's CPU for tracing, and latency with a dead collector", () => import('../tracing/benchmark.js')],
   fairness: ['a quiet client beside floods, and the shares of busy ones', () => import('../fairness/benchmark.js')],
   access: ['rates with 10,000 ACLs, quotas and audit, and without', () => import('../fairness/access.js')],

@@ -52,6 +52,17 @@ function sdkPart(name: 'go' | 'java' | 'python' | 'rust' | 'together'): Part {
   }
 }
 
+/** These need programs that others wrote, or kill processes for minutes. */
+function ecosystemPart(name: string, paths: readonly string[]): Part {
+  return {
+    name,
+    job: 'ecosystem',
+    when: 'occasional',
+    paths: [`test/${name}/`, ...paths],
+    steps: { busy: [`${name === 'schemas' ? '' : 'tools/ci/install-postgres.sh && '}npm run test:${name}`] },
+  }
+}
+
 export const parts: readonly Part[] = [
   {
     name: 'test',
@@ -216,6 +227,22 @@ export const parts: readonly Part[] = [
     ],
     steps: { busy: ['npm run test:tracing'] },
   },
+  ecosystemPart('schemas', [
+    'workers/schemas/',
+    'native-free-core/wire/schemas/',
+    'native-free-core/frontend/schemas/',
+    'native-free-core/frontend/http/registry/',
+    'src/tools/registry/',
+    'src/cli/schemas/',
+    'src/cli/commands/schema.ts',
+  ]),
+  ecosystemPart('flow', ['src/client/flow/', 'src/client/schemas/', 'src/client/transactions/', 'examples/orders/']),
+  ecosystemPart('connect', ['src/tools/connect/', 'bench/support/postgres.ts', 'docs/using/connect.md']),
+  ecosystemPart('engines', [
+    'src/tools/connect/postgres/',
+    'workers/kafka/transactions/',
+    ...['flink', 'debezium', 'mirror-maker'].map((name) => `examples/kafka/${name}/`),
+  ]),
   {
     name: 'browser',
     job: 'browser',

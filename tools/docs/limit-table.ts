@@ -33,6 +33,7 @@ import { recentLogLimits } from '#src/broker/process/recent-log.js'
 import { tracingLimits } from '#core/base/config/tracing-limits.js'
 import { maxRefusedNames } from '#core/frontend/auth/audit.js'
 import { maxListedRights } from '#core/frontend/operations/describe-session.js'
+import { ecosystemLimits } from './ecosystem-limits.js'
 
 export interface LimitRow {
   /** What grows. */
@@ -1435,4 +1436,5 @@ test: 'unit/http/http-api.test.ts > frees the seat',
       test: 'unit/archive/catalog.test.ts > remembers a limited number of deleted topics',
     },
   ],
+  ...ecosystemLimits,
 }

@@ -137,7 +137,7 @@ export class RegistryLog {
   ): Promise<Result> {
     const results = new Map<string, Result>()
     this.attempts.clear()
-    for (let failure: unknown; ; ) {
+    for (let failure: StreamBusError | undefined; ; ) {
       await this.catchUp()
       for (const [id, result] of results) if (this.attempts.get(id) === true) return result
       if (this.store.nowMs() - startMs > patienceMs)
@@ -148,8 +148,8 @@ export class RegistryLog {
       results.set(id, result)
       this.attempts.set(id, false)
       const hasWon = await this.append(id, change).catch((error: unknown) => {
-        if (!StreamBusError.from(error).retriable) throw error
-        failure = error
+        failure = StreamBusError.from(error)
+        if (!failure.retriable) throw error
       })
       if (hasWon === true) this.attempts.set(id, true)
       // Ids are random, so the writers that collided return at different times.

@@ -45,24 +45,20 @@ export class AvroWriter {
   private union({ members }: AvroType, value: unknown, depth: number): void {
     const start = this.end
     const branches = members.filter((one) => mayFit(one, value)).sort((a, b) => lossOf(a, value) - lossOf(b, value))
-    let failure: unknown
+    let failure: SchemaProblem | undefined
     for (const branch of branches) {
       if (failure !== undefined && lossOf(branch, value) > lossOf(branches[0]!, value)) break
       try {
         this.long(members.indexOf(branch))
         return this.value(branch, value, depth)
       } catch (error) {
+        if (!(error instanceof SchemaProblem)) throw error
         failure ??= error
         this.end = start
       }
     }
-    throw (
-      failure ??
-      mismatch(
-        value,
-        members.map(({ name }) => name),
-      )
-    )
+    const names = members.map(({ name }) => name)
+    throw failure ?? mismatch(value, names)
   }
 
   private record({ fields }: AvroType, record: JsonObject, depth: number): void {

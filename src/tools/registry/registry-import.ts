@@ -101,7 +101,7 @@ export class RegistryImport {
         await this.copyLevel(`/config/${encodeURIComponent(subject)}`)
       })
     }
-    for (const { subject, version } of this.inOrder.toReversed()) {
+    for (const { subject, version } of this.inOrder.reverse()) {
       if (deleted.get(subject)?.includes(version))
         await this.noting(subject, () => target.send('DELETE', `${subjectPath(subject)}/versions/${version}`))
     }

@@ -48,7 +48,7 @@ const messages: readonly Row[] = [
   ['', 'Metadata', { all: true, topics: undefined }],
   ['list topic', 'ListTopics DescribeCopies'],
   ['describe topic', 'Metadata DescribeTopic ListOffsets GetTopicHistory ListPartitions LocateTopic'],
-  ['read topic', 'Fetch Subscribe SubscribeFiltered GetKey ListKeys'],
+  ['read topic', 'Fetch Subscribe SubscribeFiltered SubscribeDecoded GetKey ListKeys'],
   ['write topic', 'Produce PutKey'],
   [producerId, 'InitProducerId'],
   [create, 'CreateTopic'],
@@ -103,6 +103,14 @@ const routes: readonly Row[] = [
   ['describe group', 'describeGroup listGroupOffsets'],
   [`read group + describe group + ${named('read')}`, 'setGroupOffsets', { body: { topic: name, to: 'earliest' } }],
   ['delete group', 'deleteGroup', { group: gone }],
+  ['', 'pingRegistry listSubjects listSchemas listSchemaTypes listContexts getRegistryConfig getRegistryMode'],
+  ['', 'getSchema getSchemaByGuid getSchemaText listSchemaSubjects listSchemaUses'],
+  ['describe topic', 'findSchema checkSchema compareSchema listSchemaVersions getSchemaVersion', { body: {} }],
+  ['describe topic', 'getSchemaVersionText getSchemaDifference listSchemaReferrers getSubjectConfig getSubjectMode'],
+  ['write topic', 'registerSchema', { body: {} }],
+  ['delete topic', 'deleteSchemaVersion deleteSubject'],
+  ['alter topic', 'setSubjectConfig unsetSubjectConfig setSubjectMode unsetSubjectMode', { body: {} }],
+  ['alter access', 'setRegistryConfig unsetRegistryConfig setRegistryMode unsetRegistryMode', { body: {} }],
   ['describe access', 'listUsers describeUser listAcls explainRight'],
   ['alter access', 'createUser changeUser addToken revokeToken setPassword deletePassword', { body: {} }],
   ['alter access', 'addAcls', { body: { acls: [noAcl] } }],
@@ -316,7 +324,7 @@ function sendJson({ json }: Lines, message: string, fields: object) {
 
 async function sendHttp({ http }: Lines, route: string, { body, query = '', ...fields }: Record<string, any>) {
   const { method, path } = routeTable.find((one) => one.name === route) ?? { method: 'GET', path: route }
-  const params: Record<string, string> = { topic: name, group: name, broker: '0', ...fields }
+  const params: Record<string, string> = { topic: name, group: name, subject: `${name}-value`, broker: '0', ...fields }
   const target = path.replace(/\{(\w+)\*?\}/g, (_, key: string) => params[key] ?? 'none')
   const answer = await http.send(`${method} ${target}${query}`, method.startsWith('P') ? body : undefined)
   const text = await answer.text()

@@ -102,7 +102,7 @@ describe('completion', () => {
   }
 
   it('completes commands, options, topics, choices and files where each belongs', async () => {
-    expect(await complete('con')).to.deep.equal(['consume', 'config', 'conformance', 'context'])
+    expect(await complete('con')).to.deep.equal(['consume', 'connect', 'config', 'conformance', 'context'])
     expect(await complete('topic', 'd')).to.deep.equal(['describe', 'delete', 'delete-records'])
     expect(await complete('restore', '--topics', 'or')).to.deep.equal(['orders'])
     expect(await complete('region', 'drill', '--standby', '')).to.deep.equal(['dev'])

@@ -13,8 +13,14 @@ export type Node = Schema | boolean
 const inPlaceKeywords = ['allOf', 'anyOf', 'oneOf', 'not', 'if', 'then', 'else']
 export const schemaKeywords = [
   ...inPlaceKeywords,
-  ...['items', 'prefixItems', 'additionalItems', 'unevaluatedItems', 'contains'],
-  ...['additionalProperties', 'unevaluatedProperties', 'propertyNames'],
+  'items',
+  'prefixItems',
+  'additionalItems',
+  'unevaluatedItems',
+  'contains',
+  'additionalProperties',
+  'unevaluatedProperties',
+  'propertyNames',
 ]
 export const mapKeywords = ['properties', 'patternProperties', 'dependentSchemas', 'dependencies']
 

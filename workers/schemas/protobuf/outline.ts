@@ -22,7 +22,7 @@ export function outlineOf(text: string): Outline {
     /^["']/.test(tokens[at] ?? '') ? tokens[at]!.slice(1, -1) + quotedAt(at + 1) : ''
   let [opening, field, brackets] = ['', '', 0]
   for (const [at, token] of tokens.entries()) {
-    const [next = '', after = ''] = [tokens[at + 1], tokens[at + 2]]
+    const [next, after] = [tokens[at + 1] ?? '', tokens[at + 2] ?? '']
     const scope = scopes.at(-1)!
     if (token === '[' || token === ']') brackets += token === '[' ? 1 : -1
     else if (brackets > 0) {

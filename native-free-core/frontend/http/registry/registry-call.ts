@@ -15,6 +15,8 @@ import { type Selection, selected } from '../../schemas/subjects.js'
 import type { Call } from '../call.js'
 import { shown } from '../problem.js'
 
+type SchemaDocument = JsonObject & { readonly schema: string }
+
 const metadataBytes = 64 * 1024
 
 export class RegistryCall {
@@ -89,7 +91,8 @@ export class RegistryCall {
     readonly schema: string
   } {
     return {
-      ...{ guid, schemaType: type },
+      guid,
+      schemaType: type,
       ...(references.length > 0 && { references }),
       ...(metadata !== undefined && { metadata: JSON.parse(metadata) }),
       schema: this.call.query['format'] === 'serialized' ? descriptor : text,
@@ -102,9 +105,9 @@ export class RegistryCall {
     return schema
   }
 
-  versionDocument(row: VersionRow): { readonly schema: string } {
+  versionDocument(row: VersionRow): SchemaDocument {
     const { subject, version, id, isDeleted: deleted } = row
-    return { ...{ subject, version, id, deleted }, ...this.schemaDocument(this.schemaOf(row)) }
+    return { subject, version, id, deleted, ...this.schemaDocument(this.schemaOf(row)) }
   }
 
   offered(): Promise<OfferedSchema> {

@@ -1,0 +1,88 @@
+/**
+ * The sections of limit-table.ts for schemas, flows and connectors.
+ * Runs on: documentation tool and tests. Touches: nothing.
+ */
+import { formatQuantity } from '#core/base/config/quantity.js'
+import { schemaLimits as limits } from '#core/base/config/schema-limits.js'
+import type { LimitRow } from './limit-table.js'
+
+const bytes = (count: number): string => formatQuantity(count, 'bytes')
+
+export const ecosystemLimits: Readonly<Record<string, readonly LimitRow[]>> = {
+  Schemas: [
+    {
+      what: 'A schema',
+      limit: `${bytes(limits.schemaBytes)}; ${bytes(limits.bundleBytes)} with up to ${limits.references} references`,
+      effect: 'The registry answers with 422.',
+      test: 'scenario/schemas.test.ts > what is too large',
+    },
+    {
+      what: 'Nesting of a schema or an Avro value',
+      limit: `${limits.depth} levels; in Protobuf, 32 for a schema and 100 for a value`,
+      effect: 'It is refused.',
+      test: 'unit/schemas/avro.test.ts > nests without end',
+    },
+    {
+      what: 'The registry',
+      limit: `${bytes(limits.registryBytes)}, and a quarter for each user that is not an admin`,
+      effect: 'New schemas and settings get 422, until others are deleted permanently.',
+      test: 'schemas/sharing.test.ts > a quarter of its space',
+    },
+    {
+      what: 'Versions of a subject',
+      limit: limits.versions.toLocaleString('en'),
+      effect: 'The registry answers with 422.',
+      test: 'schemas/sharing.test.ts > limits the versions',
+    },
+    {
+      what: 'Requests that wait for the registry',
+      limit: `${limits.waitingRequests} or ${bytes(limits.waitingBytes)} for each user, and four times that in all`,
+      effect: 'The registry answers with 429.',
+      test: 'schemas/sharing.test.ts > limits the requests',
+    },
+    {
+      what: 'Time to parse a schema, compare two, or check a batch',
+      limit: formatQuantity(limits.workMs, 'ms'),
+      effect: 'The schema is refused. The batch gets `NOT_ENOUGH_REPLICAS`, which producers retry.',
+      test: 'schemas/sharing.test.ts > a check that takes too long',
+    },
+    {
+      what: 'A value that is checked or decoded',
+      limit: `${bytes(limits.valueBytes)}; a checked batch may use ${limits.schemasPerBatch} schemas`,
+      effect: 'The batch gets `INVALID_RECORD`. A reader gets the value as it is stored.',
+      test: 'schemas/sharing.test.ts > too large to check',
+    },
+  ],
+  Connectors: [
+    {
+      what: 'Connectors of a group of workers',
+      limit: '256',
+      effect: 'Another one is refused.',
+      test: 'connect/rest.test.ts > keeps at most 256 connectors',
+    },
+    {
+      what: "A connector's configuration, or a request to a worker",
+      limit: '64KiB',
+      effect: 'It is refused.',
+      test: 'connect/rest.test.ts > refuses a body above 64 KiB',
+    },
+    {
+      what: "Connections to a worker's API",
+      limit: '64',
+      effect: 'Further ones are closed.',
+      test: 'connect/rest.test.ts > to at most 64 connections',
+    },
+    {
+      what: 'Topics that a PostgreSQL connector writes between two starts',
+      limit: '1,000',
+      effect: 'The connector fails.',
+      test: 'connect/postgres.test.ts > writes to at most 1,000 topics',
+    },
+    {
+      what: 'The snapshot of one table',
+      limit: '`snapshot.timeout`, 1h',
+      effect: 'The connector fails.',
+      test: 'connect/postgres.test.ts > fails if a snapshot exceeds snapshot.timeout',
+    },
+  ],
+}
