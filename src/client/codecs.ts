@@ -11,6 +11,11 @@ export interface Codec<T> {
   encode(value: T): Uint8Array | string | null
   /** `bytes` is null if the record has no key or value. */
   decode(bytes: Uint8Array | null): T
+  /**
+   * Called before `decode`. Returns a promise if it has to fetch something for these bytes first, such as their schema.
+   * A rejection means that the record may be fine, so `onDecodeError` is not asked.
+   */
+  readonly prepare?: ((bytes: Uint8Array | null) => Promise<void> | undefined) | undefined
 }
 
 /** The options of `json`. */
@@ -109,6 +114,7 @@ export function nullable<T>(codec: Codec<T>): Codec<T | null> {
   return {
     encode: (value) => (value === null || value === undefined ? null : codec.encode(value)),
     decode: (encoded) => (encoded === null ? null : codec.decode(encoded)),
+    prepare: codec.prepare?.bind(codec),
   }
 }
 

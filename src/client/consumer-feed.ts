@@ -46,6 +46,7 @@ export interface FeedOptions {
   readonly whenOutOfRange: 'fail' | 'earliest' | 'latest'
   readonly onError: OnUnreadable | undefined
   readonly filter: string | undefined
+  readonly decode: boolean | undefined
   warn(warning: StreamBusError): void
 }
 
@@ -367,13 +368,15 @@ export class ConsumerFeed {
     const { subscription } = part
     part.isAsked = true
     const request = subscription.request(part.partitionId, this.connection.hello!.maxCreditBytes)
-    const { filter } = this.options
+    const { decode } = this.options
+    const filter = this.options.filter ?? (decode ? '' : undefined)
     const write = (writer: ByteWriter) => {
       writeSubscribeRequest(writer, request)
-      // SubscribeFiltered has one extra field.
+      // SubscribeFiltered and SubscribeDecoded have one extra field.
       if (filter !== undefined) writer.string(filter)
     }
-    this.connection.start(filter === undefined ? Api.Subscribe : Api.SubscribeFiltered, write, {
+    const api = decode ? Api.SubscribeDecoded : filter === undefined ? Api.Subscribe : Api.SubscribeFiltered
+    this.connection.start(api, write, {
       succeeded: (body) => this.subscribed(part, subscription, readSubscribeResponse(body)),
       failed: (error) => {
         if (part.subscription !== subscription) return

@@ -36,6 +36,8 @@ export interface ConsumerOptions extends GroupOptions {
    * `value.country == "DE" && value.total > 100`. docs/using/filters.md explains the language.
    */
   readonly filter?: string | undefined
+  /** The broker decodes keys and values that name a registered schema, and sends them as JSON. Default false. */
+  readonly decode?: boolean | undefined
   /** How many bytes of each partition the broker sends in advance. Default 4 MiB. */
   readonly creditBytes?: number | undefined
   /** End at the topic's current end. Default false: wait for new records. */
@@ -104,6 +106,7 @@ export const consumerOptionNames: OptionNames<ConsumerOptions> = {
   partitions: 1,
   from: 1,
   filter: 1,
+  decode: 1,
   creditBytes: 1,
   untilEnd: 1,
   whenOutOfRange: 1,

@@ -87,7 +87,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
     this.isStrict = options?.strict ?? connection.isStrict
     const names = checkConsumerOptions(options, this.isStrict)
     const { group, name, partitions, from = 'earliest', creditBytes = defaultCreditBytes, signal } = options
-    const { untilEnd = false, whenOutOfRange = 'fail', onError, filter } = options
+    const { untilEnd = false, whenOutOfRange = 'fail', onError, filter, decode } = options
     this.topic = names[0] ?? String(options.topics)
     this.client = client
     this.options = options
@@ -113,6 +113,7 @@ export class Consumer implements AsyncIterable<ConsumedBatch> {
         whenOutOfRange,
         onError,
         filter,
+        decode,
         warn: (warning) => warn(options, warning),
       },
       () => {

@@ -42,7 +42,7 @@ export type { TicketOptions } from './sign-ticket.js'
 export type { StreamRight } from '#core/wire/protocol/ticket-claims.js'
 export type { Token } from './link.js'
 export type { Pem, TlsOptions } from './platform/platform.js'
-export type { ErrorDecision, RetryOptions, RunOptions } from './processing/run-options.js'
+export type { ErrorDecision, RetryOptions, RunAttempt, RunOptions } from './processing/run-options.js'
 export { Producer } from './producer.js'
 export type {
   DeliveryReport,

@@ -250,7 +250,8 @@ export class Producer {
     return (await this.loadTransactions()).transform(consumer, eachRecord, options)
   }
 
-  private loadTransactions(): Promise<Transactions> {
+  /** @internal */
+  loadTransactions(): Promise<Transactions> {
     const { connection, known, options } = this
     this.transactions ??= loadTransactions().then((part) => new part.Transactions(connection, known, options, Producer))
     return this.transactions

@@ -21,6 +21,11 @@ export interface Transaction {
 
 /** Options of `producer.transform()`. */
 export interface TransformOptions {
+  /**
+   * The topic for records on which your function throws. The letter is committed in place of the record's writes. The
+   * topic is created if missing. Default: such a record ends `transform`.
+   */
+  readonly deadLetters?: string | undefined
   /** In Node.js, SIGTERM and Ctrl-C commit the work in progress and leave the group, as with `run`. Default true. */
   readonly endOnSignal?: boolean | undefined
 }

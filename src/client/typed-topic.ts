@@ -14,7 +14,7 @@ import { type ConsumedPlace, type ConsumerOptions, consumerOptionNames } from '.
 import type { KeyEntry, LiveMap, LiveMapOptions, PutOptions } from './key-types.js'
 import type { KeyClient, StoredRecord } from './keys/key-source.js'
 import { loadPart } from './load-part.js'
-import type { RunOptions } from './processing/run-options.js'
+import type { RunAttempt, RunOptions } from './processing/run-options.js'
 import type { Producer } from './producer.js'
 import {
   checkTypedRecordNames,
@@ -71,7 +71,7 @@ export interface TypedConsumerOptions extends Omit<ConsumerOptions, 'topic' | 't
 /** The options of a typed consumer's `run`. */
 export interface TypedRunOptions<Value, Key> extends Omit<RunOptions, 'eachRecord' | 'eachBatch'> {
   /** Called for each record. The next record of its partition waits for the promise. */
-  readonly eachRecord: (record: TypedRecord<Value, Key>) => unknown
+  readonly eachRecord: (record: TypedRecord<Value, Key>, attempt: RunAttempt) => unknown
 }
 
 /** What creates the producers and consumers of a typed topic. */
@@ -99,7 +99,7 @@ export class TypedTopic<Value, Key> {
   /** Creates a producer for this topic. The options are those of `client.producer`. */
   producer(options: ProducerOptions = {}): TypedProducer<Value, Key> {
     const producer = this.client.producer(options)
-    return new TypedProducer(producer, (record) => this.encode(record, producer.isStrict))
+    return new TypedProducer(producer, (record) => this.encodeChecked(record, producer.isStrict))
   }
 
   /** Creates a consumer of this topic, which starts to read at once. */
@@ -108,7 +108,7 @@ export class TypedTopic<Value, Key> {
     const { topic: _topic, topics: _topics, ...names } = { ...consumerOptionNames, onDecodeError: 1 }
     checkOptions('consumer()', rest, names, rest.strict ?? this.client.connection.isStrict)
     const consumer = this.client.consumer({ ...rest, topic: this.name, topics: undefined })
-    return new TypedConsumer(consumer, (record) => this.decode(record), onDecodeError)
+    return new TypedConsumer(consumer, this, onDecodeError)
   }
 
   /** Returns the latest value of a key, or undefined. The topic needs `key.index`. */
@@ -141,7 +141,12 @@ export class TypedTopic<Value, Key> {
     return await (await loadKeys()).liveMap<Value, Key>(this, options)
   }
 
-  private encode(record: TypedProducerRecord<Value, Key>, isStrict: boolean | undefined): ProducerRecord {
+  /** Encodes a record for a transaction or a plain producer. Throws INVALID_RECORD. */
+  encode(record: TypedProducerRecord<Value, Key>): ProducerRecord {
+    return this.encodeChecked(record, this.client.connection.isStrict)
+  }
+
+  private encodeChecked(record: TypedProducerRecord<Value, Key>, isStrict: boolean | undefined): ProducerRecord {
     const key = this.encodeOne('key', this.codecs.key, record.key ?? null)
     const value = this.encodeOne('value', this.codecs.value, record.value)
     checkTypedRecordNames(record, isStrict)
@@ -159,8 +164,21 @@ export class TypedTopic<Value, Key> {
     }
   }
 
-  /** Throws INVALID_RECORD. */
-  private decode(record: ConsumedRecord): TypedRecord<Value, Key> {
+  /** Decodes a record of `transform` or a plain consumer. Rejects with INVALID_RECORD if a codec refuses it. */
+  async decode(record: ConsumedRecord): Promise<TypedRecord<Value, Key>> {
+    await this.prepare(record)
+    return this.decodePrepared(record)
+  }
+
+  /** @internal Returns undefined if the codecs have all that they need. */
+  prepare(record: StoredRecord): Promise<unknown> | undefined {
+    const key = this.codecs.key.prepare?.(record.key)
+    const value = this.codecs.value.prepare?.(record.value)
+    return (key ?? value) && Promise.all([key, value])
+  }
+
+  /** @internal Throws INVALID_RECORD. */
+  decodePrepared(record: ConsumedRecord): TypedRecord<Value, Key> {
     const { topic, partition, offset, nextOffset, timestampMs, headers } = record
     const key = this.decodeOne('key', this.codecs.key, record)
     const value = this.decodeOne('value', this.codecs.value, record)
@@ -237,17 +255,13 @@ addAsyncDispose(TypedProducer)
 export class TypedConsumer<Value, Key> implements AsyncIterable<TypedRecord<Value, Key>> {
   /** The consumer that reads the encoded records. */
   readonly consumer: Consumer
-  private readonly decode: (record: ConsumedRecord) => TypedRecord<Value, Key>
+  private readonly topic: TypedTopic<Value, Key>
   private readonly onDecodeError: TypedConsumerOptions['onDecodeError']
 
   /** @internal */
-  constructor(
-    consumer: Consumer,
-    decode: (record: ConsumedRecord) => TypedRecord<Value, Key>,
-    onDecodeError: TypedConsumerOptions['onDecodeError'],
-  ) {
+  constructor(consumer: Consumer, topic: TypedTopic<Value, Key>, onDecodeError: TypedConsumerOptions['onDecodeError']) {
     this.consumer = consumer
-    this.decode = decode
+    this.topic = topic
     this.onDecodeError = onDecodeError
   }
 
@@ -276,37 +290,37 @@ export class TypedConsumer<Value, Key> implements AsyncIterable<TypedRecord<Valu
     for (;;) {
       const { done, value: record } = await records.next()
       if (done) return { done: true, value: undefined }
-      const decoded = this.decodedOrSkipped(record)
-      if (decoded !== undefined) return { done: false, value: decoded }
-    }
-  }
-
-  /** Returns undefined if the record is skipped. */
-  private decodedOrSkipped(record: ConsumedRecord): TypedRecord<Value, Key> | undefined {
-    try {
-      return this.decode(record)
-    } catch (error) {
-      if (this.onDecodeError?.(StreamBusError.from(error), record) === 'skip') return undefined
-      // The record is not finished, so `positions()` points to it.
-      void this.consumer.close()
-      throw error
+      try {
+        const preparing = this.topic.prepare(record)
+        if (preparing !== undefined) await preparing
+        const decoded = this.decodedOrSkipped(record)
+        if (decoded !== undefined) return { done: false, value: decoded }
+      } catch (error) {
+        // The record is not finished, so `positions()` points to it.
+        void this.consumer.close()
+        throw error
+      }
     }
   }
 
   /** The same as `Consumer.run`, with decoded records. */
   run({ eachRecord, ...options }: TypedRunOptions<Value, Key>): Promise<void> {
+    const call = (record: ConsumedRecord, attempt: RunAttempt): unknown => {
+      const decoded = this.decodedOrSkipped(record)
+      return decoded && eachRecord(decoded, attempt)
+    }
     return this.consumer.run({
       ...options,
-      eachRecord: (record) => {
-        const decoded = this.decodedForRun(record)
-        return decoded === undefined ? undefined : eachRecord(decoded)
-      },
+      eachRecord: (record, attempt) =>
+        this.topic.prepare(record)?.then(() => attempt.signal?.aborted || call(record, attempt)) ??
+        call(record, attempt),
     })
   }
 
-  private decodedForRun(record: ConsumedRecord): TypedRecord<Value, Key> | undefined {
+  /** Returns undefined if the record is skipped. */
+  private decodedOrSkipped(record: ConsumedRecord): TypedRecord<Value, Key> | undefined {
     try {
-      return this.decode(record)
+      return this.topic.decodePrepared(record)
     } catch (error) {
       if (this.onDecodeError?.(StreamBusError.from(error), record) === 'skip') return undefined
       throw error

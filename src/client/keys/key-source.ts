@@ -26,6 +26,7 @@ export interface KeySource<Value, Key> {
   readonly name: string
   readonly client: KeyClient
   readonly codecs: { readonly value: Codec<Value>; readonly key: Codec<Key | null> }
+  prepare(record: StoredRecord): Promise<unknown> | undefined
   /** Both throw INVALID_RECORD. */
   encodeOne<T>(what: string, codec: Codec<T>, value: T): BytesLike | null
   decodeOne<T>(what: 'key' | 'value', codec: Codec<T>, record: StoredRecord): T

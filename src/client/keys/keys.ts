@@ -49,6 +49,7 @@ export function getEntry<Value, Key>(
     )
     const [record] = keyRecordsIn(batch)
     if (record === undefined) return undefined
+    await source.codecs.value.prepare?.(record.value)
     const value = source.decodeOne('value', source.codecs.value, { ...record, partition })
     return { value, offset: record.offset, timestampMs: record.timestampMs }
   })

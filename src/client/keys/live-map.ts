@@ -84,7 +84,7 @@ class MapFiller<Value, Key> {
         },
         { signal: this.options.signal },
       )
-      for (const record of keyRecordsIn(batches)) this.apply({ ...record, partition })
+      await this.applyAll(Array.from(keyRecordsIn(batches), (record) => ({ ...record, partition })))
       const belowOffset = (this.offsets[partition] ??= endOffset)
       this.hasMoved ||= endOffset > belowOffset
       request = { ...request, cursor, belowOffset }
@@ -98,7 +98,15 @@ class MapFiller<Value, Key> {
   }
 
   private async follow(consumer: Consumer): Promise<void> {
-    for await (const batch of consumer) for (const record of batch) if (!this.isClosed) this.apply(record)
+    for await (const batch of consumer) await this.applyAll(batch)
+  }
+
+  private async applyAll(records: Iterable<StoredRecord>): Promise<void> {
+    for (const record of records) {
+      const preparing = this.source.prepare(record)
+      if (preparing !== undefined) await preparing
+      if (!this.isClosed) this.apply(record)
+    }
   }
 
   private apply(record: StoredRecord): void {

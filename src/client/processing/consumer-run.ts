@@ -34,12 +34,13 @@ import {
 } from './run-options.js'
 import { Slots } from '../slots.js'
 import { stoppedError } from './stopped-error.js'
+import { withTimeLimit } from './time-limit.js'
 
 /** How often a record that is waiting for a retry reports progress. */
 const signOfLifeMs = 5000
 
 type Item = ConsumedRecord | ConsumedBatch
-type Callback = (item: never) => unknown
+type Callback = (item: never, attempt: number) => unknown
 
 /** What a run needs of its consumer. */
 export interface RunConsumer {
@@ -82,7 +83,7 @@ export class ConsumerRun {
     this.isAtMostOnce = group !== undefined && consumer.options.commit === 'taken'
     this.feed = consumer.feed
     this.options = options
-    const callback: Callback = (eachRecord ?? eachBatch)!
+    const callback = withTimeLimit((eachRecord ?? eachBatch)!, options.timeoutMs)
     this.callback = consumer.platform.withProcessSpans?.(callback, group) ?? callback
     this.retry = retryPlanOf(retry, group !== undefined && !this.isAtMostOnce)
     this.slots = new Slots(concurrencyOf(options))
@@ -239,7 +240,7 @@ export class ConsumerRun {
    */
   private call(taken: Taken, item: Item): Promise<boolean> | undefined {
     try {
-      const result = this.callback(item as never)
+      const result = this.callback(item as never, 1)
       if (typeof (result as Promise<unknown> | undefined)?.then !== 'function') return undefined
       return this.outcomeOf(result as Promise<unknown>, taken, item)
     } catch (error) {
@@ -280,7 +281,7 @@ export class ConsumerRun {
       const waitMs = backoffMs(attempt - 1, backoff, Math.random())
       if (!(await this.pause(taken, waitMs))) return false
       try {
-        await this.timed(this.callback(item as never))
+        await this.timed(this.callback(item as never, attempt + 1))
         return true
       } catch (thrown) {
         error = thrown

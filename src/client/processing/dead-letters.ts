@@ -36,7 +36,7 @@ export interface DeadLetterClient {
 export class DeadLetters {
   readonly topic: string
   private readonly client: DeadLetterClient
-  private readonly group: string | undefined
+  readonly group: string | undefined
   private producer: Producer | undefined
 
   constructor(client: DeadLetterClient, topic: string, group: string | undefined) {
@@ -57,29 +57,37 @@ export class DeadLetters {
   /** Resolves when the letters are stored. */
   async add(records: Iterable<ConsumedRecord>, error: unknown, attempts: number): Promise<void> {
     this.producer ??= this.client.producer()
-    await this.producer.sendBatch(Array.from(records, (record) => this.deadLetterOf(record, error, attempts)))
-  }
-
-  private deadLetterOf(record: ConsumedRecord, error: unknown, attempts: number): ProducerRecord {
-    const { topic, partition, offset, timestampMs, key, value, headers } = record
-    // Drop the old dead-letter headers of a record that was sent back and failed again.
-    const own = headers.filter((header) => !header.key.startsWith(deadLetterPrefix))
-    const facts = {
-      topic,
-      partition,
-      offset,
-      'timestamp-ms': timestampMs,
-      group: this.group ?? '',
-      attempts,
-      reason: reasonOf(error).slice(0, maxReasonLength),
-    }
-    const added = Object.entries(facts).map(([name, fact]): HeaderPair => [deadLetterPrefix + name, String(fact)])
-    return { topic: this.topic, key, value, headers: [...own, ...added] }
+    await this.producer.sendBatch(Array.from(records, (record) => deadLetterOf(this, record, error, attempts)))
   }
 
   async close(): Promise<void> {
     await this.producer?.close()
   }
+}
+
+export type FailedRecord = Pick<ConsumedRecord, 'topic' | 'partition' | 'offset' | 'timestampMs' | 'headers'> &
+  Pick<ProducerRecord, 'key' | 'value'>
+
+export function deadLetterOf(
+  to: Pick<DeadLetters, 'topic' | 'group'>,
+  record: FailedRecord,
+  error: unknown,
+  attempts: number,
+): ProducerRecord {
+  const { topic, partition, offset, timestampMs, key, value, headers } = record
+  // Drop the old dead-letter headers of a record that was sent back and failed again.
+  const own = headers.filter((header) => !header.key.startsWith(deadLetterPrefix))
+  const facts = {
+    topic,
+    partition,
+    offset,
+    'timestamp-ms': timestampMs,
+    group: to.group ?? '',
+    attempts,
+    reason: reasonOf(error).slice(0, maxReasonLength),
+  }
+  const added = Object.entries(facts).map(([name, fact]): HeaderPair => [deadLetterPrefix + name, String(fact)])
+  return { topic: to.topic, key, value, headers: [...own, ...added] }
 }
 
 /** Returns the record to send to the dead-letter topic so that the group that failed gets it again. */

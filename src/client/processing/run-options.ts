@@ -19,12 +19,25 @@ export interface RetryOptions {
   readonly backoff?: string | undefined
 }
 
+/** The second argument of `eachRecord` and `eachBatch`. */
+export interface RunAttempt {
+  /** 1 for this consumer's first call with the record or batch, 2 for its first retry, and so on. */
+  readonly attempt: number
+  /** With `timeoutMs`, it fires when the time is up. Pass it to `fetch` and the like. */
+  readonly signal: AbortSignal | undefined
+}
+
 /** The options of `consumer.run`: either `eachRecord` or `eachBatch`. */
 export interface RunOptions {
   /** Called for each record. The next record of its partition waits for the promise. */
-  readonly eachRecord?: ((record: ConsumedRecord) => unknown) | undefined
+  readonly eachRecord?: ((record: ConsumedRecord, attempt: RunAttempt) => unknown) | undefined
   /** Called for each batch. The next batch of its partition waits for the promise. */
-  readonly eachBatch?: ((batch: ConsumedBatch) => unknown) | undefined
+  readonly eachBatch?: ((batch: ConsumedBatch, attempt: RunAttempt) => unknown) | undefined
+  /**
+   * A call that takes longer fails with REQUEST_TIMED_OUT, and is retried like any other. Your function keeps running
+   * unless it obeys its `signal`. Default: no limit.
+   */
+  readonly timeoutMs?: number | undefined
   /** How many calls run at once. Default 1. See `orderBy`. */
   readonly concurrency?: number | undefined
   /**
@@ -72,6 +85,7 @@ export interface RetryPlan {
 const runOptionNames: OptionNames<RunOptions> = {
   eachRecord: 1,
   eachBatch: 1,
+  timeoutMs: 1,
   concurrency: 1,
   orderBy: 1,
   retry: 1,
@@ -87,7 +101,7 @@ const once: RetryPlan = { attempts: 1, backoff: { firstMs: 0, maxMs: 0 } }
 export function checkRunOptions(options: RunOptions, isStrict: boolean | undefined): void {
   checkOptions('run()', options, runOptionNames, isStrict)
   if (options.retry !== false) checkOptions('retry', options.retry, retryNames, isStrict)
-  const { eachRecord, eachBatch, orderBy = 'partition', deadLetters } = options
+  const { eachRecord, eachBatch, orderBy = 'partition' } = options
   if ((eachRecord === undefined) === (eachBatch === undefined)) {
     throw new StreamBusError('USAGE', 'run() needs one of eachRecord and eachBatch', {
       remedy: 'Use run({ eachRecord: (record) => ... }).',
@@ -101,9 +115,6 @@ export function checkRunOptions(options: RunOptions, isStrict: boolean | undefin
       remedy: 'Use eachRecord.',
     })
   }
-  if (deadLetters !== undefined && (typeof deadLetters !== 'string' || deadLetters === '')) {
-    throw new StreamBusError('USAGE', `deadLetters is ${JSON.stringify(deadLetters)}; expected the name of a topic`)
-  }
   concurrencyOf(options)
 }
 
@@ -112,6 +123,9 @@ export function checkRunOptions(options: RunOptions, isStrict: boolean | undefin
  * back, so it would skip all other records.
  */
 export function checkDeadLetterTopic(deadLetters: string, { topic, topics }: ConsumerOptions): void {
+  if (typeof deadLetters !== 'string' || deadLetters === '') {
+    throw new StreamBusError('USAGE', `deadLetters is ${JSON.stringify(deadLetters)}; expected the name of a topic`)
+  }
   const isRead =
     topics instanceof RegExp
       ? // Without the flags g and y, which remember where the last search ended.

@@ -33,7 +33,7 @@ export class OpenTransaction {
   failure: StreamBusError | undefined
   /** Whether `failure` was thrown synchronously by the call that caused it. */
   isRefused = false
-  private isOver = false
+  isOver = false
   private readonly producer: Producer
 
   /** What the program gets. */

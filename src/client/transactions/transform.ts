@@ -7,42 +7,24 @@
  */
 import { backoffMs } from '#core/client/backoff.js'
 import { StreamBusError } from '#core/base/errors/streambus-error.js'
-import {
-  Api,
-  readCommitInTransactionResponse,
-  writeCommitInTransactionRequest,
-} from '#core/wire/protocol/codecs.generated.js'
 import type { ConsumedRecord } from '../consumed-record.js'
 import type { Consumer } from '../consumer.js'
 import type { ConsumerFeed, FeedPart, Taken, TransactionalMember } from '../consumer-feed.js'
-import type { Call } from '../connection.js'
-import { call } from '../call.js'
+import { loadPart } from '../load-part.js'
 import { metadataOf } from '../processing/offset-metadata.js'
 import type { Transaction, TransformOptions } from '../transaction-types.js'
 import { delay } from '../waiter.js'
+import { commitOffsets, gatherMs, maxPartitions, mayPass, rebalances, type Runner } from './offsets-in-transaction.js'
+import type { TransformLetters } from './transform-letters.js'
 import type { OpenTransaction } from './open-transaction.js'
 import { warn } from '../processing/consumer-driver.js'
 import { stoppedError } from '../processing/stopped-error.js'
 
 export type EachRecord = (record: ConsumedRecord, tx: Transaction) => unknown
 
-interface Runner {
-  runOpen<Result>(act: (open: OpenTransaction) => Promise<Result>): Promise<Result>
-  ask<Response>(request: Call<Response>): Promise<Response>
-}
-
-const commitOffsets = call(Api.CommitInTransaction, writeCommitInTransactionRequest, readCommitInTransactionResponse)
-
-/** How long a transaction keeps taking records while they keep arriving. */
-const gatherMs = 100
 const recordsPerLook = 256
-/** The offsets of this many partitions fit into one transaction, however long the group's name is. */
-const maxPartitions = 200
 const maxAttempts = 10
 const backoff = { firstMs: 50, maxMs: 2000 }
-const rebalances = ['STALE_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'FENCED_MEMBER_EPOCH']
-/** After these errors the transaction was aborted, and the next may succeed. */
-const passing = ['TRANSACTION_ABORTABLE', 'INVALID_TXN_STATE', ...rebalances]
 
 /** A partition's position before the transaction. */
 interface Start {
@@ -83,12 +65,15 @@ export async function transform(
         remedy: "Use consumer({ topic, group: 'NAME' }).",
       })
     }
+    const { deadLetters } = options
+    const part = deadLetters === undefined ? undefined : await loadPart(import('./transform-letters.js'))
+    const letters = part && (await new part.TransformLetters(parts, deadLetters!).prepare())
     const end = (): Promise<void> => {
       feed.close()
       return whenEnded
     }
     if (options.endOnSignal ?? true) void whenEnded.then(platform.onStopSignal?.(end))
-    return new Transform(runner, parts, member, eachRecord)
+    return new Transform(runner, parts, member, eachRecord, letters)
   })
 }
 
@@ -98,6 +83,7 @@ class Transform {
   private readonly feed: ConsumerFeed
   private readonly member: TransactionalMember
   private readonly eachRecord: EachRecord
+  private readonly letters: TransformLetters | undefined
   private readonly inHand = new Map<FeedPart, Start>()
   /** The record that the program is working on. */
   private current: ConsumedRecord | undefined
@@ -107,7 +93,14 @@ class Transform {
   /** The open transaction ends before this record. */
   private reached: Stop | undefined
 
-  constructor(runner: Runner, consumer: RunParts, member: TransactionalMember, eachRecord: EachRecord) {
+  constructor(
+    runner: Runner,
+    consumer: RunParts,
+    member: TransactionalMember,
+    eachRecord: EachRecord,
+    letters: TransformLetters | undefined,
+  ) {
+    this.letters = letters
     this.runner = runner
     this.consumer = consumer
     this.feed = consumer.feed
@@ -125,10 +118,10 @@ class Transform {
         await this.runner.runOpen((open) => (working = this.work(taken, open)))
         failures = 0
       } catch (error) {
-        if (this.isProgramAtFault) this.stopAtCurrent(error)
+        if (this.letters?.aborted()) failures = 0
+        else if (this.isProgramAtFault) this.stopAtCurrent(error)
         else {
-          const mayPass = StreamBusError.is(error) && (error.retriable || passing.includes(error.name))
-          if (!mayPass || ++failures === maxAttempts) throw error
+          if (!mayPass(error) || ++failures === maxAttempts) throw error
           if (!rebalances.includes(error.name)) this.warnOfRepeat(error)
         }
         // After a timeout, the program may still be running. Its next write fails.
@@ -142,6 +135,7 @@ class Transform {
           feed.readAgain(part, offset)
         }
       }
+      this.letters?.committed()
       for (const part of inHand.keys()) feed.workDone(part)
       inHand.clear()
       if (this.reached !== undefined) throw this.reached.error
@@ -193,7 +187,7 @@ class Transform {
   }
 
   private async workOn(taken: Taken, open: OpenTransaction, untilMs: number): Promise<void> {
-    const { feed, inHand, eachRecord } = this
+    const { feed, inHand, eachRecord, letters } = this
     const { part, batch } = taken
     if (!feed.isWanted(taken)) return
     if (!inHand.has(part)) inHand.set(part, { offset: batch.baseOffset, ahead: new Set(part.ahead) })
@@ -206,9 +200,8 @@ class Transform {
         this.reached = stop
         return feed.advance(taken, offset)
       }
-      const result = part.ahead.delete(offset)
-        ? undefined
-        : eachRecord((this.current = batch.record(reader)), open.handle)
+      const record = (this.current = part.ahead.delete(offset) ? undefined : batch.record(reader))
+      const result = record && (letters ? letters.call(eachRecord, record, open) : eachRecord(record, open.handle))
       const isAsync = typeof (result as PromiseLike<unknown> | undefined)?.then === 'function'
       if (isAsync) await result
       if (open.failure !== undefined) throw open.failure
@@ -220,21 +213,11 @@ class Transform {
     feed.advance(taken, batch.lastOffset + 1)
   }
 
-  private async commitOffsets(open: OpenTransaction): Promise<void> {
+  private commitOffsets(open: OpenTransaction): Promise<void> {
     const parts = [...this.inHand.keys()]
-    if (parts.length === 0) return
-    const lost = parts.find((part) => !this.member.holds(part))
-    if (lost !== undefined) {
-      throw new StreamBusError(
-        'STALE_MEMBER_EPOCH',
-        `another consumer of the group has ${lost.topic}-${lost.partition} now`,
-      )
-    }
     const offsets = parts.map(({ topicId, partition, position, ahead }) => {
       return { topicId, partition, offset: position, leaderEpoch: -1, metadata: metadataOf(position, ahead, undefined) }
     })
-    const request = commitOffsets({ ...open.identity, ...this.member.identity(), offsets })
-    const { problems } = await open.use(() => this.runner.ask(request))
-    if (problems[0] !== undefined) throw StreamBusError.fromCode(problems[0].code, problems[0].message)
+    return commitOffsets(this.runner, open, this.member, parts, offsets)
   }
 }

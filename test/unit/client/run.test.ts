@@ -40,6 +40,30 @@ describe('run', () => {
   const send = (topic: string, keys: readonly string[], partition = 0) =>
     producer.sendBatch(keys.map((key, index) => ({ topic, key, value: `${key}${index}`, partition })))
 
+  it('numbers the attempts, and retries a call that exceeds timeoutMs', async () => {
+    broker.addTopic('orders')
+    await send('orders', ['a', 'b'])
+    const seen: string[] = []
+    await client.consumer({ topic: 'orders', untilEnd: true }).run({
+      retry: quickly,
+      timeoutMs: 5,
+      eachRecord({ offset }, { attempt, signal }) {
+        seen.push(`${offset}/${attempt}`)
+        signal!.addEventListener('abort', () => seen.push('aborted'))
+        return offset === 0 && attempt === 2 ? undefined : new Promise(() => {})
+      },
+      onError(error) {
+        seen.push((error as Error).message)
+        return 'skip'
+      },
+    })
+    expect(seen.join()).to.equal(
+      '0/1,aborted,0/2,1/1,aborted,1/2,aborted,1/3,aborted,the handler took longer than timeoutMs (5)',
+    )
+    const refused = client.consumer({ topic: 'orders' }).run({ timeoutMs: 0, eachRecord() {} })
+    expect((await failureOf(refused)).message).to.contain('timeoutMs is 0')
+  })
+
   describe('over several topics', () => {
     it('reads all partitions of all of them', async () => {
       broker.addTopic('orders', 2)
