@@ -32,6 +32,8 @@ const { build } = await import('esbuild')
 /** Each bundle of dist/ and the source file it starts from. */
 const bundles = {
   index: 'src/index.ts',
+  flow: 'src/client/flow/index.ts',
+  schemas: 'src/client/schemas/index.ts',
   cli: 'src/cli/main.ts',
   'workers/shard': 'workers/shard/main.ts',
   'workers/sync': 'workers/sync/main.ts',
@@ -152,6 +154,7 @@ const laterParts = {
   'streams/streams': { file: 'streams', source: 'src/client/streams/streams.ts' },
   'keys/keys': { file: 'keys', source: 'src/client/keys/keys.ts' },
   'transactions/transactions': { file: 'transactions', source: 'src/client/transactions/transactions.ts' },
+  'transform-letters': { file: 'letters', source: 'src/client/transactions/transform-letters.ts' },
   'sign-ticket': { file: 'tickets', source: 'src/client/sign-ticket.ts' },
   'cluster/cluster': { file: 'cluster', source: 'src/client/cluster/cluster.ts' },
   'browser-gzip-writer': { file: 'gzip', source: 'src/client/platform/browser-gzip-writer.ts' },
@@ -168,23 +171,42 @@ const loadedLater = {
   },
 }
 
-/** Errors with their table are the largest module that both would have; the client exports them. */
-const errorsOfClient = {
+/**
+ * Errors with their table are the largest module that both would have; the client exports them.
+ * @param {string} client how a part imports the client
+ * @returns {import('esbuild').Plugin}
+ */
+const errorsOf = (client) => ({
   name: 'errors-of-client',
   setup(setup) {
-    const client = './browser.js'
-    setup.onResolve({ filter: /^\.\/browser\.js$/ }, () => ({ path: client, external: true }))
+    setup.onResolve({ filter: /.*/, namespace: 'client' }, () => ({ path: client, external: true }))
     setup.onResolve({ filter: /\/streambus-error\.js$/ }, () => ({ path: 'errors', namespace: 'client' }))
     // Imported once, and not by each module that needs it.
     setup.onLoad({ filter: /.*/, namespace: 'client' }, () => ({
       contents: `export { StreamBusError } from '${client}'`,
     }))
   },
-}
+})
 
 const laterEntries = Object.fromEntries(Object.values(laterParts).map(({ file, source }) => [`client/${file}`, source]))
 
-const forBrowsers = { platform: 'browser', target: 'es2022', mangleProps: markedName, dropLabels: ['nodeOnly'] }
+/**
+ * Internal names that several files of the client share, so they can't be private. They get the same short name in each
+ * part for browsers. None may be public, or cross to another thread.
+ */
+const sharedNames = [
+  'inFlightCount attemptCount unfinishedOffset refusalCount lookUpError seekCount mayHaveOvertaken isLingering',
+  'isInHand isIdentifying topicGone isSeeking encodeOne decodeOne decodePrepared awaitedCount subscriptionEnded',
+  'loadTransactions isAtEarliest hadIdentity creditDue clusterChanged beginOneway workDone whenStarted topicFound',
+  'removeSubscription removeSlot refusedForSize refusedForSequence refusedForNow partitionUnknown nextToSend sealFull',
+  'needsIdentity mustSendBefore forgetAll continueAt closeWhole batchSealed addFailed waitBeforeRetry workOnSeveral',
+].flatMap((line) => line.split(' '))
+const shortNames = {
+  mangleProps: new RegExp(`${markedName.source}|^(${sharedNames.join('|')})$`),
+  mangleCache: Object.fromEntries(sharedNames.map((name, index) => [name, `$${index.toString(36)}`])),
+}
+
+const forBrowsers = { platform: 'browser', target: 'es2022', ...shortNames, dropLabels: ['nodeOnly'] }
 const minified = { ...forBrowsers, minify: true, sourcemap: false }
 
 /** The client alone, for the package `streambus-client`. */
@@ -203,7 +225,23 @@ const clientBundles = {
     entryPoints: { 'client/browser.min': 'src/client/browser.ts' },
     plugins: [smallErrorTable, inlinedTables, markPrivateNames],
   },
-  browserLater: { ...minified, entryPoints: laterEntries, plugins: [inlinedTables, errorsOfClient, markPrivateNames] },
+  browserLater: {
+    ...minified,
+    entryPoints: laterEntries,
+    plugins: [inlinedTables, errorsOf('./browser.js'), markPrivateNames, loadedLater],
+  },
+  flow: {
+    entryPoints: { 'client/flow': 'src/client/flow/index.ts' },
+    plugins: [inlinedTables, errorsOf('./index.js')],
+    minifySyntax: true,
+  },
+  // One file serves Node.js and pages: the package's own name leads to the right client in both.
+  schemas: {
+    entryPoints: { 'client/schemas': 'src/client/schemas/index.ts' },
+    external: ['@bufbuild/protobuf', '@cfworker/json-schema'],
+    plugins: [errorsOf('streambus-client')],
+    minifySyntax: true,
+  },
   // A classic script without imports: that works in every browser with shared workers, wherever it is copied.
   streamsWorker: {
     ...minified,
@@ -291,7 +329,7 @@ export async function buildDist() {
     entryPoints: Object.fromEntries(onMain),
   })
   const inOneFile = { ...common, outdir: 'dist', bundle: true }
-  const page = await build({ ...inOneFile, ...consolePage, metafile: true })
+  const page = await build({ ...inOneFile, ...consolePage, mangleProps: shortNames.mangleProps, metafile: true })
   await build({ ...inOneFile, ...consoleStyle })
   checkPagePackages(page)
   const workers = await build({

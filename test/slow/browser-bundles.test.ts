@@ -26,6 +26,7 @@ const program = `
   const named = client.consumer({ ...reading, name: topic + '2' })
   await client.producer({ transactionalId: topic }).transform(named, (one, tx) =>
     tx.write({ topic, key: 'b', value: String(one.json() + 1) }),
+    { deadLetters: topic + '-dead' },
   )
   for await (const { value } of client.topic(topic).consumer({ untilEnd: true, from: 1 })) seen.push(value)
   await client.topic(topic).put('c', 3)

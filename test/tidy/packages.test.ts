@@ -124,7 +124,7 @@ describe('packages/streambus-client', () => {
 
   it('may use optional packages whose tested version is in their range', () => {
     const outside = Object.entries(client.peerDependencies).filter(
-      ([name, range]) => all[name]?.split('.')[0] !== range.replace(/\.x$/, ''),
+      ([name, range]) => !range.split(' || ').includes(`${all[name]?.split('.')[0]}.x`),
     )
     expect(outside).to.deep.equal([])
     const needed = Object.keys(client.peerDependencies).filter((name) => !client.peerDependenciesMeta[name]?.optional)

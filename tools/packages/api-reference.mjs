@@ -3,12 +3,12 @@
  * `--check` writes nothing and fails if the page differs, or if something that programs can use has no comment.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Application, ReflectionKind } from 'typedoc'
 import { prepare, root } from '../prepare.mjs'
 import { assembledDeclarations } from './assemble.mjs'
-import { packages } from './package-list.mjs'
+import { packages, subpaths } from './package-list.mjs'
 import { renderApi } from './render-api.mjs'
 
 const page = 'docs/reference/api-reference.md'
@@ -21,16 +21,22 @@ const elsewhere = { BrokerConfig: 'configuration.md#broker', ErrorName: 'errors.
 export async function renderReference() {
   const texts = await assembledDeclarations()
   mkdirSync(workFolder, { recursive: true })
-  const files = packages.map(({ name, entries }) => {
+  const modules = [
+    ['index', packages[0].entries[0].types],
+    ['client', packages[1].entries[0].types],
+    ...subpaths.map((name) => [name, `dist/${name}.d.ts`]),
+  ]
+  const files = modules.map(([name, types]) => {
     const file = join(workFolder, `${name}.d.ts`)
-    writeFileSync(file, texts.find(({ path }) => path === entries[0].types).text)
+    writeFileSync(file, texts.find(({ path }) => path === types).text)
     return file
   })
-  const [whole, client] = await readModules(files)
+  const [whole, client, ...others] = await readModules(files)
+  const parts = subpaths.map((subpath, index) => ({ subpath, symbols: others[index] }))
   const shared = new Set(client.map(({ name }) => name))
   return {
-    text: renderApi(whole, { isShared: ({ name }) => shared.has(name), elsewhere }),
-    undocumented: whole.flatMap(undocumentedIn),
+    text: renderApi(whole, { isShared: ({ name }) => shared.has(name), elsewhere, parts }),
+    undocumented: [...whole, ...others.flat()].flatMap(undocumentedIn),
   }
 }
 
@@ -57,7 +63,7 @@ async function readModules(files) {
   })
   const project = await app.convert()
   if (project === undefined) throw new Error('typedoc could not read the declarations')
-  return packages.map(({ name }) => project.children.find((module) => module.name === name).children)
+  return files.map((file) => project.children.find(({ name }) => name === basename(file, '.d.ts')).children)
 }
 
 /** Exported names, methods and accessors must say what they are for; of a property the name may be enough. */

@@ -2,12 +2,16 @@
  * Makes both packages ready for `npm pack`: writes their declarations, and puts the client's bundles and licence into
  * packages/streambus-client. Needs a fresh dist/.
  */
-import { build } from 'esbuild'
+import { build, transformSync } from 'esbuild'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { root } from '../prepare.mjs'
 import { emitDeclarations, rollUp } from './declarations.mjs'
 import { packages } from './package-list.mjs'
+
+/** These files lose their white space, a quarter of their size. Their names stay, for stack traces. */
+const compacted = ['index.js', 'flow.js', 'schemas.js']
+const compact = { minifyWhitespace: true, minifySyntax: true, lineLimit: 120, target: 'es2022' }
 
 export async function assemblePackages() {
   copyClient()
@@ -26,8 +30,9 @@ export async function assembledDeclarations() {
   const entries = packages.flatMap((one) => one.entries)
   const emitted = emitDeclarations(entries.map(({ source }) => source))
   const memberDocs = await docsFromTables()
-  for (const { source, types } of entries) {
-    const { text, forgotten, imported } = rollUp(source, emitted, memberDocs)
+  for (const { source, types, subpath } of entries) {
+    const main = subpath === undefined ? undefined : 'src/client/index.ts'
+    const { text, forgotten, imported } = rollUp(source, emitted, memberDocs, main)
     if (forgotten.length > 0) {
       throw new Error(
         `public declarations of ${source} name ${forgotten.join(', ')}, which it does not export: ` +
@@ -64,7 +69,8 @@ function copyClient() {
   rmSync(join(folder, 'dist'), { recursive: true, force: true })
   mkdirSync(join(folder, 'dist'), { recursive: true })
   for (const name of readdirSync(from).filter((file) => file.endsWith('.js'))) {
-    writeFileSync(join(folder, 'dist', name), withoutDocComments(withoutMap(readFileSync(join(from, name), 'utf8'))))
+    const code = withoutDocComments(withoutMap(readFileSync(join(from, name), 'utf8')))
+    writeFileSync(join(folder, 'dist', name), compacted.includes(name) ? transformSync(code, compact).code : code)
   }
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
 }

@@ -47,9 +47,18 @@ export async function checkBrowserBundle(project, server) {
     define: { 'process.env.STREAMBUS_SERVER': 'globalThis.STREAMBUS_SERVER' },
   })
   const inputs = Object.keys(metafile.inputs).sort()
-  const parts = ['admin', 'browser', 'cluster', 'gzip', 'keys', 'processing', 'streams', 'tickets', 'transactions'].map(
-    (part) => `node_modules/streambus-client/dist/${part}.js`,
-  )
+  const parts = [
+    'admin',
+    'browser',
+    'cluster',
+    'gzip',
+    'keys',
+    'letters',
+    'processing',
+    'streams',
+    'tickets',
+    'transactions',
+  ].map((part) => `node_modules/streambus-client/dist/${part}.js`)
   const wanted = ['client.mjs', ...parts]
   if (inputs.join() !== wanted.join()) throw new Error(`the bundle for browsers holds ${inputs.join(', ')}`)
   const files = loadedAtFirst(metafile, 'bundle/client.js').map((path) => readFileSync(join(project.folder, path)))

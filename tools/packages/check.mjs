@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { buildSync, transformSync } from 'esbuild'
 import { prepare, root } from '../prepare.mjs'
 import { checkBrowserBundle } from './check-browser-bundle.mjs'
 import { checkGitGlobal, checkGitLocal, checkGitNpx, checkPlainPack, checkUnbuilt } from './check-installs.mjs'
@@ -26,6 +27,7 @@ const checks = {
   docs: checkDocs,
   bytes: checkBytes,
   client: checkClient,
+  subpaths: checkSubpaths,
   readme: checkReadme,
   browser: checkBrowser,
   broker: checkBroker,
@@ -108,6 +110,26 @@ async function checkClient(around) {
     const output = client.node(['client.mjs'], { STREAMBUS_SERVER: server })
     expectEqual(output, '0 k from the client\ntrue UNKNOWN_TOPIC_OR_PARTITION\n')
   })
+}
+
+/**
+ * A flow on Avro records, from each package. The client has none of its optional peers.
+ * @param {Surroundings} around
+ * @returns {Promise<void>}
+ */
+async function checkSubpaths(around) {
+  const sample = readFileSync(new URL('./samples/subpaths.ts', import.meta.url), 'utf8')
+  const lastLines = { streambus: 'JSON Schema works', 'streambus-client': 'Run: npm install @cfworker/json-schema' }
+  for (const [name, lastLine] of Object.entries(lastLines)) {
+    const project = around.project(name)
+    const source = sample.replaceAll("'streambus-client", `'${name}`)
+    project.write('subpaths.ts', source)
+    project.write('subpaths.mjs', transformSync(source, { loader: 'ts' }).code)
+    expectEqual(compileForNode(project.folder, ['subpaths.ts']).join('\n'), '')
+    await withBroker(around, (server) => expectEqual(project.node(['subpaths.mjs', server]), `5\n${lastLine}\n`))
+  }
+  const absWorkingDir = around.project('streambus-client').folder
+  buildSync({ absWorkingDir, entryPoints: ['streambus-client/schemas'], bundle: true, format: 'esm', write: false })
 }
 
 /** The first JavaScript of the package's page, as it is printed but for the address. */

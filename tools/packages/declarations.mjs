@@ -12,6 +12,8 @@ import ts from 'typescript'
 import { root } from '../prepare.mjs'
 import { internalMembers, isInternal } from './public-members.mjs'
 
+const mainFile = './index.js'
+
 const baseOptions = {
   target: ts.ScriptTarget.ES2022,
   module: ts.ModuleKind.NodeNext,
@@ -69,10 +71,20 @@ function messageOf(diagnostics) {
 
 /**
  * @param {Record<string, Record<string, string>>} memberDocs comments for the members of a type made from a table
+ * @param {string} [main] the package's main entry, whose exports are imported and not copied
  * @returns {{ text: string, forgotten: string[], imported: string[] }} the rolled-up file; the names of types that it
  * needs but does not export; the packages that it imports types from
  */
-export function rollUp(entry, { program, folder }, memberDocs = {}) {
+export function rollUp(entry, { program, folder }, memberDocs = {}, main = undefined) {
+  const exported = exportsOf(entry, program, folder)
+  const ofMain = main === undefined ? new Map() : exportsOf(main, program, folder)
+  const roll = new Roll(program.getTypeChecker(), exported, { folder, memberDocs, ofMain })
+  for (const symbol of exported.keys()) roll.need(symbol)
+  return roll.result()
+}
+
+/** @type {(entry: string, program: ts.Program, folder: string) => Map<ts.Symbol, string>} */
+function exportsOf(entry, program, folder) {
   const checker = program.getTypeChecker()
   const file = program.getSourceFile(declarationPath(folder, entry))
   const exported = new Map()
@@ -80,13 +92,12 @@ export function rollUp(entry, { program, folder }, memberDocs = {}) {
     const target = symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol
     if (!isInternal(target.declarations[0])) exported.set(target, symbol.name)
   }
-  const roll = new Roll(checker, exported, { folder, memberDocs })
-  for (const symbol of exported.keys()) roll.need(symbol)
-  return roll.result()
+  return exported
 }
 
 class Roll {
-  constructor(checker, exported, { folder, memberDocs }) {
+  constructor(checker, exported, { folder, memberDocs, ofMain }) {
+    this.ofMain = ofMain
     this.checker = checker
     this.folder = folder
     this.memberDocs = memberDocs
@@ -99,7 +110,9 @@ class Roll {
 
   /** Adds a symbol's declarations and what they name. */
   need(symbol) {
-    if (this.parts.has(symbol)) return
+    const name = this.ofMain.get(symbol)
+    if (name !== undefined) this.imports.set(name, { specifier: mainFile, name })
+    if (name !== undefined || this.parts.has(symbol)) return
     this.parts.set(symbol, '')
     this.nameOf(symbol)
     const statements = symbol.declarations.map(statementOf)
@@ -156,7 +169,7 @@ class Roll {
   /** Whether a name means a type that users see: of the language, of a package, or exported. */
   isPublicType(node) {
     const symbol = this.symbolAt(node)
-    return symbol === undefined || !this.isOurs(symbol) || this.exported.has(symbol)
+    return symbol === undefined || !this.isOurs(symbol) || this.exported.has(symbol) || this.ofMain.has(symbol)
   }
 
   isOurs({ declarations = [] }) {
@@ -231,7 +244,9 @@ class Roll {
     return {
       text,
       forgotten: needed.map(([symbol]) => this.nameOf(symbol)).sort(),
-      imported: [...new Set([...this.imports.values()].map(({ specifier }) => specifier))],
+      imported: [...new Set([...this.imports.values()].map(({ specifier }) => specifier))].filter(
+        (from) => from !== mainFile,
+      ),
     }
   }
 }

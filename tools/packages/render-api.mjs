@@ -11,10 +11,11 @@ const groups = [
 
 /**
  * @param {import('typedoc').DeclarationReflection[]} symbols everything that `streambus` exports
- * @param {{ isShared: (symbol) => boolean, elsewhere: Record<string, string> }} context `isShared`: it is in
- *   `streambus-client` too; `elsewhere`: pages that tell the members of a type
+ * @param {{ isShared: (symbol) => boolean, elsewhere: Record<string, string>,
+ *   parts: { subpath: string, symbols: import('typedoc').DeclarationReflection[] }[] }} context `isShared`: it is in
+ *   `streambus-client` too; `elsewhere`: pages that tell the members of a type; `parts`: the other entries
  */
-export function renderApi(symbols, { isShared, elsewhere }) {
+export function renderApi(symbols, { isShared, elsewhere, parts }) {
   const client = symbols.filter(isShared)
   const broker = symbols.filter((symbol) => !isShared(symbol))
   return `${[
@@ -34,12 +35,19 @@ export function renderApi(symbols, { isShared, elsewhere }) {
     '',
     ...contents(broker),
     '',
+    ...parts.flatMap((part) => [
+      `In \`streambus/${part.subpath}\` and \`streambus-client/${part.subpath}\`:`,
+      '',
+      ...contents(part.symbols),
+      '',
+    ]),
     '# In both packages',
     '',
     ...sections(client, elsewhere),
     '# In streambus only',
     '',
     ...sections(broker, elsewhere),
+    ...parts.flatMap((part) => [`# In streambus/${part.subpath}`, '', ...sections(part.symbols, elsewhere)]),
   ]
     .join('\n')
     .trimEnd()}\n`

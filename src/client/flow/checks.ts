@@ -1,0 +1,60 @@
+/**
+ * Checks what a program gives to a flow, and what its functions return.
+ * Runs on: main thread of clients. Touches: nothing.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { millisecondsAgo } from '#core/client/start-text.js'
+import type { Duration } from './flow-types.js'
+
+export function usage(message: string, remedy: string): StreamBusError {
+  return new StreamBusError('USAGE', message, { remedy })
+}
+
+/** A mistake that every record would meet. It ends the run, and makes no dead letter. */
+export class ProgramError extends StreamBusError {}
+
+function shown(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value.slice(0, 100))
+  return typeof value === 'object' && value !== null ? 'an object' : String(value).slice(0, 100)
+}
+
+export function durationMs(what: string, given: Duration, minMs = 0): number {
+  const timeMs = typeof given === 'string' ? millisecondsAgo(`-${given}`) : given
+  if (timeMs !== undefined && Number.isSafeInteger(timeMs) && timeMs >= minMs) return timeMs
+  throw usage(`${what} is ${shown(given)}`, `Use whole milliseconds from ${minMs} on, or text such as '10s' or '5m'.`)
+}
+
+export function checkName(what: string, name: string, pattern: RegExp): void {
+  if (typeof name === 'string' && pattern.test(name)) return
+  throw usage(`the name of ${what} is ${shown(name)}`, 'It names topics: use up to 100 letters, digits, - and _.')
+}
+
+export function checkFunction(call: string, given: unknown): void {
+  if (typeof given !== 'function') throw usage(`${call} got ${shown(given)}`, 'Give it a function.')
+}
+
+/** Returns the result of a program's function, unless it is a promise. */
+export function synchronous<Result>(result: Result): Result {
+  if (!(result instanceof Promise)) return result
+  // The error below ends the run. The promise's own error would end the process first.
+  result.catch(() => {})
+  throw new ProgramError('USAGE', "a flow's function has returned a promise", {
+    remedy: 'Steps are synchronous. Look values up with join(), or call other systems from producer.transform().',
+  })
+}
+
+export function stateKey(step: string, key: unknown): string {
+  if (typeof key === 'string') return key
+  throw new Error(`the key is ${shown(key)}, but step "${step}" needs a string; put keyBy() before it`)
+}
+
+export function newKey(step: string, key: unknown): string {
+  if (typeof key === 'string' || typeof key === 'bigint' || Number.isFinite(key)) return String(key)
+  throw new Error(`keyBy("${step}") got ${shown(key)} as the key; return a string or a number`)
+}
+
+export function checkedTime(what: string, given: number | Date): number {
+  const timeMs = given instanceof Date ? given.getTime() : given
+  if (typeof timeMs === 'number' && timeMs >= 0 && timeMs <= Number.MAX_SAFE_INTEGER) return Math.floor(timeMs)
+  throw new Error(`${what} is ${shown(timeMs)}; expected milliseconds since 1970`)
+}

@@ -1,0 +1,144 @@
+/**
+ * The steps of a flow, and their division into stages. A stage is what is connected without a topic in between.
+ * Runs on: main thread of clients. Touches: nothing.
+ */
+import { checkOptions } from '../check-options.js'
+import { type Codec, json, nullable, string } from '../codecs.js'
+import { checkName, durationMs, usage } from './checks.js'
+import type { FlowOptions, FlowTopic } from './flow-types.js'
+import type { Step } from './step.js'
+
+export interface CodedTopic {
+  readonly name: string
+  readonly key: Codec<unknown>
+  readonly value: Codec<unknown>
+}
+
+export interface Source extends CodedTopic {
+  /** A `rekeyed` topic is the flow's own, behind a `keyBy`. */
+  readonly kind: 'values' | 'records' | 'table' | 'rekeyed'
+  readonly time?: ((value: never) => number | Date) | undefined
+  readonly partitions?: number | undefined
+}
+
+export interface Node {
+  readonly step: Step
+  readonly parents: readonly Node[]
+  readonly source: Source | undefined
+  /** The sources that decide its time, each with how long the steps in between may hold a record. */
+  readonly lagsMs: ReadonlyMap<string, number>
+}
+
+export interface Stage {
+  /** Parents come before their children. */
+  readonly nodes: readonly Node[]
+  readonly sources: readonly Source[]
+  /** The sources of the whole flow whose time some step needs. */
+  readonly timed: ReadonlySet<string>
+}
+
+export function codedTopic<Value, Key>(topic: FlowTopic<Value, Key>): CodedTopic {
+  const given = typeof topic === 'string' ? { name: topic } : topic
+  if (typeof given?.name !== 'string' || given.name === '') {
+    throw usage('a topic of the flow has no name', 'Give a name, or the result of client.topic().')
+  }
+  if ('codecs' in given) return { name: given.name, ...given.codecs }
+  checkOptions('a topic', given, { name: 1, key: 1, value: 1 }, true)
+  return { name: given.name, key: nullable<unknown>(given.key ?? string), value: given.value ?? json() }
+}
+
+export class Graph {
+  readonly name: string
+  readonly deadLetters: string | undefined
+  readonly idleMs: number
+  readonly sources = new Map<string, Source>()
+  readonly sinks = new Map<string, CodedTopic>()
+  private readonly nodes: Node[] = []
+  private readonly ownTopics = new Set<string>()
+  private isSealed = false
+
+  constructor(name: string, options: FlowOptions) {
+    checkName('a flow', name, /^[a-z\d][\w.-]{0,99}$/i)
+    checkOptions('flow()', options, { deadLetters: 1, idle: 1 }, true)
+    const { deadLetters, idle = '30s' } = options
+    this.name = name
+    this.deadLetters = deadLetters === undefined ? undefined : codedTopic(deadLetters).name
+    this.idleMs = idle === false ? Number.POSITIVE_INFINITY : durationMs('idle', idle, 1)
+  }
+
+  /** Reserves a step's name, and returns its topic. Names have no dots, so a step may add suffixes to that. */
+  topicOf(step: string): string {
+    checkName('a step', step, /^[\w-]{1,100}$/)
+    const topic = `${this.name}.${step}`
+    if (this.ownTopics.has(topic)) throw usage(`two steps have the name "${step}"`, 'Give each its own.')
+    this.ownTopics.add(topic)
+    return topic
+  }
+
+  addSink<Value, Key>(topic: FlowTopic<Value, Key>): CodedTopic {
+    const sink = codedTopic(topic)
+    this.sinks.set(sink.name, sink)
+    return sink
+  }
+
+  addSource(source: Source): Node {
+    if (this.sources.has(source.name)) {
+      throw usage(`the flow reads ${source.name} twice`, 'Keep the stream in a variable: several steps can follow it.')
+    }
+    const step: Step = { start: (_, emit) => [emit] }
+    const node = this.push({ step, parents: [], source, lagsMs: new Map([[source.name, 0]]) })
+    this.sources.set(source.name, source)
+    return node
+  }
+
+  /** A table belongs to the step's stage, but doesn't hold back its time. */
+  add(step: Step, streams: readonly Node[], tables: readonly Node[] = []): Node {
+    const parents = [...streams, ...tables]
+    if (!parents.every((parent) => this.nodes.includes(parent))) {
+      throw usage("a step's input is not part of this flow", 'Use a stream or a table of the same flow.')
+    }
+    const lagsMs = new Map<string, number>()
+    for (const parent of streams) {
+      for (const [topic, lagMs] of parent.lagsMs) {
+        lagsMs.set(topic, Math.max(lagsMs.get(topic) ?? 0, lagMs + (parent.step.holdsMs ?? 0)))
+      }
+    }
+    return this.push({ step, parents, source: undefined, lagsMs })
+  }
+
+  /** Accepts no more steps afterwards. */
+  stages(): Stage[] {
+    this.checkTopics()
+    this.isSealed = true
+    const timed = new Set<string>()
+    for (const { step, lagsMs } of [...this.nodes].reverse()) {
+      if (step.time === 'records' || timed.has(step.passesTo ?? '')) for (const topic of lagsMs.keys()) timed.add(topic)
+    }
+    let groups: Node[][] = []
+    for (const node of this.nodes) {
+      const joined = groups.filter((group) => node.parents.some((parent) => group.includes(parent)))
+      groups = [...groups.filter((group) => !joined.includes(group)), [...joined.flat(), node]]
+    }
+    return groups.map((group) => {
+      const nodes = this.nodes.filter((node) => group.includes(node))
+      return { nodes, sources: nodes.flatMap(({ source }) => source ?? []), timed }
+    })
+  }
+
+  private push(node: Node): Node {
+    if (this.isSealed) throw usage('the flow has started', 'Add all steps before run().')
+    this.nodes.push(node)
+    return node
+  }
+
+  private checkTopics(): void {
+    const { sources, sinks, deadLetters = '' } = this
+    if (sources.size === 0) throw usage('the flow reads no topic', "Begin with app.from('TOPIC').")
+    if (sources.has(deadLetters)) {
+      throw usage(`deadLetters is "${deadLetters}", which the flow reads itself`, 'Name another topic.')
+    }
+    const stored = this.nodes.flatMap(({ step }) => step.stores?.map(({ topic }) => topic) ?? step.passesTo ?? [])
+    const taken = stored.find((topic) => sinks.has(topic) || topic === deadLetters)
+    if (taken !== undefined) throw usage(`the flow writes to ${taken}, which is a step's own topic`, 'Rename either.')
+  }
+}

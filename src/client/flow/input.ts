@@ -1,0 +1,114 @@
+/**
+ * One partition of a source: decodes its next record, and keeps its time.
+ * Runs on: main thread of clients. Touches: nothing.
+ *
+ * Behind a `keyBy`, records of many partitions mix, and a fast one must not make the records of a slow one late. So the
+ * time there is the lowest that those partitions have announced, in records without a key.
+ */
+import type { ConsumedRecord } from '../consumed-record.js'
+import { checkedTime, synchronous } from './checks.js'
+import type { FlowRecord } from './flow-types.js'
+import type { Source } from './graph.js'
+import { valueOfText } from './state/stored-value.js'
+import type { Emit } from './step.js'
+
+export type InputRecord = Pick<
+  ConsumedRecord,
+  'topic' | 'partition' | 'offset' | 'timestampMs' | 'key' | 'value' | 'headers' | 'keyText' | 'text'
+>
+
+export interface Announcement {
+  readonly partition: number
+  readonly partitions: number
+  readonly timeMs: number
+}
+
+const decoder = new TextDecoder()
+
+export function headerTexts({ headers }: InputRecord): FlowRecord<unknown>['headers'] {
+  return Object.fromEntries(headers.map(({ key, value }) => [key, value && decoder.decode(value)]))
+}
+
+export class Input {
+  readonly source: Source
+  emit: Emit = () => {}
+  timeMs = -1
+  committedTimeMs = -1
+  /** The next record. The four fields below describe it. */
+  record: InputRecord | undefined
+  kind: 'value' | 'skipped' | 'announcement' | 'error' = 'skipped'
+  key: unknown
+  value: unknown
+  timestampMs = -1
+  /** It isn't stored, because announcements are repeated. */
+  private readonly announced = new Map<number, number>()
+  private announcerCount = 0
+  private readonly takesNull: boolean
+
+  constructor(source: Source) {
+    this.source = source
+    this.takesNull = takesNull(source)
+  }
+
+  /** Never throws: an error waits for the record's turn. */
+  load(record: InputRecord): void {
+    this.record = record
+    this.timestampMs = -1
+    try {
+      this.kind = this.source.kind === 'rekeyed' ? this.decodeRekeyed(record) : this.decode(record)
+    } catch (error) {
+      this.kind = 'error'
+      this.value = error
+    }
+  }
+
+  reach(timeMs: number): void {
+    if (timeMs > this.timeMs) this.timeMs = timeMs
+  }
+
+  applyAnnouncement(): void {
+    const { partition, partitions, timeMs } = this.value as Announcement
+    this.announced.set(partition, timeMs)
+    this.announcerCount = Math.max(this.announcerCount, partitions)
+    if (this.announced.size >= this.announcerCount) this.reach(Math.min(...this.announced.values()))
+  }
+
+  abort(): void {
+    this.record = undefined
+    this.timeMs = this.committedTimeMs
+    this.announced.clear()
+  }
+
+  private decodeRekeyed(record: InputRecord): Input['kind'] {
+    this.key = record.keyText()
+    this.value = valueOfText(record.text() ?? 'null')
+    if (this.key === null) return 'announcement'
+    this.timestampMs = record.timestampMs
+    return 'value'
+  }
+
+  private decode(record: InputRecord): Input['kind'] {
+    const { source } = this
+    const bytes = record.value
+    if (bytes === null && !this.takesNull && source.kind !== 'table') return 'skipped'
+    const key = source.key.decode(record.key)
+    const value = bytes === null && source.kind === 'table' ? null : source.value.decode(bytes)
+    const timestampMs =
+      source.time === undefined || bytes === null
+        ? Math.max(0, record.timestampMs)
+        : checkedTime("the record's time", synchronous(source.time(value as never)))
+    this.key = key
+    this.value = source.kind === 'records' ? { key, value, timestampMs, headers: headerTexts(record) } : value
+    this.timestampMs = timestampMs
+    return 'value'
+  }
+}
+
+function takesNull({ value }: Source): boolean {
+  try {
+    value.decode(null)
+    return true
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * The contract between a step and the task that runs it.
+ * Runs on: main thread of clients. Touches: nothing (types only).
+ */
+import type { ProducerRecord } from '../producer-options.js'
+import type { Store, UndoLog } from './state/store.js'
+import type { TimedCell, TimedStore } from './state/timed-store.js'
+
+/** The program's types are checked where it builds the flow. Between the steps, values and keys have none. */
+export type Emit = (value: unknown, key: unknown, timestampMs: number) => void
+
+/** Deletes each entry of a store `afterMs` after its time, and then calls `fire`. */
+export interface Expiry {
+  readonly store: TimedStore
+  readonly afterMs: number
+  fire(cell: TimedCell, value: unknown): void
+}
+
+export interface StepHost {
+  /** The step's time, or a negative number while it is unknown. */
+  readonly timeMs: number
+  /** Returns the task's one store for a topic. */
+  store<Kind extends Store>(topic: string, Class: new (topic: string, undoLog: UndoLog) => Kind): Kind
+  expire(expiry: Expiry): void
+  write(record: ProducerRecord): void
+  countLate(): void
+}
+
+export interface Step {
+  /** The topics of its stores. Those with an index can be read by key. */
+  readonly stores?: readonly { readonly topic: string; readonly hasIndex: boolean }[]
+  readonly time?: 'records' | 'clock' | undefined
+  /** How far the timestamps of its output may lie behind its time. Later steps wait that much longer. */
+  readonly holdsMs?: number
+  /** The topic through which it passes records to another stage. */
+  readonly passesTo?: string
+  /** Returns what receives the records of each parent. */
+  start(host: StepHost, emit: Emit): readonly Emit[]
+}

@@ -1,0 +1,61 @@
+/**
+ * The steps that write records: to a program's topic, through a `keyBy`, and aside when they are late.
+ * Runs on: main thread of clients. Touches: nothing.
+ */
+import { type BytesLike, bytesOrNull, headersToBytes } from '../../text-bytes.js'
+import { durationMs, newKey, synchronous } from '../checks.js'
+import type { LateOptions, SinkOptions } from '../flow-types.js'
+import type { CodedTopic, Graph } from '../graph.js'
+import { textOfValue } from '../state/stored-value.js'
+import type { Emit, Step, StepHost } from '../step.js'
+
+/** What the producer would refuse must throw here, where it fails only its own record. */
+function checked(encoded: BytesLike | null, what: string): BytesLike | null {
+  return typeof encoded === 'string' ? encoded : bytesOrNull(encoded, what)
+}
+
+export function writerOf<Value>(host: StepHost, sink: CodedTopic, options: SinkOptions<Value> = {}): Emit {
+  return (value, key, timestampMs) => {
+    const headers = synchronous(options.headers?.(value as Value))
+    headersToBytes(headers)
+    host.write({
+      topic: sink.name,
+      key: checked(sink.key.encode(key), 'key'),
+      value: checked(sink.value.encode(value), 'value'),
+      headers,
+      timestampMs,
+    })
+  }
+}
+
+export function keyByStep(name: string, topic: string, keyOf: (value: never, key: never) => unknown): Step {
+  return {
+    passesTo: topic,
+    start: (host) => [
+      (value, oldKey, timestampMs) => {
+        const key = newKey(name, synchronous(keyOf(value as never, oldKey as never)))
+        host.write({ topic, key, value: textOfValue(value), headers: undefined, timestampMs })
+      },
+    ],
+  }
+}
+
+export interface Lateness {
+  readonly graceMs: number
+  /** Returns what receives a step's late records. */
+  start(host: StepHost): Emit
+}
+
+export function latenessOf<Value>(graph: Graph, { grace = '5s', late }: LateOptions<Value>): Lateness {
+  const sink = late === undefined ? undefined : graph.addSink(late)
+  return {
+    graceMs: durationMs('grace', grace),
+    start(host) {
+      const write = sink && writerOf(host, sink)
+      return (value, key, timestampMs) => {
+        host.countLate()
+        write?.(value, key, timestampMs)
+      }
+    },
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * Runs the steps of one stage for one partition. Each record and each timer takes effect as a whole, or not at all.
+ * Runs on: main thread of clients. Touches: nothing; its caller sends `output` and the stores' changes.
+ *
+ * A step's time moves only after the steps before it have fired all that is due, so their results are never late.
+ */
+import { deadLetterOf, type FailedRecord } from '../processing/dead-letters.js'
+import type { ProducerRecord } from '../producer-options.js'
+import { ProgramError } from './checks.js'
+import type { Graph, Node, Stage } from './graph.js'
+import { type Announcement, Input } from './input.js'
+import { type Store, UndoLog } from './state/store.js'
+import type { TimedCell } from './state/timed-store.js'
+import type { Emit, Expiry, StepHost } from './step.js'
+
+/** A record on which a step threw. For a timer or a window it is the entry of the state, with the offset -1. */
+export interface Failure {
+  readonly record: FailedRecord
+  readonly error: unknown
+}
+
+interface Clock extends StepHost {
+  timeMs: number
+  readonly node: Node
+  readonly lags: readonly { readonly input: Input; readonly lagMs: number }[]
+  readonly expiries: Expiry[]
+}
+
+const firingsPerCall = 16
+
+export class Task {
+  readonly partition: number
+  /** Tables come first, so that they win among records with the same time. */
+  readonly inputs: readonly Input[]
+  readonly stores = new Map<string, Store>()
+  readonly output: ProducerRecord[] = []
+  /** These three count since the last commit. */
+  recordCount = 0
+  lateCount = 0
+  deadLetters: Failure[] = []
+  /** A failure that made no dead letter. It has changed nothing, and the task can't continue. */
+  stop: Failure | undefined
+  private readonly graph: Graph
+  private readonly undoLog = new UndoLog()
+  private readonly clocks: Clock[] = []
+  private outputBefore = 0
+  private lateBefore = 0
+
+  /** The stage must list only the sources that have this partition. */
+  constructor(graph: Graph, stage: Stage, partition: number) {
+    this.graph = graph
+    this.partition = partition
+    const rank = ({ source }: Input): number => (source.kind === 'table' ? 0 : 1)
+    this.inputs = stage.sources.map((source) => new Input(source)).sort((a, b) => rank(a) - rank(b))
+    const receivers = new Map(stage.nodes.map((node): [Node, Emit[]] => [node, []]))
+    for (const node of [...stage.nodes].reverse()) {
+      const { step, parents, source } = node
+      const clock = this.clockOf(node)
+      const started = step.start(clock, toAll(receivers.get(node)!))
+      for (const [index, parent] of parents.entries())
+        if (started[index]) receivers.get(parent)!.unshift(started[index])
+      for (const input of this.inputs) if (input.source === source) input.emit = started[0]!
+      if (step.time !== undefined || stage.timed.has(step.passesTo ?? '')) this.clocks.unshift(clock)
+    }
+  }
+
+  /** Processes the oldest loaded record, which `input` has. Returns false if timers come first: then call it again. */
+  process(input: Input, nowMs: number): boolean {
+    if (this.clocks.length > 0) {
+      // A timestamp in the future would make all other records late until then.
+      const timeMs = Math.min(input.timestampMs, nowMs)
+      for (const one of this.inputs) if (one.record !== undefined && one.source.kind !== 'rekeyed') one.reach(timeMs)
+      if (!this.fire(nowMs)) return false
+    }
+    this.begin()
+    try {
+      if (input.kind === 'value') input.emit(input.value, input.key, input.timestampMs)
+      else if (input.kind === 'announcement') input.applyAnnouncement()
+      else if (input.kind === 'error') throw input.value
+    } catch (error) {
+      if (!this.setAside({ record: input.record!, error })) return false
+    }
+    if (input.source.kind !== 'rekeyed') this.recordCount++
+    input.record = undefined
+    return true
+  }
+
+  /** Moves the steps' times, and fires a few timers. Returns true if no more are due. */
+  fire(nowMs: number): boolean {
+    let left = firingsPerCall
+    for (const clock of this.clocks) {
+      clock.timeMs = timeOf(clock, nowMs)
+      for (const expiry of clock.expiries) {
+        for (let cell = dueIn(expiry, clock.timeMs); cell !== undefined; cell = dueIn(expiry, clock.timeMs)) {
+          if (left-- === 0 || !this.fireOne(expiry, cell)) return false
+        }
+      }
+    }
+    return true
+  }
+
+  /** Returns the time to announce in each topic behind a `keyBy`, if a later step needs it. */
+  announcements(partitions: number): [topic: string, text: string][] {
+    return this.clocks.flatMap(({ node: { step }, timeMs }): [string, string][] => {
+      const announcement: Announcement = { partition: this.partition, partitions, timeMs }
+      return step.passesTo === undefined || timeMs < 0 ? [] : [[step.passesTo, JSON.stringify(announcement)]]
+    })
+  }
+
+  commit(): void {
+    for (const store of this.stores.values()) store.commit()
+    for (const input of this.inputs) input.committedTimeMs = input.timeMs
+    this.recordCount = this.lateCount = 0
+    this.deadLetters = []
+  }
+
+  abort(): void {
+    for (const store of this.stores.values()) store.abort()
+    for (const input of this.inputs) input.abort()
+    for (const clock of this.clocks) clock.timeMs = -1
+    this.output.length = 0
+    this.stop = undefined
+    this.commit()
+  }
+
+  private fireOne(expiry: Expiry, cell: TimedCell): boolean {
+    const { store } = expiry
+    this.begin()
+    try {
+      const { value } = cell
+      store.set(cell.id, undefined)
+      expiry.fire(cell, value)
+    } catch (error) {
+      this.undoLog.undo()
+      const place = { topic: store.topic, partition: this.partition, offset: -1, timestampMs: cell.timeMs }
+      if (!this.setAside({ record: { ...place, key: cell.id, value: cell.text, headers: [] }, error })) return false
+      store.set(cell.id, undefined)
+    }
+    return true
+  }
+
+  private begin(): void {
+    this.undoLog.clear()
+    this.outputBefore = this.output.length
+    this.lateBefore = this.lateCount
+  }
+
+  /** Undoes all since `begin`. Returns true if the record has become a dead letter. */
+  private setAside(failure: Failure): boolean {
+    const { deadLetters: topic, name: group } = this.graph
+    this.undoLog.undo()
+    this.output.length = this.outputBefore
+    this.lateCount = this.lateBefore
+    if (topic === undefined || failure.error instanceof ProgramError) {
+      this.stop = failure
+      return false
+    }
+    this.output.push(deadLetterOf({ topic, group }, failure.record, failure.error, 1))
+    this.deadLetters.push(failure)
+    return true
+  }
+
+  private clockOf(node: Node): Clock {
+    const expiries: Expiry[] = []
+    const feeding = this.inputs.filter(({ source }) => node.lagsMs.has(source.name))
+    return {
+      node,
+      expiries,
+      timeMs: -1,
+      lags: feeding.map((input) => ({ input, lagMs: node.lagsMs.get(input.source.name)! })),
+      store: (topic, Class) => {
+        if (!this.stores.has(topic)) this.stores.set(topic, new Class(topic, this.undoLog))
+        return this.stores.get(topic) as InstanceType<typeof Class>
+      },
+      expire: (expiry) => void expiries.push(expiry),
+      write: (record) => void this.output.push(record),
+      countLate: () => void this.lateCount++,
+    }
+  }
+}
+
+function timeOf({ node, lags }: Clock, nowMs: number): number {
+  if (node.step.time === 'clock') return nowMs
+  let timeMs = Number.MAX_SAFE_INTEGER
+  for (const { input, lagMs } of lags) timeMs = Math.min(timeMs, input.timeMs - lagMs)
+  return timeMs
+}
+
+function dueIn({ store, afterMs }: Expiry, timeMs: number): TimedCell | undefined {
+  const cell = store.oldest()
+  return cell !== undefined && cell.timeMs + afterMs <= timeMs ? cell : undefined
+}
+
+function toAll(receivers: readonly Emit[]): Emit {
+  if (receivers.length === 1) return receivers[0]!
+  return (value, key, timestampMs) => {
+    for (const receive of receivers) receive(value, key, timestampMs)
+  }
+}

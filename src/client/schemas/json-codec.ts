@@ -1,0 +1,66 @@
+/**
+ * The codec for JSON Schema. It checks values against its own schema only, so no writer's pattern ever runs here.
+ * Runs on: main thread of clients, browsers. Touches: the registry.
+ */
+import type * as validator from '@cfworker/json-schema'
+import { prefixBytesOf, schemaKeyAt } from '#core/wire/schemas/framing.js'
+import type { Codec } from '../codecs.js'
+import type { Locate } from './registry-http.js'
+import type { SchemaOptions } from './schema-types.js'
+import { framed, type Imports, ownSchema, requirePrefix, usage } from './subjects.js'
+import { present } from './writer-schemas.js'
+
+const encoder = new TextEncoder()
+const decoder = new TextDecoder('utf-8', { fatal: true })
+
+async function loadValidator(): Promise<typeof validator> {
+  try {
+    return await import('@cfworker/json-schema')
+  } catch (cause) {
+    throw usage("JSON Schema's validator can't be loaded", 'Run: npm install @cfworker/json-schema', cause)
+  }
+}
+
+/** Returns a function that throws for a value that doesn't fit. */
+async function checkerOf(text: string, imports: Imports): Promise<(value: unknown) => void> {
+  const { dereference, validate } = await loadValidator()
+  const root = JSON.parse(text) as validator.Schema
+  const dialect = String(root.$schema)
+  const draft =
+    (['2020-12', '2019-09'] as const).find((one) => dialect.includes(one)) ?? (dialect.includes('-04') ? '4' : '7')
+  const lookup = dereference(root)
+  for (const [name, imported] of new Map(imports.map((one) => [one.name, one.text]))) {
+    // `$ref` knows it by the reference's name, whatever its own id is.
+    const { $id: _$id, id: _id, ...schema } = JSON.parse(imported) as validator.Schema
+    dereference(schema, lookup, new URL(name, root.__absolute_uri__))
+  }
+  return (value) => {
+    const { errors } = validate(value, root, draft, lookup)
+    // Each error is followed by its causes.
+    const cause = errors.find((one, index) => !errors[index + 1]?.keywordLocation.startsWith(one.keywordLocation))
+    if (cause !== undefined) throw new Error(`${decodeURI(cause.instanceLocation)}: ${cause.error.replace(/\.$/, '')}`)
+  }
+}
+
+export async function jsonCodec<Value>(locate: Locate, options: SchemaOptions): Promise<Codec<Value>> {
+  const { own: check, prefix } = await ownSchema(locate, 'JSON', options, checkerOf)
+  const parse = (text: string): Value => {
+    const value = JSON.parse(text) as Value
+    check?.(value)
+    return value
+  }
+  return {
+    encode(value) {
+      const text = JSON.stringify(value) as string | undefined
+      if (text === undefined) throw new Error(`JSON has no ${typeof value}`)
+      // Check what readers will get: a Date has become a string, and NaN has become null.
+      parse(text)
+      return framed(requirePrefix(prefix), encoder.encode(text))
+    },
+    decode(given) {
+      const bytes = present(given)
+      const key = schemaKeyAt(bytes, 0, bytes.length)
+      return parse(decoder.decode(key === undefined ? bytes : bytes.subarray(prefixBytesOf(key))))
+    },
+  }
+}

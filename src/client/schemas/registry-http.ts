@@ -1,0 +1,96 @@
+/**
+ * Sends requests to a schema registry, and retries them while it is unavailable.
+ * Runs on: main thread of clients, browsers. Touches: the network.
+ */
+import { StreamBusError } from '#core/base/errors/streambus-error.js'
+import { backoffMs } from '#core/client/backoff.js'
+import type { TlsOptions } from '../platform/platform.js'
+import type { RegistryOptions } from './schema-types.js'
+
+/** Called for each attempt, because a client may have moved to another broker, or have a new token. */
+export type Locate = () => Promise<RegistryOptions>
+
+interface HttpRequest {
+  readonly method: string
+  readonly headers: Record<string, string>
+  readonly body: string | null
+  readonly signal: AbortSignal
+}
+
+/** The status is 0 if no answer came. */
+type Answer = readonly [status: number, text: string]
+
+const backoff = { firstMs: 50, maxMs: 2000 }
+const attemptMs = 10_000
+
+/** Posts `body`, if there is one. Resolves with undefined for what the registry doesn't have. */
+export async function ask<Result>(locate: Locate, path: string, body?: object): Promise<Result | undefined> {
+  const startMs = Date.now()
+  for (let attempt = 0; ; attempt++) {
+    const { timeoutMs = 30_000, ...options } = await locate()
+    const url = options.url.replace(/\/$/, '') + path
+    const [status, text] = await send(url, options, body, Math.min(attemptMs, timeoutMs))
+    const json = parsed(text)
+    if (status === 200 && json !== undefined) return json as Result
+    // A plain 404 means a wrong URL, and says nothing about a schema.
+    if (status === 404 && Number(json?.error_code) > 40_400) return undefined
+    const reason = (json?.message ?? text).slice(0, 2000)
+    const error = errorOf(status, `${url} ${status === 0 ? "can't be reached" : `answers ${status}`}: ${reason}`)
+    if (!error.retriable || Date.now() - startMs >= timeoutMs) throw error
+    await new Promise((resolve) => setTimeout(resolve, backoffMs(attempt, backoff, Math.random())))
+  }
+}
+
+function errorOf(status: number, message: string): StreamBusError {
+  if (status === 409 || status === 422) return new StreamBusError('USAGE', message, { remedy: 'Change the schema.' })
+  if (status === 401 || status === 403) {
+    const remedy = "Check the token. Registering takes the right to write to the subject's topic."
+    return new StreamBusError('TOPIC_AUTHORIZATION_FAILED', message, { remedy })
+  }
+  const isPassing = [0, 408, 429].includes(status) || status >= 500
+  const remedy = 'Check that a schema registry runs at this URL.'
+  return new StreamBusError(isPassing ? 'NETWORK_EXCEPTION' : 'USAGE', message, { remedy })
+}
+
+function parsed(text: string): { error_code?: number; message?: string } | undefined {
+  try {
+    return JSON.parse(text) as object
+  } catch {
+    return undefined
+  }
+}
+
+async function send(url: string, options: RegistryOptions, body: object | undefined, limitMs: number): Promise<Answer> {
+  const token = (typeof options.token === 'function' ? await options.token() : options.token)?.trim()
+  const request: HttpRequest = {
+    method: body === undefined ? 'GET' : 'POST',
+    headers: {
+      ...(body && { 'content-type': 'application/json' }),
+      ...(token && { authorization: `Bearer ${token}` }),
+      ...options.headers,
+    },
+    body: body === undefined ? null : JSON.stringify(body),
+    signal: AbortSignal.timeout(limitMs),
+  }
+  try {
+    const hasCertificates = options.tls !== undefined && url.startsWith('https:') && 'process' in globalThis
+    if (hasCertificates) return await sendWithCertificates(url, request, options.tls)
+    const response = await fetch(url, { ...request, redirect: 'manual' })
+    return [response.status, await response.text()]
+  } catch (error) {
+    return [0, String((error as Error).cause ?? error)]
+  }
+}
+
+/** `fetch` takes no certificates. An import of the module would break the bundles of pages. */
+function sendWithCertificates(url: string, { body, ...request }: HttpRequest, tls: TlsOptions): Promise<Answer> {
+  const https = globalThis.process.getBuiltinModule('node:https')
+  const { text } = globalThis.process.getBuiltinModule('node:stream/consumers')
+  const given = Object.entries({ ...tls, servername: tls.serverName }).filter(([, value]) => value !== undefined)
+  return new Promise((resolve, reject) => {
+    const sent = https.request(url, { ...Object.fromEntries(given), ...request }, (response) => {
+      text(response).then((content) => resolve([response.statusCode ?? 0, content]), reject)
+    })
+    sent.on('error', reject).end(body)
+  })
+}
