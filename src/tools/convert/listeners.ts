@@ -37,6 +37,10 @@ function listenersOf(conversion: Conversion, prefix: '' | 'advertised.'): Listen
     for (const old of [hostKey, portKey]) conversion.account(old, 'not needed', `${key} takes precedence.`)
     return parse(conversion, key)
   }
+  // Files for containers often have only these, and their protocols must not be lost.
+  const advertised = parse(conversion, 'advertised.listeners')
+  if (advertised.length > 0 && !conversion.text(hostKey) && !conversion.text(portKey))
+    return advertised.map((one) => ({ ...one, host: '' }))
   const port = conversion.text(portKey) ?? conversion.text('port') ?? '9092'
   return parse(conversion, Number(port) <= 65_535 ? hostKey : portKey, [
     `PLAINTEXT://${conversion.text(hostKey) ?? ''}:${port}`,

@@ -75,6 +75,11 @@ describe('config convert', () => {
     expect(convert('authorizer.class.name=x').config.tokensFile).not.to.equal('')
   })
 
+  it('takes missing listeners from the advertised ones, with their TLS', () => {
+    const { config } = convert('advertised.listeners=SSL://a:9093')
+    expect(config).to.include({ kafkaPort: 9093, kafkaAdvertisedAddress: 'a:9093', tlsKeyFile: './tls/broker.key' })
+  })
+
   it('founds a cluster of the voters only if they are brokers', () => {
     const quorum = ['node.id=2', 'controller.quorum.voters=1@a:1,2@b:1,3@c:1']
     expect(convert(...quorum, 'process.roles=controller, broker').config).to.deep.include({
